@@ -25,6 +25,8 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
 
     // Written by the applier's thread. Null while the other nodes that were heard are not a majority.
     private volatile Agreement? _agreed;
+
+    // Written by the applier's thread. The clocks of the other members that this node has heard.
     private volatile Bounds[] _heard = [];
 
     /// <summary>
@@ -37,7 +39,8 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     public bool HasMajority => _agreed is not null;
 
     /// <summary>
-    /// Whether every other member that was heard is far from this time. Too few were heard to say who is right.
+    /// Whether all members that this node has heard disagree with its time by more than 10 s. That happens when they
+    /// are too few to overrule it.
     /// </summary>
     public bool IsDisputed
     {

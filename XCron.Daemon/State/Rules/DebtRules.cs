@@ -89,8 +89,8 @@ internal static class DebtRules
     }
 
     /// <summary>
-    /// After the last of max_runs, later times that were named in a pause will never be due. Dismissals are left to
-    /// <see cref="Carry"/>, because a calendar can bring their times back.
+    /// After the last of max_runs, later times that were named in a pause will never be due. A calendar can bring a
+    /// dismissed time back, so <see cref="Carry"/> decides when to drop a dismissal.
     /// </summary>
     public static TaskRecord EndSchedule(TaskRecord task, long lastMs, long nowMs, ClusterVersion version)
     {
@@ -102,8 +102,8 @@ internal static class DebtRules
     }
 
     /// <summary>
-    /// Prepares a switch to only_latest, which owes every skipped time that is not free. So the dismissed ones before
-    /// the oldest unsettled time become free.
+    /// With only_latest, a task owes every skipped time after <see cref="Ledger.FreeUntilMs"/>. Before the switch, this
+    /// moves that limit past the dismissed skips, but not past the oldest unsettled time.
     /// </summary>
     public static TaskRecord FreeDismissed(TaskRecord task, IFailedRuns failures)
     {

@@ -132,10 +132,10 @@ internal sealed class Chains(StateTables tables)
     public void TimesMissed(TaskRecord before, FinishedRun skip) =>
         NoteDismissed(before, ListedTimes(before).Where(timeMs => skip.Touches(timeMs, timeMs)), skip.EndMs);
 
-    /// <summary>A new schedule drops the times that wait. Some may be dismissed, and not yet passed on.</summary>
+    /// <summary>Tells the followers of the dismissed times among those that a new schedule has dropped.</summary>
     public void TimesDropped(TaskRecord before, SkippedTimes times, long nowMs)
     {
-        // The ledger does not list the times that an until has dismissed.
+        // The ledger does not list the times that an until has dismissed. Of those, only the two ends are known.
         var known = ListedTimes(before).Where(timeMs => times.FirstMs < timeMs && timeMs < times.LastMs);
         NoteDismissed(before, known.Prepend(times.FirstMs).Append(times.LastMs).Distinct(), nowMs);
         PassOn();
