@@ -149,6 +149,9 @@ internal sealed class ConsoleStoryTests(int nodes)
     {
         const string Body = """{"price":19.90,"2":"$& \"}","1":{"id":12345678901234567890}}""";
         await _page.GoToAsync("/new");
+
+        // The form proposes every 5 minutes, and "Run now" is refused while such a run is in progress.
+        await _page.Page.GetByLabel("Only when started").CheckAsync();
         await _page.FillAsync("URL to call", $"{_receiver.Url}/exact");
         await _page.FillAsync("Body", Body);
         await _page.ClickAsync("Create task");
@@ -158,7 +161,7 @@ internal sealed class ConsoleStoryTests(int nodes)
         await _page.ClickAndConfirmAsync("Run now", "1 new run for the current time");
 
         await _page.SeesAsync("succeeded");
-        Assert.That(_receiver.Callbacks.Last(static call => call.Path == "/exact").Body, Is.EqualTo(Body));
+        Assert.That(_receiver.Callbacks.Single(static call => call.Path == "/exact").Body, Is.EqualTo(Body));
     }
 
     [Test]
