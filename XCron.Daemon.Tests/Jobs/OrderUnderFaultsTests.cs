@@ -103,6 +103,36 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
+    public async Task The_next_step_owes_each_time_of_an_until_that_a_new_schedule_skips()
+    {
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.CreateAsync("check", "@after job", Step);
+        await _world.OnJobAsync("dismissRun", $"\"until\": \"{At(45)}\", \"skip\": true");
+        _world.Clock.Advance(41_000);
+
+        await _world.OnJobAsync("updateTask", "\"format\": \"55 * * * * *\"");
+        await _world.PassAsync(6);
+
+        Assert.That(await OwedByCheckAsync(), Is.EqualTo("10 20 30 40"));
+        Assert.That(Sent("job"), Is.Empty);
+    }
+
+    [Test]
+    public async Task The_next_step_does_not_owe_a_dismissed_time_that_a_new_schedule_removes_before_it_is_due()
+    {
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.CreateAsync("check", "@after job", Step);
+        await DismissAsync("job", 10);
+        await DismissAsync("job", 20);
+        _world.Clock.Advance(11_000);
+
+        await _world.OnJobAsync("updateTask", "\"format\": \"55 * * * * *\"");
+        await _world.PassAsync(25);
+
+        Assert.That(await OwedByCheckAsync(), Is.EqualTo("10"));
+    }
+
+    [Test]
     public async Task A_late_success_does_not_send_a_time_that_the_next_step_has_dismissed()
     {
         Answer(HttpStatusCode.Accepted);
@@ -202,6 +232,25 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
+    public async Task A_needed_step_owes_each_time_of_an_until_that_was_missed_after_the_option_was_switched_off(
+        [Values("fire_once", "fire_all", "skip")] string misfire, [Values] bool isPaused, [Values(35, 45)] int until)
+    {
+        await CreateNeededChainAsync(Nightly);
+        await _world.OnJobAsync("dismissRun", $"\"until\": \"{At(until)}\", \"skip\": true");
+        await _world.OnJobAsync("updateTask", $"\"in_order\": false, \"misfire\": \"{misfire}\"");
+
+        if (isPaused)
+            await _world.DoAsync("pauseTask", """{"name": "job"}""");
+        await _world.RestartAsync(41);
+        if (isPaused)
+            await _world.DoAsync("resumeTask", """{"name": "job"}""");
+        await _world.PassAsync(6);
+
+        Assert.That(await OwedByCheckAsync(), Is.EqualTo(until == 35 ? "10 20 30" : "10 20 30 40"));
+        Assert.That(Sent("job"), until == 35 ? Is.AnyOf("", "40") : Is.Empty);
+    }
+
+    [Test]
     public async Task A_corrected_clock_sends_no_forgotten_or_dismissed_time()
     {
         await _world.CreateAsync("job", Every10, $"{Nightly}, \"keep_runs\": 2");
@@ -271,6 +320,9 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         decimal.Parse(call.Time, CultureInfo.InvariantCulture) - (JobWorld.StartMs / 1000)));
 
     private void Answer(HttpStatusCode status) => _world.Respond = JobWorld.Always(status);
+
+    private async Task<string> OwedByCheckAsync() => string.Join(
+        ' ', (await _world.OutstandingRowsAsync("&name=check")).Select(static row => SecondsOf(row)).Order());
 
     private async Task CreateNeededChainAsync(string options)
     {

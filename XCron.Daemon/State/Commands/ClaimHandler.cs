@@ -82,6 +82,8 @@ internal static class ClaimHandler
         after = tables.Change(record, after);
         if (hasAttempt)
             tables.Observers.AttemptGranted(session, after);
+        if (claim is { Missed: > 0, Action: not ClaimAction.Replan })
+            tables.Chains.TimesPassed(record, claim.Owed, claim.MissedUntilMs, nowMs);
         if (claim.Reason == SkipReason.Dismissed)
             tables.Chains.TimeDismissed(record.Id, claim.MissedUntilMs, nowMs);
         return true;

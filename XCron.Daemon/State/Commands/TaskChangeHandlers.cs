@@ -81,6 +81,8 @@ internal static class PauseHandler
             return new ApplyResult(ResultCode.Invalid);
 
         tables.Change(record, Resume(record, command, tables.Version));
+        if (command is { ReplacesDue: true, Skipped: { } skipped })
+            tables.Chains.TimesPassed(record, command.Owed, skipped.LastMs, command.NowMs);
         tables.Changes.Note(ChangeAction.Resume, record);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }

@@ -41,16 +41,15 @@ internal static class UpdateTaskHandler
         var after = Update(record, command, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
 
-        var keepsDismissals = tables.Version.Has(Rule.LastingDismissals);
-        if (definition.Watch.OnlyLatest && keepsDismissals)
+        if (definition.Watch.OnlyLatest && tables.Version.Has(Rule.LastingDismissals))
             after = DebtRules.FreeDismissed(after, tables.Failures);
 
         // A follower has no option of its own. Its chain decides whether it stays watched.
         if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
             after = DebtRules.Watch(after, definition.Watch, command.NowMs);
         tables.Redefine(record, OrderRules.Switch(record, WaitForEnds(after)), name);
-        if (command is { ReplacesDue: true, Skipped: { } skipped } && keepsDismissals)
-            tables.Chains.TimesDropped(record, skipped, command.NowMs);
+        if (command is { ReplacesDue: true, Skipped: { } skipped })
+            tables.Chains.TimesPassed(record, command.Owed, skipped.LastMs, command.NowMs);
         if (command.CorrectedMs != 0)
         {
             foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(record.Id)!, tables.Find, command.CorrectedMs))

@@ -25,7 +25,7 @@ internal static class DebtPlanner
         if (claim.Action is ClaimAction.Start or ClaimAction.StartBeside or ClaimAction.Queue or ClaimAction.SkipDue)
         {
             var untilMs = task.Ordering.ListsOldestDebts ? nowMs : Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
-            claim.Owed = Name(task, DuePlanner.DueTimesOf(task, terms, schedule), untilMs);
+            claim.Owed = NamePassed(task, DuePlanner.DueTimesOf(task, terms, schedule), untilMs, claim.MissedUntilMs);
         }
         else if (claim.Action == ClaimAction.Replan)
         {
@@ -68,6 +68,32 @@ internal static class DebtPlanner
         for (var timeMs = keptMs; timeMs != 0 && timeMs <= untilMs; timeMs = due.NextAfter(timeMs))
             Add(owed, timeMs);
         return owed;
+    }
+
+    /// <summary>
+    /// Like <see cref="Name"/>, for a command that skips times. It also names the dismissed times with which the skip
+    /// begins. They become no debts here, but the followers must hear of them, and a ledger does not list those of
+    /// an until.
+    /// </summary>
+    /// <param name="task">Any task.</param>
+    /// <param name="due">Its due times.</param>
+    /// <param name="untilMs">The last time to name.</param>
+    /// <param name="skippedMs">The last time that the command skips, or 0.</param>
+    public static OwedTimes? NamePassed(TaskRecord task, DueTimes? due, long untilMs, long skippedMs)
+    {
+        var (owed, timeMs) = (Name(task, due, untilMs), task.NextDueMs);
+        if (timeMs > skippedMs || !task.Skips(timeMs))
+            return owed;
+
+        var dismissed = new OwedTimes();
+        for (var count = 0; count < Ledger.MaxDebts && timeMs <= skippedMs && task.Skips(timeMs); count++)
+        {
+            Add(dismissed, timeMs);
+            timeMs = due?.NextAfter(timeMs) ?? 0;
+        }
+
+        dismissed.MergeFrom(owed);
+        return dismissed;
     }
 
     /// <summary>Sums up the due times from the first one until the oldest that a ledger lists. Null for none.</summary>

@@ -132,12 +132,17 @@ internal sealed class Chains(StateTables tables)
     public void TimesMissed(TaskRecord before, FinishedRun skip) =>
         NoteDismissed(before, ListedTimes(before).Where(timeMs => skip.Touches(timeMs, timeMs)), skip.EndMs);
 
-    /// <summary>Tells the followers of the dismissed times among those that a new schedule has dropped.</summary>
-    public void TimesDropped(TaskRecord before, SkippedTimes times, long nowMs)
+    /// <summary>Tells the followers of the dismissed times that a command has just skipped.</summary>
+    /// <param name="before">The task before the command.</param>
+    /// <param name="named">The times that the command names.</param>
+    /// <param name="lastMs">The last time that it skips.</param>
+    /// <param name="nowMs">The time of the command.</param>
+    public void TimesPassed(TaskRecord before, OwedTimes? named, long lastMs, long nowMs)
     {
-        // The ledger does not list the times that an until has dismissed. Of those, only the two ends are known.
-        var known = ListedTimes(before).Where(timeMs => times.FirstMs < timeMs && timeMs < times.LastMs);
-        NoteDismissed(before, known.Prepend(times.FirstMs).Append(times.LastMs).Distinct(), nowMs);
+        if (before.Followers.IsEmpty || !tables.Version.Has(Rule.LastingDismissals))
+            return;
+        var times = ListedTimes(before).Union(named is null ? [] : DebtPlanner.TimesOf(named));
+        NoteDismissed(before, times.Where(timeMs => timeMs <= lastMs), nowMs);
         PassOn();
     }
 

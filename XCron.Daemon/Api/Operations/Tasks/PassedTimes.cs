@@ -39,7 +39,6 @@ internal static class PassedTimes
 
         var old = new ScheduleCache().FindDueTimes(record, calendars);
         var firstMs = record.NextDueMs;
-        update.Owed = DebtPlanner.Name(record, old, update.NowMs);
 
         // The times at the end on which both schedules agree stay due, and follow the misfire setting.
         var lastMs = old?.Latest(firstMs, update.NowMs) ?? firstMs;
@@ -56,6 +55,7 @@ internal static class PassedTimes
             (update.QueuedDueMs, lastMs) = (lastMs, Before(lastMs));
         var count = lastMs == 0 ? 0 : 1 + (old?.Count(firstMs, lastMs) ?? 0);
         update.Skipped = count == 0 ? null : new SkippedTimes { FirstMs = firstMs, LastMs = lastMs, Count = count };
+        update.Owed = DebtPlanner.NamePassed(record, old, update.NowMs, lastMs);
 
         long Before(long timeMs) => timeMs == firstMs ? 0 : old!.Latest(firstMs, timeMs - 1);
     }

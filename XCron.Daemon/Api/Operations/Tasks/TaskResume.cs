@@ -91,7 +91,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             var due = DuePlanner.DueTimesOf(record, terms, schedule);
             ReplaceDue(resume, due, missed.LastMs, settings);
             resume.Plan = calendar?.Use(record.Plan!, missed.LastMs);
-            resume.Owed = DebtPlanner.Name(record, due, missed.LastMs);
+            resume.Owed = DebtPlanner.NamePassed(record, due, missed.LastMs, missed.LastMs);
             (resume.Skipped, resume.Missed) = isNew ? (missed, 0L) : (null, missed.Count);
         }
 
