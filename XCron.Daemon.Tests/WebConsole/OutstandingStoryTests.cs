@@ -55,7 +55,10 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.Page.Locator("#outstanding").GetByText("Resume").First.ClickAsync();
         await Expect(Tab.Page.Locator(".notice")).ToContainTextAsync("runs were skipped. One run starts");
         await Receiver.WaitForAsync(1);
-        var row = (await DataAsync($"listRuns?task_id={id}&status=skipped")).GetProperty("runs")[0];
+
+        // If a second begins between the resume and the run, one more time is skipped, in a newer row.
+        var skipped = await DataAsync($"listRuns?task_id={id}&status=skipped");
+        var row = skipped.GetProperty("runs").EnumerateArray().Last();
         var second = long.Parse(row.GetProperty("scheduled_time").GetString()!, CultureInfo.InvariantCulture) + 1;
         await Tab.GoToAsync($"/tasks/{id}?at={second}");
         await Expect(Tab.Page.Locator("#runs [aria-current]"))
