@@ -36,6 +36,9 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     // With only_latest, a dismissal has stood for the times up to here, also for those that a calendar adds later.
     private long _stoodForMs;
 
+    // The latest debt that such a dismissal has ended. A follower need not owe an earlier time that reaches it later.
+    private long _lastEndedMs;
+
     public DebtModel? Predecessor => predecessor;
 
     /// <summary>The task as the checker saw it last. Null before its create.</summary>
@@ -93,7 +96,7 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     public void Watch(long formerWithinMs, bool wasOnlyLatest, DebtStep step)
     {
         if (WithinMs == 0)
-            (_settledMs, _plannedMs) = (0, 0);
+            (_settledMs, _plannedMs, _lastEndedMs) = (0, 0, 0);
         _maySettledMs = Math.Max(_maySettledMs, View is null ? 0 : step.ClockMs + AheadMs);
         if (wasOnlyLatest && !OnlyLatest)
             ForgetAllButOldest(step.ClockMs);
@@ -232,6 +235,8 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
         ];
         (time.IsDue, time.KnownMs, time.Deadline) = (Surety.Yes, atMs, (deadlines.Min(), deadlines.Max()));
         time.Owes = (Surety)Math.Max((int)time.Owes, paid.Max(static debt => (int)debt.Owed));
+        if (time.Ms < _lastEndedMs)
+            Doubt([time]);
     }
 
     public void Dismiss(DismissRun dismissal, DebtStep step)
@@ -267,6 +272,8 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
                 // It stands for all times that have come. A follower can have got a later one.
                 _settledMs = Math.Max(_settledMs, time.Ms);
                 _stoodForMs = step.ClockMs + AheadMs;
+                var last = Between(time.Ms, _stoodForMs).LastOrDefault(later => Owes(later) != Surety.No);
+                _lastEndedMs = Math.Max(_lastEndedMs, last?.Ms ?? 0);
                 Doubt(Between(time.Ms, _stoodForMs));
             }
         }
@@ -278,6 +285,7 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
         foreach (var time in Between(nowMs + 1, long.MaxValue))
         {
             ForgetState(time);
+            time.WasReachedEarly = true;
             time.KnownMs = Math.Max(time.KnownMs, atMs);
 
             // A task that has forgotten an early success can owe and send that time again.
@@ -348,7 +356,7 @@ internal sealed class DebtModel(ExpectedTimes expected, DebtModel? predecessor)
     private void EndSchedule(long editedMs, DebtStep step)
     {
         // Only a wrong clock can have reached these.
-        foreach (var time in Between(step.AtMs + AheadMs, long.MaxValue))
+        foreach (var time in Times.Values.Where(time => time.Ms >= step.AtMs + (time.WasReachedEarly ? 0 : AheadMs)))
             time.IsDue = Min(time.IsDue, Surety.Maybe);
 
         var clockMs = step.ClockMs;
@@ -423,6 +431,9 @@ internal sealed class DueTime(long ms)
 
     /// <summary>Whether the task has had a run or a row for it.</summary>
     public bool IsShown { get; set; }
+
+    /// <summary>Whether it was still to come when a clock that had passed it was corrected.</summary>
+    public bool WasReachedEarly { get; set; }
 
     public bool HasSucceeded { get; set; }
 
