@@ -129,6 +129,52 @@ internal sealed class RareDebtTests
         Assert.That(world.CallsOf("job"), Has.Count.EqualTo(1));
     }
 
+    [Test]
+    public async Task A_cancelled_retry_of_a_repetition_does_not_pass_for_a_success_once_it_is_forgotten(
+        [Values(ClusterVersion.V05, ClusterVersion.V06)] ClusterVersion version)
+    {
+        using var world = Failing(version);
+        await world.DoAsync("setQueue", """{"name": "bank"}""");
+        await world.CreateAsync("job", Every10, $"{Watched}, \"keep_runs\": 2, \"queue\": \"bank\"");
+        await world.PassAsync(11);
+        await world.OnJobAsync("runTask", $"\"again\": \"{world.Calls[0].RunId}\"");
+        await world.PassAsync(1);
+        var repetition = $$"""{"run_id": "{{world.Calls[1].RunId}}"}""";
+        await world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
+        await world.DoAsync("retryRun", repetition);
+        await world.DoAsync("cancelRun", repetition);
+        await world.DoAsync("setQueue", """{"name": "bank", "paused": false}""");
+        await world.PassAsync(40);
+
+        await world.RaiseToAsync(ClusterVersion.V06);
+
+        var unsettled = (await world.GetAsync("listRuns?status=unsettled&name=job")).GetProperty("runs");
+        Assert.That(unsettled.EnumerateArray().Select(static row => SecondsOf(row)), Does.Contain(10));
+    }
+
+    [Test]
+    public async Task A_dismissed_time_that_is_still_due_stays_dismissed_after_a_day_off_that_is_taken_back()
+    {
+        using var world = Failing();
+        await SetDaysOffAsync("");
+        await world.CreateAsync("job", Every10, $"{Watched}, \"calendar\": \"bank\", \"timezone\": \"UTC\"");
+        await world.OnJobAsync("pauseTask");
+        await world.PassAsync(16);
+        await world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{At(10)}\"");
+
+        await SetDaysOffAsync("\"2027-01-15\"");
+        await SetDaysOffAsync("");
+        await world.PassAsync(10);
+
+        Assert.That(await world.OutstandingAsync(), Is.EqualTo("job 20 paused"));
+
+        async Task SetDaysOffAsync(string days)
+        {
+            await world.DoAsync("setCalendar", $$"""{"name": "bank", "off": [{{days}}]}""");
+            await world.PassAsync(0.1);
+        }
+    }
+
     private static long Ms(int seconds) => JobWorld.StartMs + (seconds * 1000L);
 
     private static JobWorld Failing(ClusterVersion version = ClusterVersions.Newest) =>

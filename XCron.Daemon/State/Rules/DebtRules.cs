@@ -199,7 +199,7 @@ internal static class DebtRules
         }
 
         // A day off can be taken back until a later time is used.
-        if (task is { Ordering.SendsEveryTime: true, Plan: { } plan }
+        if (task.Plan is { } plan && (task.Ordering.SendsEveryTime || version.Has(Rule.LastingDismissals))
             && debt.ScheduledMs > Math.Max(plan.UsedMs, plan.StartMs))
             return false;
 

@@ -161,7 +161,33 @@ internal sealed class FailureLog : IFailedRuns
         }
     }
 
-    /// <summary>A failed run has turned out to be a success, or is open again.</summary>
+    /// <summary>A failed run is open again. An earlier failure of its time must not look repaired by that.</summary>
+    public void Reopen(TaskId task, long sequence, ClusterVersion version)
+    {
+        lock (_lock)
+        {
+            var run = Find(task, sequence);
+            var stoodForTime = run is not null && IsUnrepeated(task.Value, run.ScheduledMs, sequence);
+            Forget(task, sequence);
+            if (stoodForTime && version.Has(Rule.FailuresRepairNothing)
+                && Between(task, run!.ScheduledMs, run.ScheduledMs) is [.., var (timeMs, earlier)]
+                && Find(task, earlier)!.EndMs > _repaired.EndOf(task, timeMs))
+                _unrepeated[(task.Value, timeMs)] = earlier;
+        }
+    }
+
+    /// <summary>For the switch from 0.5, which could take a failed time for repaired while its task owes it.</summary>
+    public void MarkOwedAsUnrepeated(Func<TaskId, long, bool> isOwed)
+    {
+        lock (_lock)
+        {
+            // The highest number of each time comes last.
+            foreach (var (task, timeMs, sequence) in _byTime.Where(run => isOwed(new(run.Task), run.ScheduledMs)))
+                _unrepeated[(task, timeMs)] = sequence;
+        }
+    }
+
+    /// <summary>A failed run has turned out to be a success, or was sent for a time that had not come.</summary>
     public void Forget(TaskId task, long sequence)
     {
         lock (_lock)

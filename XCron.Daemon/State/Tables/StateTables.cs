@@ -95,6 +95,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Start.Begin(command.NowMs);
         if (Begins(Rule.NotedForgetting))
             Failures.AssumeForgotten(Counters.Read().RunsFailed);
+        if (Begins(Rule.FailuresRepairNothing))
+            Failures.MarkOwedAsUnrepeated((task, timeMs) => Tasks.Find(task)?.Ledger?.Owes(timeMs) == true);
         if (Begins(Rule.AdoptedFollowers))
             Chains.AdoptAll();
         if (Begins(Rule.Journal) && Tasks.Count + Queues.Count + Calendars.Count > 0)
@@ -207,7 +209,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>A run is about to be opened again, so the lists of ended runs drop it.</summary>
     public void Reopen(TaskId task, long sequence)
     {
-        Failures.Forget(task, sequence);
+        Failures.Reopen(task, sequence, Version);
         observers.EndWithdrawn(task, sequence);
     }
 
