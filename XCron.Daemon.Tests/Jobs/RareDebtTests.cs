@@ -131,19 +131,18 @@ internal sealed class RareDebtTests
 
     [Test]
     public async Task A_cancelled_retry_of_a_repetition_does_not_pass_for_a_success_once_it_is_forgotten(
-        [Values(ClusterVersion.V05, ClusterVersion.V06)] ClusterVersion version)
+        [Values(ClusterVersion.V04, ClusterVersion.V06)] ClusterVersion version)
     {
         using var world = Failing(version);
-        await world.DoAsync("setQueue", """{"name": "bank"}""");
-        await world.CreateAsync("job", Every10, $"{Watched}, \"keep_runs\": 2, \"queue\": \"bank\"");
+        await world.CreateAsync("job", Every10, $"{Watched}, \"keep_runs\": 2");
         await world.PassAsync(11);
         await world.OnJobAsync("runTask", $"\"again\": \"{world.Calls[0].RunId}\"");
         await world.PassAsync(1);
         var repetition = $$"""{"run_id": "{{world.Calls[1].RunId}}"}""";
-        await world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
-        await world.DoAsync("retryRun", repetition);
+        await world.PostAsync("retryRun", repetition);
+        await world.SendAndHangAsync();
         await world.DoAsync("cancelRun", repetition);
-        await world.DoAsync("setQueue", """{"name": "bank", "paused": false}""");
+        Assert.That(await world.RowsAsync(), Does.Contain("cancelled"));
         await world.PassAsync(40);
 
         await world.RaiseToAsync(ClusterVersion.V06);

@@ -76,28 +76,6 @@ internal sealed class FailureLogTests
         Assert.That(new TaskAccount(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
     }
 
-    [TestCase(ClusterVersion.V06, false, true)]
-    [TestCase(ClusterVersion.V06, true, false)]
-    [TestCase(ClusterVersion.V05, false, false)]
-    public void A_repetition_that_is_opened_again_leaves_the_first_run_as_it_was(
-        ClusterVersion version, bool wasRepaired, bool staysFailed)
-    {
-        var (log, first) = (new FailureLog(), Failure(1000));
-        var repetition = first with { Sequence = RunSequences.FirstRepetition + 3000, EndMs = 3000 };
-        log.RunEnded(Task, first, version);
-        if (wasRepaired)
-        {
-            var repair = first with { Sequence = RunSequences.FirstRepetition + 2000, EndMs = 2000 };
-            log.RunEnded(Task, repair with { Status = RunStatus.Ok }, version);
-        }
-
-        log.RunEnded(Task, repetition, version);
-
-        log.Reopen(Task.Id, repetition.Sequence, version);
-
-        Assert.That(new TaskAccount(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
-    }
-
     private static FailureLog Fill(ClusterVersion version)
     {
         var log = new FailureLog();

@@ -161,22 +161,7 @@ internal sealed class FailureLog : IFailedRuns
         }
     }
 
-    /// <summary>A failed run is open again. An earlier failure of its time must not look repaired by that.</summary>
-    public void Reopen(TaskId task, long sequence, ClusterVersion version)
-    {
-        lock (_lock)
-        {
-            var run = Find(task, sequence);
-            var stoodForTime = run is not null && IsUnrepeated(task.Value, run.ScheduledMs, sequence);
-            Forget(task, sequence);
-            if (stoodForTime && version.Has(Rule.FailuresRepairNothing)
-                && Between(task, run!.ScheduledMs, run.ScheduledMs) is [.., var (timeMs, earlier)]
-                && Find(task, earlier)!.EndMs > _repaired.EndOf(task, timeMs))
-                _unrepeated[(task.Value, timeMs)] = earlier;
-        }
-    }
-
-    /// <summary>For the switch from 0.5, which could take a failed time for repaired while its task owes it.</summary>
+    /// <summary>For the switch to 0.6. Earlier versions could take a time for repaired that its task owes.</summary>
     public void MarkOwedAsUnrepeated(Func<TaskId, long, bool> isOwed)
     {
         lock (_lock)
@@ -187,7 +172,7 @@ internal sealed class FailureLog : IFailedRuns
         }
     }
 
-    /// <summary>A failed run has turned out to be a success, or was sent for a time that had not come.</summary>
+    /// <summary>A failed run has turned out to be a success, or is open again.</summary>
     public void Forget(TaskId task, long sequence)
     {
         lock (_lock)

@@ -209,7 +209,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>A run is about to be opened again, so the lists of ended runs drop it.</summary>
     public void Reopen(TaskId task, long sequence)
     {
-        Failures.Reopen(task, sequence, Version);
+        Failures.Forget(task, sequence);
         observers.EndWithdrawn(task, sequence);
     }
 
