@@ -250,6 +250,53 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         Assert.That(Sent("job"), until == 35 ? Is.AnyOf("", "40") : Is.Empty);
     }
 
+    [TestCase("retryRun", """{"name": "job", "scheduled_time": "TIME"}""")]
+    [TestCase("retryRun", """{"name": "job", "all": true}""")]
+    [TestCase("runFailed", """{"since": "TIME", "same_id": true}""")]
+    [TestCase("runFailed", """{"since": "TIME"}""")]
+    public async Task The_oldest_time_is_repaired_although_later_ones_fill_the_open_runs(string call, string body)
+    {
+        var times = Enumerable.Range(1, 17).Select(static run => run * 10).ToList();
+        Answer(HttpStatusCode.BadGateway);
+        await _world.CreateAsync("job", Every10, $"{Retry}, \"done_within\": 5");
+        await _world.PassAsync(174);
+        await _world.OnJobAsync("updateTask", "\"in_order\": true");
+        foreach (var seconds in times.Skip(1))
+            await OnTimeAsync("retryRun", "job", seconds);
+        Assert.That(_world.Tasks.FindByName("job")!.Runs, Has.Count.EqualTo(16));
+
+        await _world.PostAsync(call, body.Replace("TIME", At(10), StringComparison.Ordinal));
+
+        using var restored = new JobWorld();
+        restored.Clock.Set(_world.Clock.NowMs);
+        await restored.DoAsync("import?paused=true", await _world.BackupAsync());
+        Assert.That(restored.Tasks.FindByName("job")!.Runs, Has.Count.EqualTo(17));
+        var before = _world.Calls.Count;
+        Answer(HttpStatusCode.OK);
+        await _world.PassAsync(5);
+        Assert.That(_world.Calls.Skip(before).Select(static one => one.Time), Is.EqualTo(times.Select(At)));
+    }
+
+    [Test]
+    public async Task A_step_repairs_its_oldest_time_although_its_waiting_runs_fill_the_open_runs()
+    {
+        _world.Respond = static call => Task.FromResult<HttpStatusCode?>(
+            call.Task == "check" ? HttpStatusCode.BadGateway : HttpStatusCode.OK);
+        await _world.CreateAsync("job", Every10, Nightly);
+        await _world.CreateAsync("check", "@after job", """ "retry": {"max_attempts": 1} """);
+        await _world.PassAsync(11);
+        await _world.DoAsync("pauseTask", """{"name": "check"}""");
+        await _world.PassAsync(160);
+        await _world.DoAsync("updateTask", """{"name": "check", "in_order": true}""");
+        await _world.DoAsync("resumeTask", """{"name": "check"}""");
+        Answer(HttpStatusCode.OK);
+
+        await OnTimeAsync("retryRun", "check", 10);
+        await _world.PassAsync(8);
+
+        Assert.That(Sent("check"), Is.EqualTo($"10 {Sent("job")}"));
+    }
+
     [Test]
     public async Task A_corrected_clock_sends_no_forgotten_or_dismissed_time()
     {

@@ -142,7 +142,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>The cluster stores when it began, and whether the loss of an earlier one is settled.</summary>
     public static Rule KnownStart => new(ClusterVersion.V06);
 
-    /// <summary>A run that fails or is opened again does not count as the repair of another run of its time.</summary>
+    /// <summary>A run that fails does not count as the repair of a failed run with a higher number.</summary>
     public static Rule FailuresRepairNothing => new(ClusterVersion.V06);
 
     /// <summary>A chain can have a backfill, a pause can have an end, and a dismissal can start followers.</summary>
@@ -163,9 +163,12 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A run that repeats a success has a mark that says so.</summary>
     public static Rule MarkedRepetitions => new(ClusterVersion.V06);
 
-    /// <summary>A dismissal outlasts a day off, the end of a schedule, a new one, and a switch to only_latest.</summary>
+    /// <summary>A dismissal outlasts a day off, an ended or new schedule, and a switch to only_latest.</summary>
     public static Rule LastingDismissals => new(ClusterVersion.V06);
 
     /// <summary>A run by hand never takes the next or the queued due time, whatever its proposer has seen.</summary>
     public static Rule ReservedDueTimes => new(ClusterVersion.V06);
+
+    /// <summary>In order, the oldest time can be repaired even if later ones fill the open runs.</summary>
+    public static Rule SpareRoom => new(ClusterVersion.V06);
 }

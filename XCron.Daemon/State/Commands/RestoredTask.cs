@@ -135,7 +135,9 @@ internal static class RestoredTask
 
     private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs)
     {
-        var most = Array.Exists(runs, static run => run.AfterRun.Length > 0) ? OpenRuns.MostOfFollower : OpenRuns.Most;
+        var most = Array.Exists(runs, static run => run.AfterRun.Length > 0)
+            ? OpenRuns.MostOfFollower
+            : OpenRuns.MostInOrder;
         var ofBackfill = runs.Count(static run => ((RunMarks)run.Marks).HasFlag(RunMarks.Backfill));
         if (ofBackfill > 1)
             return $"open_runs has {ofBackfill} runs of a backfill; must be at most 1";

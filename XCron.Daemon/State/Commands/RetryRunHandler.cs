@@ -40,7 +40,8 @@ internal static class RetryRunHandler
             if (record.Backfill?.StoppedRun?.Sequence != ended.Sequence
                 && Backfills.HasYetToDo(record, ended.ScheduledMs, tables))
                 return new ApplyResult(ResultCode.InBackfill);
-            if (record.Runs.Count >= OpenRuns.Most)
+            if (record.Runs.Count >= OpenRuns.Most
+                && !OrderRules.HasSpareRoom(record, ended.ScheduledMs, tables.Version))
                 return new ApplyResult(ResultCode.TooManyRuns);
             tables.Reopen(record.Id, ended.Sequence);
             tables.Change(record, ReopenRules.Reopen(record, ended, command.NowMs, tables.Version));

@@ -98,7 +98,7 @@ internal static class RunTaskHandler
             || record.Runs.FindNotBegun(record.Phase == TaskPhase.Paused) is not null;
         if (isGoingOn && !mayOverlap && !command.Waits)
             return new ApplyResult(ResultCode.RunGoingOn);
-        if (record.Runs.Count >= OpenRuns.Most)
+        if (record.Runs.Count >= OpenRuns.Most && !OrderRules.HasSpareRoom(record, scheduledMs, tables.Version))
             return new ApplyResult(ResultCode.TooManyRuns);
 
         // With the id of its time, a run with its own body could come back with the task's body once it is forgotten.

@@ -1,3 +1,4 @@
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -45,6 +46,16 @@ internal static class OrderRules
         task.Ordering.RetriesUntilDone(run)
         && (run.IsHeldBy(task.Phase == TaskPhase.Paused) || run is { RetryAtMs: not 0, State: not RunState.NotBegun }
             || (version.Has(Rule.RetriesTakeNewBodies) && HasFormerBody(task, run)));
+
+    /// <summary>
+    /// Whether a time can get a run although <see cref="OpenRuns.Most"/> are open. That holds for the oldest debt,
+    /// because the others wait for it and would never make room.
+    /// </summary>
+    public static bool HasSpareRoom(TaskRecord task, long timeMs, ClusterVersion version) =>
+        version.Has(Rule.SpareRoom) && task.Ordering.WaitsForEarlierTimes
+        && task.Ledger?.Owes(timeMs) == true && new TaskAccount(task).FirstUnsettledMs == timeMs
+        && task.Runs.Count < OpenRuns.MostOfFollower
+        && task.Runs.Count(static run => run.AfterRun.Length == 0) < OpenRuns.MostInOrder;
 
     public static TaskRecord Hasten(
         TaskRecord task, OpenRun run, long nowMs, ClusterVersion version) => task.WithRun(run with

@@ -11,6 +11,9 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     /// <summary>The highest number of open runs of a task. Further due times wait until one of them ends.</summary>
     public const int Most = 16;
 
+    /// <summary>In order, there is one more place for the time that all the others wait for.</summary>
+    public const int MostInOrder = Most + 1;
+
     /// <summary>How many runs of a follower can wait while it is paused or busy.</summary>
     public const int MaxWaiting = 16;
 

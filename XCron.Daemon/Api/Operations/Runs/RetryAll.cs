@@ -25,7 +25,8 @@ internal sealed class RetryAll(StateAccess state, MemoryBudget budget, TaskAccou
             .Select(account.At).Where(IsWanted).ToLookup(IsInDoubt);
         var wanted = new Queue<TimeAccount>(times[false]);
         var (started, room) = (0, OpenRuns.Most - task.Runs.Count);
-        while (wanted.TryPeek(out var time) && (time.Latest is { IsOpen: true } || room-- > 0))
+        while (wanted.TryPeek(out var time) && (time.Latest is { IsOpen: true } || room-- > 0
+            || OrderRules.HasSpareRoom(task, time.ScheduledMs, state.Tasks.Version)))
         {
             // The memory that is counted for a task includes only its first open run.
             var error =

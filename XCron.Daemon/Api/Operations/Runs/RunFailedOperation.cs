@@ -2,6 +2,7 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -114,9 +115,12 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
             }
 
             // A run that waits is judged again only when it has room.
-            if ((room > 0 || !tally.HasWaited) && !IsWanted(account, run, filter, tally))
+            var hasRoom = room > 0 || (account is not null && run.Ended is { } ended
+                && OrderRules.HasSpareRoom(account.Task, ended.ScheduledMs, state.Tasks.Version));
+            if ((hasRoom || !tally.HasWaited) && !IsWanted(account, run, filter, tally))
                 continue;
-            if (room-- <= 0)
+            room--;
+            if (!hasRoom)
                 tally.Wait(run);
             else if (filter.KeepsIds)
                 yield return (run, commands.Retry(account!, run.Ended!.Sequence, run.Ended.Attempt));
