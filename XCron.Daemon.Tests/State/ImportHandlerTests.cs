@@ -11,7 +11,7 @@ namespace XCron.Daemon.Tests.State;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class ImportHandlerTests
 {
-    private readonly StateFixture _fixture = new();
+    private StateFixture _fixture = new();
 
     [Test]
     public async Task An_imported_task_is_there_with_its_schedule_and_counts_and_in_every_table()
@@ -117,9 +117,11 @@ internal sealed class ImportHandlerTests
         Assert.That(_fixture.State.Ownership.Live.Single().Recalled, Is.Zero);
     }
 
-    [Test]
-    public void Open_runs_that_no_task_has_are_refused()
+    [TestCase(ClusterVersion.V05, 17)]
+    [TestCase(ClusterVersion.V06, 18)]
+    public void Open_runs_that_no_task_has_are_refused(ClusterVersion version, int tooMany)
     {
+        _fixture = new(version);
         var run = new ImportRun { Sequence = 5, ScheduledMs = 900, Attempt = 1 };
         ImportRun Other(Action<ImportRun> change)
         {
@@ -128,11 +130,11 @@ internal sealed class ImportHandlerTests
             return other;
         }
 
-        var seventeen = Enumerable.Range(1, 17).Select(number => Other(other => other.Sequence = number));
+        var many = Enumerable.Range(1, tooMany).Select(number => Other(other => other.Sequence = number));
         ImportRun[][] wrong =
         [
             [Other(other => other.Sequence = 0)],
-            [Other(other => other.Sequence = 18)],
+            [Other(other => other.Sequence = tooMany + 1)],
             [run, run],
             [Other(other => other.ScheduledMs = 0)],
             [Other(other => other.Attempt = 0)],
@@ -140,19 +142,19 @@ internal sealed class ImportHandlerTests
             [Other(other => other.RetryAtMs = -1)],
             [Other(other => other.Failures = 2)],
             [Other(other => other.ByHand = true)],
-            [.. seventeen],
+            [.. many],
         ];
 
         var codes = Import(
         [
-            .. wrong.Select((runs, place) => Task(place + 1, "") with { RunSequence = 17, OpenRuns = runs }),
+            .. wrong.Select((runs, place) => Task(place + 1, "") with { RunSequence = tooMany, OpenRuns = runs }),
             Task(30, "") with { OpenRuns = [Other(other => other.RetryAtMs = 9)], QueuedDueMs = 9 },
             Task(31, "") with { NextDueMs = 0, QueuedDueMs = -1 },
         ]);
 
         Assert.That(codes, Has.Count.EqualTo(wrong.Length + 2).And.All.EqualTo(ResultCode.Invalid));
         Assert.That(
-            Import(Task(32, "") with { RunSequence = 17, OpenRuns = [.. seventeen.Skip(1)], NextDueMs = 0 }),
+            Import(Task(32, "") with { RunSequence = tooMany, OpenRuns = [.. many.Skip(1)], NextDueMs = 0 }),
             Is.EqualTo([ResultCode.Ok]));
     }
 

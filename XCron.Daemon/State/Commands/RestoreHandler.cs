@@ -59,7 +59,8 @@ internal static class RestoreHandler
     {
         var id = new TaskId(task.TaskId);
         var isReadable = task.Definition.View.TryRead(out var type, out var name, out _);
-        if (task.TaskId <= 0 || !isReadable || type == TaskType.Unspecified || RestoredTask.Refusal(task) is not null)
+        if (task.TaskId <= 0 || !isReadable || type == TaskType.Unspecified
+            || RestoredTask.Refusal(task, tables.Version) is not null)
             return ResultCode.Invalid;
 
         // As with a create, a newer version would accept it.

@@ -50,7 +50,7 @@ internal static class RestoredTask
     }
 
     /// <summary>Says in the words of a line why no task can have this state, or returns null.</summary>
-    public static string? Refusal(TaskRecordMessage task)
+    public static string? Refusal(TaskRecordMessage task, ClusterVersion version)
     {
         if (task.NextDueMs < 0 || task.QueuedDueMs < 0 || task.NextDelayMs is < 0 or > int.MaxValue)
             return "the task has a time that no task has";
@@ -66,7 +66,7 @@ internal static class RestoredTask
             return $"taken_times must be sorted, must not overlap, and must be at most {TakenTimes.MaxRanges}";
         return (task.Ledger is null ? null : RefuseDebts(task.Ledger)) ?? RefuseOwnBodies(task)
             ?? (task.Backfill is null ? null : BackfillState.Refusal(task.Backfill))
-            ?? (task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task)));
+            ?? (task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task), version));
     }
 
     /// <summary>No process of this cluster has its attempts, so the task's owner claims them again.</summary>
@@ -133,11 +133,11 @@ internal static class RestoredTask
         static bool HasOwnBody(int marks) => ((RunMarks)marks).HasFlag(RunMarks.OwnBody);
     }
 
-    private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs)
+    private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs, ClusterVersion version)
     {
-        var most = Array.Exists(runs, static run => run.AfterRun.Length > 0)
-            ? OpenRuns.MostOfFollower
-            : OpenRuns.MostInOrder;
+        var most = Array.Exists(runs, static run => run.AfterRun.Length > 0) ? OpenRuns.MostOfFollower
+            : version.Has(Rule.SpareRoom) ? OpenRuns.MostInOrder
+            : OpenRuns.Most;
         var ofBackfill = runs.Count(static run => ((RunMarks)run.Marks).HasFlag(RunMarks.Backfill));
         if (ofBackfill > 1)
             return $"open_runs has {ofBackfill} runs of a backfill; must be at most 1";

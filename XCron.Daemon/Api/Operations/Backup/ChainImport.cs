@@ -143,7 +143,9 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             RestoredTask.Hold(message, Pause!);
         unit?.Add(replaced, task);
         command.Items.Add(new RestoreItem { Task = message });
-        return RestoredTask.Refusal(message) is { } why ? CannotReplace(line, $"with the runs of both, {why}") : null;
+        return RestoredTask.Refusal(message, state.Tasks.Version) is { } why
+            ? CannotReplace(line, $"with the runs of both, {why}")
+            : null;
     }
 
     private void Expect(Restore command, TaskRecord task, bool isReplaced)

@@ -259,7 +259,8 @@ internal sealed class FileImport(
     {
         ClusterVersions.Newest => false,
         ClusterVersion.V02 => isInChain || !LinesOf02.Include(item),
-        var version => !version.Knows(TaskCommands.EncodeRestore(new Restore { Items = { item } })),
+        var version => !version.Knows(TaskCommands.EncodeRestore(new Restore { Items = { item } }))
+            || (item.Task is { } task && RestoredTask.Refusal(task, version) is not null),
     };
 
     /// <summary>Afterwards this node knows the version of the cluster, even if it was behind.</summary>

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
@@ -139,7 +140,7 @@ internal sealed class TaskLineKind : ILineKind
             return LineContent.Of(ApiError.BadRequest("debts is given, but ledger is not"));
 
         read.Pack();
-        if (RestoredTask.Refusal(read.Record) is { } refusal)
+        if (RestoredTask.Refusal(read.Record, ClusterVersions.Newest) is { } refusal)
             return LineContent.Of(ApiError.BadRequest(refusal));
         return LineDefinition.Read(read, context);
     }
