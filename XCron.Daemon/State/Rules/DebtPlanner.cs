@@ -71,9 +71,8 @@ internal static class DebtPlanner
     }
 
     /// <summary>
-    /// Like <see cref="Name"/>, for a command that skips times. It also names the dismissed times with which the skip
-    /// begins. They become no debts here, but the followers must hear of them, and a ledger does not list those of
-    /// an until.
+    /// Like <see cref="Name"/>, but also names the dismissed times at the start of a skip. The task does not owe them,
+    /// but its followers may. The ledger does not list each time that an until has dismissed.
     /// </summary>
     /// <param name="task">Any task.</param>
     /// <param name="due">Its due times.</param>

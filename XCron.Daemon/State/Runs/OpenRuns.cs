@@ -8,7 +8,7 @@ namespace XCron.Daemon.State.Runs;
 /// </summary>
 internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 {
-    /// <summary>The highest number of open runs of a task. Further due times wait until one of them ends.</summary>
+    /// <summary>The usual limit of open runs of a task. Further due times wait until one of them ends.</summary>
     public const int Most = 16;
 
     /// <summary>In order, there is one more place for the time that all the others wait for.</summary>

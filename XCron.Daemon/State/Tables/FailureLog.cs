@@ -161,7 +161,7 @@ internal sealed class FailureLog : IFailedRuns
         }
     }
 
-    /// <summary>For the switch to 0.6. Earlier versions could take a time for repaired that its task owes.</summary>
+    /// <summary>For the switch to 0.6. Earlier versions could mark a time as repaired while it was owed.</summary>
     public void MarkOwedAsUnrepeated(Func<TaskId, long, bool> isOwed)
     {
         lock (_lock)
