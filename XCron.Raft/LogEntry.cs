@@ -5,7 +5,10 @@ namespace XCron.Raft;
 /// <summary>What an entry of the log is for.</summary>
 public enum EntryKind : byte
 {
-    /// <summary>The empty first entry of a new leader (Raft §8), by which it learns what is committed.</summary>
+    /// <summary>
+    /// An entry of the leader itself, which no state machine sees. By the first one, a new leader learns what is
+    /// committed (Raft §8).
+    /// </summary>
     NoOp = 0,
 
     /// <summary>A command of the application, for its <see cref="IStateMachine"/>.</summary>
@@ -76,4 +79,7 @@ internal sealed record SnapshotMark(LogIndex Index, Term Term, Membership Member
 {
     /// <summary>The newest proposal of each node up to there, in the order of the nodes.</summary>
     public ImmutableArray<ProposalId> Proposals { get; init; } = [];
+
+    /// <summary>The latest leaderships up to there. Empty if a version before 0.7 wrote the snapshot.</summary>
+    public Lineage Lineage { get; init; } = Lineage.Empty;
 }

@@ -137,7 +137,7 @@ public sealed class RaftOptions
     /// </summary>
     public int Seed { get; init; } = Guid.NewGuid().GetHashCode();
 
-    /// <summary>Tells the proposals of two copies of a directory apart. Only a simulation sets it.</summary>
+    /// <summary>Tells apart what two copies of a directory propose and append. Only a simulation sets it.</summary>
     internal int ProcessBits { get; init; } = Guid.NewGuid().GetHashCode();
 
     /// <summary>

@@ -47,6 +47,9 @@ public sealed record RaftStatus
     /// <summary>The newest membership that is known to be committed, and its index.</summary>
     internal (LogIndex Index, Membership Membership) LastCommitted { get; init; }
 
+    /// <inheritdoc cref="Core.RaftCore.ConflictingCandidate"/>
+    internal NodeId ConflictingCandidate { get; init; }
+
     /// <summary>The size of the log on disk, in bytes.</summary>
     public required long LogBytes { get; init; }
 

@@ -17,7 +17,7 @@ internal sealed class SnapshotTriggerTests
     private long _applied;
 
     public SnapshotTriggerTests() =>
-        _trigger = new SnapshotTrigger(LogBytes, (Make.Cluster(1), Make.At(1)), [], (_, _) => _taken++);
+        _trigger = new SnapshotTrigger(LogBytes, (Make.Cluster(1), Make.At(1)), null, (_, _) => _taken++);
 
     [Test]
     public void One_is_due_each_time_the_log_has_grown_by_so_much()

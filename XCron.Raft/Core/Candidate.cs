@@ -6,6 +6,9 @@ namespace XCron.Raft.Core;
 /// </summary>
 internal sealed class Candidate : Role
 {
+    // A request for a vote must stay small, so that it also crosses a link that loses large packets.
+    private const int MaxLeaderships = 16;
+
     private readonly RaftCore _core;
     private readonly bool _isPreVote;
     private readonly bool _isTransfer;
@@ -43,6 +46,7 @@ internal sealed class Candidate : Role
                 PreVote = _isPreVote,
                 LastIndex = _core.Log.LastIndex,
                 LastTerm = _core.Log.View.LastTerm,
+                Lineage = _core.Log.View.Lineage.Last(MaxLeaderships),
                 Transfer = _isTransfer,
             };
             if (_isPreVote)

@@ -8,6 +8,9 @@ internal sealed record CoreOptions
     /// <summary>This process. Null if it does not know its address.</summary>
     public Origin? Origin { get; init; }
 
+    /// <summary>Draws the id of a leadership. The default gives none, like a node before 0.7.</summary>
+    public Func<ulong> NewLeadershipId { get; init; } = static () => 0;
+
     /// <summary>
     /// The shortest silence before a campaign. Each wait is random, from this value to twice this value.
     /// </summary>

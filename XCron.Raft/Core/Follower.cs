@@ -156,7 +156,7 @@ internal sealed class Follower(RaftCore core) : Role
         var (log, match, term) = (core.Log, heartbeat.Match, heartbeat.MatchTerm);
         var hasTerm = term > default(Term);
         if (hasTerm)
-            log.RequireAgreement(match, term);
+            log.Agreement.Require(match, term, heartbeat.MatchLeadership);
         var isMissing = match > log.LastIndex || (hasTerm && match > log.Commit && !log.View.Matches(match, term));
         return isMissing ? throw LogDamagedException.OfOutdatedLog(match) : match;
     }
@@ -164,7 +164,7 @@ internal sealed class Follower(RaftCore core) : Role
     private void Append(Message.AppendRequest append)
     {
         var log = core.Log;
-        log.RequireAgreement(append.PrevIndex, append.PrevTerm);
+        log.Agreement.Require(append.PrevIndex, append.PrevTerm, append.PrevLeadership);
         if (append.Entries.Length > 0 && !log.HasRoom)
             return; // the leader hears of it with the next heartbeat and sends it again when there is room
 
@@ -185,8 +185,8 @@ internal sealed class Follower(RaftCore core) : Role
 
         foreach (var entry in append.Entries)
         {
-            if (entry.Index <= log.Commit)
-                log.RequireAgreement(entry.Index, entry.Term);
+            if (entry.Index <= log.Commit || entry.Kind == EntryKind.NoOp)
+                log.Agreement.Require(entry.Index, entry.Term, NoOps.LeadershipOf(entry));
             if (entry.Index <= log.View.Base || log.View.Matches(entry.Index, entry.Term))
                 continue;
 
@@ -230,7 +230,7 @@ internal sealed class Follower(RaftCore core) : Role
 
     private void Consider(Message.SnapshotOffer offer)
     {
-        core.Log.RequireAgreement(offer.Index, offer.EntryTerm);
+        core.Log.Agreement.Require(offer.Index, offer.EntryTerm, offer.Lineage);
 
         // The entries in a leader's snapshot are committed. If the log has the last of them, there is nothing to load.
         if (core.Log.View.Matches(offer.Index, offer.EntryTerm))

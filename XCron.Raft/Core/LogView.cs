@@ -15,8 +15,9 @@ internal sealed class LogView
         _cachedBytes = cachedBytes;
         var snapshot = recovered.Snapshot;
         _terms = TermRuns.StartingAt(snapshot?.Index ?? LogIndex.Zero, snapshot?.Term ?? default);
+        Lineage = Lineage.Of(snapshot);
         foreach (var landmark in recovered.Landmarks)
-            _terms = _terms.Append(landmark.Index, landmark.Term);
+            (_terms, Lineage) = (_terms.Append(landmark.Index, landmark.Term), Lineage.Append(landmark));
         _entries.Clear(recovered.Applied.Next);
         foreach (var entry in recovered.Entries)
             Append(entry);
@@ -30,6 +31,8 @@ internal sealed class LogView
     public LogIndex LastIndex => _entries.First + (_entries.Count - 1);
 
     public Term LastTerm => _terms.LastTerm;
+
+    public Lineage Lineage { get; private set; }
 
     public Term TermAt(LogIndex index) => _terms.At(index);
 
@@ -48,14 +51,15 @@ internal sealed class LogView
     public void Append(LogEntry entry)
     {
         _entries.Add(entry);
-        _terms = _terms.Append(entry.Index, entry.Term);
+        if (entry.Term != LastTerm)
+            (_terms, Lineage) = (_terms.Append(entry.Index, entry.Term), Lineage.Append(entry));
     }
 
     public void TruncateFrom(LogIndex index)
     {
         while (_entries.Count > 0 && LastIndex >= index)
             _entries.RemoveLast();
-        _terms = _terms.EndingAt(index.Previous);
+        (_terms, Lineage) = (_terms.EndingAt(index.Previous), Lineage.EndingAt(index.Previous));
     }
 
     /// <summary>Returns at least one entry from an index on, up to the limits. The entries must be in memory.</summary>
@@ -98,7 +102,7 @@ internal sealed class LogView
     /// <summary>The log is empty and continues after the snapshot.</summary>
     public void Reset(SnapshotMark mark)
     {
-        _terms = TermRuns.StartingAt(mark.Index, mark.Term);
+        (_terms, Lineage) = (TermRuns.StartingAt(mark.Index, mark.Term), Lineage.Of(mark));
         _entries.Clear(mark.Index.Next);
     }
 }

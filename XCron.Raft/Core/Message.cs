@@ -40,6 +40,9 @@ internal abstract record Message
 
         public required Term LastTerm { get; init; }
 
+        /// <summary>The last few leaderships of its log.</summary>
+        public Lineage Lineage { get; init; } = Lineage.Empty;
+
         /// <summary>
         /// The leader asked for this campaign, so the others must not ignore it to protect that leader.
         /// </summary>
@@ -62,6 +65,9 @@ internal abstract record Message
         public required LogIndex PrevIndex { get; init; }
 
         public required Term PrevTerm { get; init; }
+
+        /// <summary>The id of the leadership of PrevTerm, or 0.</summary>
+        public ulong PrevLeadership { get; init; }
 
         public required LogIndex Commit { get; init; }
 
@@ -121,6 +127,9 @@ internal abstract record Message
 
         /// <summary>The term of that entry. 0 from a leader before 0.6.</summary>
         public Term MatchTerm { get; init; }
+
+        /// <summary>The id of the leadership of that term, or 0.</summary>
+        public ulong MatchLeadership { get; init; }
 
         /// <summary>The address of the process that has acknowledged that entry, or null if it is not known.</summary>
         public string? Receiver { get; init; }
@@ -186,6 +195,9 @@ internal abstract record Message
         public required LogIndex Index { get; init; }
 
         public required Term EntryTerm { get; init; }
+
+        /// <summary>The leaderships within the snapshot.</summary>
+        public Lineage Lineage { get; init; } = Lineage.Empty;
     }
 
     /// <summary>

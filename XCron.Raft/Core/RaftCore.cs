@@ -85,6 +85,9 @@ internal sealed class RaftCore
     /// <summary>The voters that look for a leader, and have connections to and from this node.</summary>
     public NodeId[] Leaderless { get; set; } = [];
 
+    /// <summary>A candidate that this node has refused in this term because it has another history, or none.</summary>
+    public NodeId ConflictingCandidate => _voting.Conflict.Term == Term ? _voting.Conflict.Candidate : NodeId.None;
+
     /// <summary>When to call <see cref="Tick"/> next if there is no other input.</summary>
     public long NextDeadlineMs => Role.DeadlineMs;
 
@@ -318,7 +321,7 @@ internal sealed class RaftCore
         ChangeRole(leader, Self);
 
         // Raft §8: a new leader appends an entry of its own term to learn which entries are committed.
-        leader.Append(EntryKind.NoOp, default);
+        leader.Append(EntryKind.NoOp, NoOps.OfLeadership(Options.NewLeadershipId()));
     }
 
     private void ChangeRole(Role next, NodeId leader)

@@ -43,6 +43,8 @@ internal sealed class ReplicaLog
 
     public LogView View => _view;
 
+    public Agreement Agreement => new(_view, Commit);
+
     public LogIndex LastIndex => _view.LastIndex;
 
     public LogIndex Durable => _durability.Index;
@@ -107,23 +109,6 @@ internal sealed class ReplicaLog
 
     /// <summary>The process of this node's newest committed proposal, or 0.</summary>
     public long CommittedProcessOf(NodeId node) => _proposals.Of(node).Process;
-
-    /// <summary>
-    /// Checks that a leader's log with this entry can contain all that is committed here. It always does (Raft §5.4),
-    /// unless some directories were replaced by older copies. Terms never fall along a log, so the check also works for
-    /// entries that this log does not have.
-    /// </summary>
-    /// <exception cref="LogDivergedException">It cannot.</exception>
-    public void RequireAgreement(LogIndex index, Term term)
-    {
-        var known = LogIndex.Max(_view.Base, LogIndex.Min(index, Commit));
-        var own = _view.TermAt(known);
-        if (index < known ? term > own : index > known ? term < own : term != own)
-        {
-            throw new LogDivergedException(
-                $"It has committed entry {known} of term {own}, but the leader has entry {index} of term {term}.");
-        }
-    }
 
     /// <summary>The newest proposals in the whole log, including uncommitted entries.</summary>
     public DuplicateFilter AllProposals()
@@ -205,6 +190,7 @@ internal sealed class ReplicaLog
         if (mark.Index <= Applied)
             return false;
 
+        Agreement.Require(mark.Index, mark.Term, mark.Lineage);
         Snapshot = mark;
         if (_view.Matches(mark.Index, mark.Term))
         {
@@ -216,7 +202,6 @@ internal sealed class ReplicaLog
             return true;
         }
 
-        RequireAgreement(mark.Index, mark.Term);
         Invariant.Require(mark.Index > Commit, "what is committed is never dropped for a snapshot");
         _view.Reset(mark);
         _configurations.Reset(mark);

@@ -90,6 +90,7 @@ internal sealed class Replication(RaftCore core)
         core.Outbox.Send(new Message.SnapshotOffer
         {
             From = core.Self, To = peer.Id, Term = core.Term, Index = snapshot.Index, EntryTerm = snapshot.Term,
+            Lineage = snapshot.Lineage,
         });
     }
 
@@ -147,13 +148,15 @@ internal sealed class Replication(RaftCore core)
     private void Send(PeerProgress peer, LogIndex first, LogEntry[] entries)
     {
         var prev = first.Previous;
+        var prevTerm = core.Log.View.TermAt(prev);
         core.Outbox.Send(new Message.AppendRequest
         {
             From = core.Self,
             To = peer.Id,
             Term = core.Term,
             PrevIndex = prev,
-            PrevTerm = core.Log.View.TermAt(prev),
+            PrevTerm = prevTerm,
+            PrevLeadership = core.Log.View.Lineage.IdOf(prevTerm),
             Commit = core.Log.Commit,
             Entries = entries,
         });
@@ -189,6 +192,7 @@ internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilt
         // A peer that is behind the start of the log gets a snapshot, and needs no commit index until then.
         var view = core.Log.View;
         var isKnown = peer.Match >= view.Base;
+        var matchTerm = isKnown ? view.TermAt(peer.Match) : default;
         peer.CommitSent = core.Log.Commit;
         core.Outbox.Send(new Message.Heartbeat
         {
@@ -197,7 +201,8 @@ internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilt
             Term = core.Term,
             Commit = core.Log.Commit,
             Match = isKnown ? peer.Match : LogIndex.Zero,
-            MatchTerm = isKnown ? view.TermAt(peer.Match) : default,
+            MatchTerm = matchTerm,
+            MatchLeadership = view.Lineage.IdOf(matchTerm),
             Receiver = peer.Origin?.Address,
             Round = rounds.Round,
             Proposal = proposals.Of(peer.Id),

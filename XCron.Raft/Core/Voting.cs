@@ -6,10 +6,13 @@ internal sealed class Voting(RaftCore core)
     // The address of the process that got the last vote. A copy of that node must not get the same vote again.
     private string? _votedAt;
 
+    /// <summary>The last candidate that was refused because it has another history, and the term of that.</summary>
+    public (NodeId Candidate, Term Term) Conflict { get; private set; }
+
     /// <summary>A PreVote is not binding. Nothing is written, and no timer is restarted.</summary>
     public void AnswerPreVote(Message.VoteRequest request, long nowMs)
     {
-        var granted = request.Term > core.Term && !IsLeaderFresh(nowMs) && IsUpToDate(request);
+        var granted = request.Term > core.Term && !IsLeaderFresh(nowMs) && MayLead(request);
 
         // A refusal contains this node's term. A candidate with an old term has to learn it, or nobody could ever win
         // (etcd 8243).
@@ -42,7 +45,7 @@ internal sealed class Voting(RaftCore core)
         var isFree = core.Vote == NodeId.None
             ? core.Leader == NodeId.None
             : core.Vote == request.From && _votedAt == address;
-        var granted = isFree && IsUpToDate(request);
+        var granted = isFree && MayLead(request);
         if (granted)
         {
             // A node that votes for another one stops asking for votes itself.
@@ -63,6 +66,18 @@ internal sealed class Voting(RaftCore core)
 
     private bool IsLeaderFresh(long nowMs) =>
         core.Role.Kind == RaftRole.Leader || core.Clock.IsLeaderFresh(nowMs);
+
+    /// <summary>As the leader, a candidate with another history would stop this node, and all that are like it.</summary>
+    private bool MayLead(Message.VoteRequest request)
+    {
+        if (!IsUpToDate(request))
+            return false;
+        if (core.Log.Agreement.Conflict(request.LastIndex, request.LastTerm, request.Lineage) is null)
+            return true;
+
+        Conflict = (request.From, core.Term);
+        return false;
+    }
 
     private bool IsUpToDate(Message.VoteRequest request)
     {

@@ -62,6 +62,7 @@ internal sealed class AppendBatch
             {
                 PrevIndex = First.PrevIndex.Value,
                 PrevTerm = First.PrevTerm.Value,
+                PrevLeadership = First.PrevLeadership,
                 Commit = Last.Commit.Value,
                 Entries = UnsafeByteOperations.UnsafeWrap(block.AsMemory(0, _bytes)),
             },

@@ -32,6 +32,7 @@ internal static class WireCodec
                     Commit = heartbeat.Commit.Value,
                     Match = heartbeat.Match.Value,
                     MatchTerm = heartbeat.MatchTerm.Value,
+                    MatchLeadership = heartbeat.MatchLeadership,
                     Receiver = heartbeat.Receiver ?? "",
                     Round = heartbeat.Round,
                     Process = heartbeat.Proposal.Process,
@@ -60,6 +61,7 @@ internal static class WireCodec
                     PreVote = request.PreVote,
                     LastIndex = request.LastIndex.Value,
                     LastTerm = request.LastTerm.Value,
+                    Lineage = { Encode(request.Lineage) },
                     Transfer = request.Transfer,
                 };
                 break;
@@ -102,8 +104,10 @@ internal static class WireCodec
                 };
                 break;
             case Message.SnapshotOffer offer:
-                envelope.SnapshotOffer =
-                    new SnapshotOffer { Index = offer.Index.Value, EntryTerm = offer.EntryTerm.Value };
+                envelope.SnapshotOffer = new SnapshotOffer
+                {
+                    Index = offer.Index.Value, EntryTerm = offer.EntryTerm.Value, Lineage = { Encode(offer.Lineage) },
+                };
                 break;
             case Message.TimeoutNow order:
                 envelope.TimeoutNow = new TimeoutNow { LastIndex = order.LastIndex.Value };
@@ -148,6 +152,7 @@ internal static class WireCodec
                     Commit = new LogIndex(body.Commit),
                     Match = new LogIndex(body.Match),
                     MatchTerm = new Term(body.MatchTerm),
+                    MatchLeadership = body.MatchLeadership,
                     Receiver = NullIfEmpty(body.Receiver),
                     Round = body.Round,
                     Proposal = new ProposalId(to, body.Process, body.Proposal),
@@ -178,6 +183,7 @@ internal static class WireCodec
                     PreVote = body.PreVote,
                     LastIndex = new LogIndex(body.LastIndex),
                     LastTerm = new Term(body.LastTerm),
+                    Lineage = LineageOf(body.Lineage),
                     Transfer = body.Transfer,
                 },
             Envelope.BodyOneofCase.VoteResponse when envelope.VoteResponse is var body =>
@@ -231,6 +237,7 @@ internal static class WireCodec
                     Term = term,
                     Index = new LogIndex(body.Index),
                     EntryTerm = new Term(body.EntryTerm),
+                    Lineage = LineageOf(body.Lineage),
                 },
             Envelope.BodyOneofCase.TimeoutNow =>
                 new Message.TimeoutNow
@@ -254,10 +261,18 @@ internal static class WireCodec
             Term = term,
             PrevIndex = prevIndex,
             PrevTerm = new Term(request.PrevTerm),
+            PrevLeadership = request.PrevLeadership,
             Commit = new LogIndex(request.Commit),
             Entries = entries,
         };
     }
+
+    private static IEnumerable<Leadership> Encode(Lineage lineage) => lineage.Starts.Select(
+        static start => new Leadership { Index = start.Index.Value, Term = start.Term.Value, Id = start.Id });
+
+    private static Lineage LineageOf(RepeatedField<Leadership> starts) => starts.Count == 0
+        ? Lineage.Empty
+        : new([.. starts.Select(static start => new LeadershipStart(new(start.Index), new(start.Term), start.Id))]);
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 

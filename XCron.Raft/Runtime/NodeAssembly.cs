@@ -70,7 +70,7 @@ internal sealed class NodeAssembly : IRaftTransportHost
         var start = snapshot is null
             ? (initial, initial.Find(self) is null ? LogIndex.Zero : new LogIndex(1))
             : (snapshot.Membership, snapshot.MembershipIndex);
-        var trigger = new SnapshotTrigger(options.SnapshotLogBytes, start, snapshot?.Proposals ?? [], keeper.Write);
+        var trigger = new SnapshotTrigger(options.SnapshotLogBytes, start, snapshot, keeper.Write);
         var applier = new Applier(
             stateMachine,
             outcomes,
@@ -179,6 +179,7 @@ internal sealed class NodeAssembly : IRaftTransportHost
     private static CoreOptions CoreOptionsOf(NodeId self, RaftOptions options, IStateMachine stateMachine) => new()
     {
         Self = self,
+        NewLeadershipId = () => NewLeadershipId(options),
         AppliesOnlyDurable = stateMachine is IPersistentStateMachine,
         ElectionTimeoutMs = (long)options.ElectionTimeout.TotalMilliseconds,
         HeartbeatIntervalMs = (long)options.HeartbeatInterval.TotalMilliseconds,
@@ -187,6 +188,13 @@ internal sealed class NodeAssembly : IRaftTransportHost
         MaxEntryBytes = options.MaxEntryBytes,
         CachedLogBytes = options.CachedLogBytes,
     };
+
+    /// <summary>
+    /// Differs between processes by their random bits. The time is for a machine that goes back together with its
+    /// memory, and so repeats every random number.
+    /// </summary>
+    private static ulong NewLeadershipId(RaftOptions options) =>
+        (((ulong)(uint)options.ProcessBits << 32) ^ (ulong)options.TimeProvider.GetUtcNow().UtcTicks) | 1;
 
     /// <summary>
     /// The newest undamaged snapshot. If a newer one is damaged, nothing is lost as long as the log continues from the

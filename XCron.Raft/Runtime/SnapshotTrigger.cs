@@ -20,6 +20,7 @@ internal sealed class SnapshotTrigger
     private Membership _membership;
     private LogIndex _membershipIndex;
     private DuplicateFilter _proposals;
+    private Lineage _lineage;
     private long _bytesSince;
     private bool _isWriting;
 
@@ -28,16 +29,17 @@ internal sealed class SnapshotTrigger
 
     /// <param name="logBytes">How many payload bytes are applied between two snapshots.</param>
     /// <param name="start">The position and the membership of the state machine at the start.</param>
-    /// <param name="proposals">The newest proposals there.</param>
+    /// <param name="snapshot">The snapshot in the state machine, or null.</param>
     /// <param name="write">Writes the view to disk on another thread and posts <see
     /// cref="ApplierJob.SnapshotEnded"/>.</param>
     public SnapshotTrigger(
         long logBytes,
         (Membership Membership, LogIndex Index) start,
-        ImmutableArray<ProposalId> proposals,
+        SnapshotMark? snapshot,
         Action<SnapshotMark, ISnapshotView> write)
     {
-        _proposals = new DuplicateFilter(proposals);
+        _proposals = new DuplicateFilter(snapshot?.Proposals ?? []);
+        _lineage = Lineage.Of(snapshot);
         _logBytes = logBytes;
         _write = write;
         (_membership, _membershipIndex) = start;
@@ -58,6 +60,7 @@ internal sealed class SnapshotTrigger
         const int EntryOverheadBytes = 32;
         _bytesSince += entry.Payload.Length + EntryOverheadBytes;
         _proposals.Add(entry.Proposal);
+        _lineage = _lineage.Append(entry);
         if (entry.Kind != EntryKind.Configuration)
             return;
 
@@ -107,6 +110,7 @@ internal sealed class SnapshotTrigger
         _membership = mark.Membership;
         _membershipIndex = mark.MembershipIndex;
         _proposals = new DuplicateFilter(mark.Proposals);
+        _lineage = Lineage.Of(mark);
         _bytesSince = 0;
     }
 
@@ -121,7 +125,10 @@ internal sealed class SnapshotTrigger
         _bytesSince = 0;
         _isWriting = true;
         _served = _waiting.Count;
-        var mark = new SnapshotMark(applied, term, _membership, _membershipIndex) { Proposals = Proposals };
+        var mark = new SnapshotMark(applied, term, _membership, _membershipIndex)
+        {
+            Proposals = Proposals, Lineage = _lineage,
+        };
         _write(mark, stateMachine.Capture());
     }
 }

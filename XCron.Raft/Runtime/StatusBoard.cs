@@ -35,6 +35,7 @@ internal sealed class StatusBoard
     private bool IsStale =>
         _core.Log.Commit != _current.Commit || _core.Log.Applied != _current.Applied
         || _core.InstallingSnapshot != _current.InstallingSnapshot
+        || _core.ConflictingCandidate != _current.ConflictingCandidate
         || _core.Log.LastIndex != _current.LastIndex || _core.Log.Durable != _current.Durable;
 
     public void MustRefresh() => _mustRefresh = true;
@@ -81,6 +82,7 @@ internal sealed class StatusBoard
             Membership = _core.Membership,
             MembershipIndex = _core.Log.MembershipIndex,
             LastCommitted = _core.Log.LastCommitted,
+            ConflictingCandidate = _core.ConflictingCandidate,
             LogBytes = _parts.Log.DurableBytes,
             Disk = _core.Disk,
             PendingProposals = _parts.Outcomes.Count,

@@ -146,7 +146,7 @@ internal sealed class LogReplay(SnapshotMark? snapshot, Action<LogEntry[]>? appl
     // A copy without a reference to the rest of the batch.
     private void KeepLandmark(LogEntry entry)
     {
-        if (entry.Kind == EntryKind.Configuration)
+        if (entry.Kind == EntryKind.Configuration || NoOps.LeadershipOf(entry) != 0)
             Landmarks.Add(entry with { Payload = entry.Payload.ToArray() });
         else if (Landmarks.Count == 0 || Landmarks[^1].Term != entry.Term)
             Landmarks.Add(entry with { Payload = default });

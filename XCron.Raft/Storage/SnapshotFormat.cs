@@ -7,8 +7,9 @@ namespace XCron.Raft.Storage;
 /// <summary>
 /// The header of a snapshot file: magic, format u32, block bytes u32, cluster id, index i64, term i64, membership index
 /// i64, length of what follows i32, CRC-32C u32, number of proposals i32, for each its node u64, process i64 and number
-/// i64, the membership, CRC-32C u32. Nothing in the file depends on the node that wrote it. So equal states at the same
-/// index result in equal files, and a transfer can continue from another node.
+/// i64, the membership, for each leadership its index i64, term i64 and id u64, CRC-32C u32. Versions before 0.7 write
+/// no leaderships, and skip them. Nothing else in the file depends on the node that wrote it. So equal states at the
+/// same index usually result in equal files, and a transfer can continue from another node.
 /// </summary>
 internal sealed record SnapshotHeader
 {
@@ -19,10 +20,11 @@ internal sealed record SnapshotHeader
     private const int FixedBytes = 64;
     private const int CrcOffset = 60;
     private const int ProposalBytes = 24;
+    private const int LeadershipBytes = 24;
     private const int MaxVariableBytes = 1 << 20;
 
     /// <summary>Decodes what is between the two checksums.</summary>
-    public delegate (ImmutableArray<ProposalId> Proposals, Membership Membership) VariablePart(
+    public delegate (ImmutableArray<ProposalId> Proposals, Membership Membership, Lineage Lineage) VariablePart(
         ReadOnlySpan<byte> bytes);
 
     public required SnapshotMark Mark { get; init; }
@@ -37,7 +39,8 @@ internal sealed record SnapshotHeader
     {
         var membership = mark.Membership.Encode();
         var membershipOffset = FixedBytes + 4 + (mark.Proposals.Length * ProposalBytes);
-        var bytes = new byte[membershipOffset + membership.Length + 4];
+        var lineageOffset = membershipOffset + membership.Length;
+        var bytes = new byte[lineageOffset + (mark.Lineage.Starts.Length * LeadershipBytes) + 4];
         BinaryPrimitives.WriteUInt64LittleEndian(bytes, Magic);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Format);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), BlockBytes);
@@ -58,6 +61,15 @@ internal sealed record SnapshotHeader
         }
 
         membership.CopyTo(bytes, membershipOffset);
+        target = bytes.AsSpan(lineageOffset);
+        foreach (var start in mark.Lineage.Starts)
+        {
+            BinaryPrimitives.WriteInt64LittleEndian(target, start.Index.Value);
+            BinaryPrimitives.WriteInt64LittleEndian(target[8..], start.Term.Value);
+            BinaryPrimitives.WriteUInt64LittleEndian(target[16..], start.Id);
+            target = target[LeadershipBytes..];
+        }
+
         seed = Checksum.Of(bytes.AsSpan(0, bytes.Length - 4));
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(bytes.Length - 4), seed);
         return bytes;
@@ -116,7 +128,7 @@ internal sealed record SnapshotHeader
     {
         try
         {
-            var (proposals, membership) = decode(whole[FixedBytes..^4]);
+            var (proposals, membership, lineage) = decode(whole[FixedBytes..^4]);
             return new(
                 new(BinaryPrimitives.ReadInt64LittleEndian(whole[32..])),
                 new(BinaryPrimitives.ReadInt64LittleEndian(whole[40..])),
@@ -124,6 +136,7 @@ internal sealed record SnapshotHeader
                 new(BinaryPrimitives.ReadInt64LittleEndian(whole[48..])))
             {
                 Proposals = proposals,
+                Lineage = lineage,
             };
         }
         catch (Exception malformed) when (malformed is FormatException or ArgumentException)
@@ -132,7 +145,7 @@ internal sealed record SnapshotHeader
         }
     }
 
-    private static (ImmutableArray<ProposalId>, Membership) DecodeVariablePart(ReadOnlySpan<byte> bytes)
+    private static (ImmutableArray<ProposalId>, Membership, Lineage) DecodeVariablePart(ReadOnlySpan<byte> bytes)
     {
         var count = BinaryPrimitives.ReadInt32LittleEndian(bytes);
         var rest = bytes[4..];
@@ -148,7 +161,25 @@ internal sealed record SnapshotHeader
                 BinaryPrimitives.ReadInt64LittleEndian(rest[16..])));
         }
 
-        return (proposals.MoveToImmutable(), Membership.Decode(rest));
+        var membership = Membership.Decode(rest);
+        return (proposals.MoveToImmutable(), membership, DecodeLineage(rest[membership.Encode().Length..]));
+    }
+
+    private static Lineage DecodeLineage(ReadOnlySpan<byte> rest)
+    {
+        if (rest.Length % LeadershipBytes != 0)
+            throw new FormatException($"leaderships of {rest.Length} bytes.");
+
+        var starts = ImmutableArray.CreateBuilder<LeadershipStart>(rest.Length / LeadershipBytes);
+        for (; !rest.IsEmpty; rest = rest[LeadershipBytes..])
+        {
+            starts.Add(new(
+                new(BinaryPrimitives.ReadInt64LittleEndian(rest)),
+                new(BinaryPrimitives.ReadInt64LittleEndian(rest[8..])),
+                BinaryPrimitives.ReadUInt64LittleEndian(rest[16..])));
+        }
+
+        return starts.Count == 0 ? Lineage.Empty : new(starts.MoveToImmutable());
     }
 }
 

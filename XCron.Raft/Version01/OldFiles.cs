@@ -69,7 +69,7 @@ internal static class OldFiles
         try
         {
             var header = SnapshotHeader.Read(
-                file, name, clusterId, SnapshotFormat, static rest => ([], Membership.Decode(rest)));
+                file, name, clusterId, SnapshotFormat, static rest => ([], Membership.Decode(rest), Lineage.Empty));
             mark = header.Mark;
             return new SnapshotReadStream(file, new SnapshotBlocks(file, name, header));
         }
