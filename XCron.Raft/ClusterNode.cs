@@ -49,7 +49,7 @@ public sealed class ClusterNode : IAsyncDisposable
         options.ThrowIfInvalid(needsAddress: options.Peers.Count + options.Join.Count > 0);
         (_options, _memberOptions, _logger) = (options, MemberOptions.Of(options), LoggerOf(loggers));
         _trace = new ClusterTrace(_logger);
-        var transport = options.ToTransport(_addresses.Of, call => _station?.CalledByOther(call));
+        var transport = options.ToTransport(_addresses.Of, () => _station);
         _channels = new PeerChannels(_memberOptions, transport, _addresses, _trace)
         {
             Members = () => _station?.Identity.Raft?.Membership,
@@ -80,6 +80,12 @@ public sealed class ClusterNode : IAsyncDisposable
     /// node may be that member after the loss of its disk. The text says what to do.
     /// </summary>
     public string? WhySecondCluster => _station?.WhySecondCluster;
+
+    /// <summary>The processes that have called this node as a member for 10 s, and do not count. Usually empty.</summary>
+    public IReadOnlyList<SeatClaim> Claims => _station?.Claims.Lasting ?? [];
+
+    /// <summary>Whether this node is out of its cluster until an operator acts. <see cref="WhyNotReady"/> says how.</summary>
+    public Exclusion Exclusion => _station?.Exclusion ?? Exclusion.None;
 
     /// <summary>
     /// Completes if this node gives up its own cluster (<see cref="ClusterRules.IsEmpty"/>). Dispose it then. If it is

@@ -95,12 +95,15 @@ public sealed record ClusterOptions
     /// <summary>A node reads the lists for as long as it runs, and the caller may change its own.</summary>
     internal ClusterOptions WithOwnLists() => this with { Peers = [.. Peers], Join = [.. Join] };
 
-    internal GrpcTransportOptions ToTransport(Func<Member, string> locate, Action<ForeignCall>? called = null) => new()
+    /// <param name="locate">See <see cref="GrpcTransportOptions.Locate"/>.</param>
+    /// <param name="station">Is told of callers that do not belong. Returns null before the start.</param>
+    internal GrpcTransportOptions ToTransport(Func<Member, string> locate, Func<MemberStation?>? station = null) => new()
     {
         Secrets = Secrets,
         PeerTls = PeerTls,
         Locate = locate,
-        CalledByOther = called,
+        CalledByOther = call => station?.Invoke()?.CalledByOther(call),
+        Claimed = (id, from) => station?.Invoke()?.Claimed(id, from),
         TimeProvider = Raft.TimeProvider,
     };
 }

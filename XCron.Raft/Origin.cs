@@ -11,4 +11,7 @@ internal sealed record Origin(string Address)
 
     /// <summary>Whether an operator has said that no other process fills its seat.</summary>
     public bool IsTrusted { get; init; }
+
+    /// <summary>Only this process's own origin has one.</summary>
+    public SeatProof? Proof { get; init; }
 }

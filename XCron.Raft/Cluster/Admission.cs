@@ -24,7 +24,13 @@ internal sealed class Admission(
     private readonly RoundWaits _backoff = new(options, random);
     private string? _told;
     private bool _isMoveTold;
-    private volatile string? _refusal; // written by the loop, read by health checks
+
+    // Written by the loop, read by health checks.
+    private volatile string? _refusal;
+    private volatile bool _isRemoved;
+
+    /// <summary>Whether this node's own log says that the cluster has removed it.</summary>
+    public bool IsRemoved => _isRemoved;
 
     /// <summary>Why the leader has refused to add or move this node, or null.</summary>
     public string? Refusal => _refusal;
@@ -38,7 +44,6 @@ internal sealed class Admission(
         using var changed = new MemberWatch(raft, timeProvider);
         try
         {
-            var isTold = false;
             var isNoted = wasMember;
             while (!stopping.IsCancellationRequested)
             {
@@ -52,9 +57,9 @@ internal sealed class Admission(
                     await TellOfMoveAsync(former!, stopping);
                 else if (isAsking && seat.TryNoteAsking())
                     await AskAsync(options.Address, stopping);
-                else if (!isMember && !isTold && committed is { } others)
+                else if (!isMember && !_isRemoved && committed is { } others)
                     trace.Removed(raft.Self, others, options.Terms.Directory, options.Terms.Join);
-                isTold = !isMember && !isAsking && committed is not null;
+                _isRemoved = !isMember && !isAsking && committed is not null;
                 wasMember |= isMember;
                 if (wasMember && !hasMoved)
                     _refusal = null;

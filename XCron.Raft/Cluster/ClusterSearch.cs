@@ -29,6 +29,7 @@ internal sealed class ClusterSearch(
         var request = new IdentifyRequest
         {
             NodeId = identity.Self.Value, Address = identity.Address, SharedSecret = options.Secrets.Presented,
+            Dialled = address,
         };
         var reply = await dialer.IdentifyAsync(address, request, cancellationToken);
         if (KnownMembership.Read(reply, identity.Self) is not { } known)

@@ -70,6 +70,10 @@ internal sealed partial class ClusterTrace(ILogger logger)
     [LoggerMessage(4054, LogLevel.Error, "There are two clusters: {Why}.")]
     public partial void SecondCluster(string why);
 
+    [LoggerMessage(4055, LogLevel.Error,
+        "A process at {From} says that it is node {Id}, but it does not answer at {Address}. It counts for nothing.")]
+    public partial void SeatClaimed(string from, NodeId id, string address);
+
     [LoggerMessage(4040, LogLevel.Information, "Node {Id} at {Address} has caught up and is now a voting member.")]
     public partial void LearnerPromoted(NodeId id, string address);
 

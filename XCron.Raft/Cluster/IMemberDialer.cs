@@ -24,7 +24,7 @@ internal static class PeerProbe
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         var request = new IdentifyRequest
         {
-            NodeId = self.Value, Address = options.Address, SharedSecret = options.Secrets.Presented,
+            NodeId = self.Value, Address = options.Address, SharedSecret = options.Secrets.Presented, Dialled = address,
         };
         return await dialer.IdentifyAsync(address, request, either.Token);
     }

@@ -21,7 +21,7 @@ internal sealed class MemberSearch(
 {
     private readonly RoundWaits _backoff = new(options, random);
 
-    // The address from which each member has last called, if the log has another one.
+    // The address from which each node has last called, if the log has another one or none.
     private readonly ConcurrentDictionary<NodeId, string> _callers = new();
 
     public async Task RunAsync(CancellationToken stopping)
@@ -43,12 +43,15 @@ internal sealed class MemberSearch(
     /// <summary>A node has called from this address. Thread-safe.</summary>
     public void Heard(NodeId id, string address)
     {
-        if (raft.Membership.Find(id) is not { } member || !Member.IsAddress(address))
+        if (id == NodeId.None || id == raft.Self || !Member.IsAddress(address))
             return;
 
-        if (member.Address == address)
+        // The only node that can win an election may be a voter that this log does not have yet. It asks for votes only
+        // after somebody has called it back.
+        var member = raft.Membership.Find(id);
+        if (member?.Address == address)
             addresses.Stayed(member);
-        else
+        else if (member is not null || (raft.Leader == NodeId.None && _callers.Count < Membership.MaxMembers))
             _callers[id] = address;
     }
 

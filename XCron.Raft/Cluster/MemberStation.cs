@@ -17,6 +17,7 @@ internal sealed class MemberStation
     private readonly IMemberDialer _dialer;
     private readonly IAdmissionMark _mark;
     private readonly ForeignCalls _foreign;
+    private readonly SeatProof _proof;
     private readonly TimeProvider _time;
     private readonly Random _random;
     private readonly ClusterTrace _trace;
@@ -35,6 +36,7 @@ internal sealed class MemberStation
         (Identity, _options, _dialer, Seat, _mark) = (identity, options, dialer, seat, mark);
         (_time, _random, _trace) = (time, random, trace);
         _foreign = new ForeignCalls(options, time, trace);
+        (_proof, Claims) = (new SeatProof(identity.Address), new SeatClaims(time, trace));
         identity.Lone = Lone = new LoneNode(identity.Rules, identity, mark, _foreign, dialer, options, time, trace);
     }
 
@@ -43,6 +45,13 @@ internal sealed class MemberStation
     public LoneNode Lone { get; }
 
     public Seat Seat { get; }
+
+    public SeatClaims Claims { get; }
+
+    public Exclusion Exclusion => Seat.WhyDiverged is not null ? Exclusion.Diverged
+        : _admission is { IsRemoved: true } || _watch is { IsLeftOut: true } ? Exclusion.Removed
+        : _watch is { IsUnreached: true } ? Exclusion.Unreached
+        : Exclusion.None;
 
     /// <inheritdoc cref="ClusterNode.WhySecondCluster"/>
     public string? WhySecondCluster => _foreign.Problem;
@@ -69,6 +78,7 @@ internal sealed class MemberStation
 
     /// <param name="raft">Null until the node runs.</param>
     public string? WhyNotReady(RaftStatus? raft) => raft is null ? _stage : Lone.WhyUndecided
+        ?? WhyExcluded()
         ?? _watch?.WhyNotSeated(_admission?.Refusal)
         ?? (_admission?.Refusal is { } refusal ? $"the cluster does not add this node: {refusal}" : WhyNotInStep(raft));
 
@@ -86,7 +96,7 @@ internal sealed class MemberStation
         }
 
         var stored = directory.InitialMembership is null ? null : Seat.ReadMembersUnlessHere();
-        var origin = Seat.OriginOf(stored, Identity.Self);
+        var origin = Seat.OriginOf(stored, Identity.Self) with { Proof = _proof };
         if (directory.InitialMembership is null)
         {
             await BindAsync(directory, stopping);
@@ -107,7 +117,7 @@ internal sealed class MemberStation
         string[] hosts = [.. Identity.PeerHosts, .. _options.Join];
         var rules = Identity.Rules;
         Identity.Raft = raft;
-        var watch = _watch = new SeatWatch(raft, Seat, Identity, _options.Terms);
+        var watch = _watch = new SeatWatch(raft, Seat, Identity, _options.Terms, _time);
         var changes = _changes = new MemberChanges(raft, _dialer, _options, _time, rules);
         var admission = _admission = new Admission(
             raft, _dialer, Seat, watch, _options, hosts, _time, NewRandom(), _trace, rules, changes.AnswerAsync);
@@ -140,6 +150,9 @@ internal sealed class MemberStation
     /// <summary>Answers another node.</summary>
     public IdentifyReply Answer(IdentifyRequest request)
     {
+        // On a clone, this node's name can lead to the clone itself. So its own calls prove nothing.
+        if (request.NodeId != 0 && request.NodeId != Identity.Self.Value)
+            _proof.Called(request.Dialled);
         _search?.Heard(new NodeId(request.NodeId), request.Address);
         return Identity.Reply();
     }
@@ -152,6 +165,13 @@ internal sealed class MemberStation
     }
 
     public void CalledByOther(ForeignCall call) => _foreign.Note(call, isAlone: Lone.Standing != Standing.NotAlone);
+
+    /// <summary>A process at this IP address calls as a node, and does not answer at that node's address.</summary>
+    public void Claimed(NodeId id, string from)
+    {
+        if (Identity.Raft?.Membership.Find(id) is { } member)
+            Claims.Note(new SeatClaim(member, from));
+    }
 
     /// <inheritdoc cref="ClusterNode.IdentifyAsync"/>
     public async Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken)
@@ -166,6 +186,18 @@ internal sealed class MemberStation
             throw new PeerCallException($"{address}: no answer", refused: false, late);
         }
     }
+
+    private string? WhyExcluded() => (Exclusion, _options.Terms) switch
+    {
+        (Exclusion.Removed, var terms) =>
+            "this node is not a member of its cluster: it was removed or replaced. To use this machine as a new node, "
+            + $"{terms.HowToRejoin}, and start it with {terms.Join}",
+        (Exclusion.Unreached, var terms) =>
+            $"no other node reaches this process at {Identity.Address}, so it counts for nothing. If this machine is a "
+            + $"clone, stop this process. If the node has moved here, correct {terms.Address}. Otherwise, open that "
+            + "address to the other nodes",
+        _ => null,
+    };
 
     private async Task BindAsync(RaftDirectory directory, CancellationToken stopping)
     {

@@ -12,6 +12,7 @@ internal sealed class SeatWatch
     private readonly Seat _seat;
     private readonly PeerIdentity _identity;
     private readonly ClusterTerms _terms;
+    private readonly TimeProvider _time;
 
     // The newest membership that the directory knew to be committed at the start, and its own addresses in the log.
     private readonly LogIndex _startIndex;
@@ -23,10 +24,14 @@ internal sealed class SeatWatch
     private volatile string? _copyAt;
     private volatile Member[] _silentVoters = [];
 
+    // Written by the search too: whether running nodes have answered it for a while, and since when they have.
+    private volatile bool _reachesOthers;
+    private long? _answeredSince;
+
     /// <summary>Create this right after the start of the node.</summary>
-    public SeatWatch(IMemberAccess raft, Seat seat, PeerIdentity identity, ClusterTerms terms)
+    public SeatWatch(IMemberAccess raft, Seat seat, PeerIdentity identity, ClusterTerms terms, TimeProvider time)
     {
-        (_raft, _seat, _identity, _terms) = (raft, seat, identity, terms);
+        (_raft, _seat, _identity, _terms, _time) = (raft, seat, identity, terms, time);
         var (index, committed) = raft.LastCommitted;
         (_startIndex, _startAddresses) = (index, [AddressIn(committed), AddressIn(raft.Membership)]);
     }
@@ -43,6 +48,14 @@ internal sealed class SeatWatch
                 .FirstOrDefault(address => address is not null && address != Here && !IsForeign(address));
         }
     }
+
+    /// <summary>Whether another node has shown that the cluster went on without this member.</summary>
+    public bool IsLeftOut => _raft.LastCommitted is var (index, committed) && AddressIn(committed) is not null
+        && _shown is { } shown && shown.Index > index && AddressIn(shown.Members) is null;
+
+    /// <summary>Whether the others have had time to reach this process at its address, and none has.</summary>
+    public bool IsUnreached => _reachesOthers && _identity.Origin?.Proof is { Given.IsCompleted: false }
+        && AddressIn(_raft.Membership) is not null && !_raft.IsLeader;
 
     private string Here => _identity.Address;
 
@@ -93,6 +106,9 @@ internal sealed class SeatWatch
     public void Heed(IReadOnlyList<IdentifyReply> nodes)
     {
         var others = nodes.Where(node => node.NodeId != _raft.Self.Value).ToArray();
+        var isAnswered = Array.Exists(others, static node => !node.CommittedMembership.IsEmpty);
+        _answeredSince = isAnswered ? _answeredSince ?? _time.GetTimestamp() : null;
+        _reachesOthers = _answeredSince is { } since && _time.GetElapsedTime(since) >= SeatClaims.Patience / 2;
         foreach (var node in others)
         {
             var index = new LogIndex(node.CommittedIndex);

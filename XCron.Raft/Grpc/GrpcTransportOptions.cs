@@ -91,6 +91,12 @@ public sealed class GrpcTransportOptions
     /// <summary>Is told of each stream that a node of another cluster tries to open. Must not block.</summary>
     internal Action<ForeignCall>? CalledByOther { get; init; }
 
+    /// <summary>
+    /// Is told the id and the IP address of a caller that does not answer at its node's address, about once a second.
+    /// Must not block.
+    /// </summary>
+    internal Action<NodeId, string>? Claimed { get; init; }
+
     /// <summary>Where time comes from. Default: the system's.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 }

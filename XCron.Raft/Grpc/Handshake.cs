@@ -32,6 +32,34 @@ internal static class Handshake
         Trusted = host.Origin is { IsTrusted: true },
     };
 
+    /// <summary>Completes when this process may send requests. See <see cref="SeatProof"/>.</summary>
+    public static Task Seated(IRaftTransportHost host) => host.Origin?.Proof?.Given ?? Task.CompletedTask;
+
+    /// <summary>The first message on a stream that this process opens.</summary>
+    /// <param name="host">This node.</param>
+    /// <param name="peer">The member that is meant.</param>
+    /// <param name="isMember">False if the stream only tells that node of its removal.</param>
+    /// <param name="location">The address that is dialled.</param>
+    /// <param name="secret">That of this node.</param>
+    public static Envelope CallOf(IRaftTransportHost host, Member peer, bool isMember, string location, string secret)
+    {
+        var call = EnvelopeOf(host, peer.Id, secret);
+        (call.Hello.Seat, call.Hello.Dialled) = (isMember ? peer.Address : "", location);
+        call.Hello.Unreached = !Seated(host).IsCompleted;
+        return call;
+    }
+
+    /// <summary>
+    /// Call this for a stream that has passed <see cref="Check"/>. Throws if the caller has found this process only by
+    /// another address, because a clone must not answer for its original.
+    /// </summary>
+    public static void ProveSeat(Hello hello, IRaftTransportHost host)
+    {
+        host.Origin?.Proof?.Called(hello.Dialled);
+        if (!Seated(host).IsCompleted)
+            throw Refusal($"no node has reached this process at its own address, {host.Origin!.Address}");
+    }
+
     /// <summary>The process that has sent a request. Null if it states no address.</summary>
     public static Origin? OriginOf(Hello hello) =>
         hello.Address.Length == 0 ? null : new(hello.Address) { IsMoving = hello.Moving, IsTrusted = hello.Trusted };

@@ -171,14 +171,15 @@ internal sealed class PeerLane : IAsyncDisposable
             ? client.Replicate(cancellationToken: ending.Token)
             : client.Control(cancellationToken: ending.Token);
         var outbox = MessageQueue.Create();
-        var (process, origin) = await ShakeHandsAsync(call, ending).ConfigureAwait(false);
+        var hello = Handshake.CallOf(_host, _peer, _isMember, _location, _options.Secrets.Presented);
+        var (process, origin) = await ShakeHandsAsync(call, hello, ending).ConfigureAwait(false);
         _processes.Reached(_peer.Id, process);
         _outbox = outbox;
         _connectedAt = _options.TimeProvider.GetTimestamp();
         (_saidWhyNot, _saidRefusal) = (false, null);
         RaftTrace.PeerConnected(_logger, _peer.Id, _location, _lane.ToString());
 
-        var writing = WriteAsync(call.RequestStream, outbox.Reader, ending.Token);
+        var writing = WriteAsync(call.RequestStream, hello, outbox.Reader, ending.Token);
         var reading = ReadAsync(client, origin, call.ResponseStream, ending.Token);
         var first = await Task.WhenAny(writing, reading).ConfigureAwait(false);
         await ending.CancelAsync().ConfigureAwait(false);
@@ -189,11 +190,9 @@ internal sealed class PeerLane : IAsyncDisposable
 
     /// <returns>The process of the peer.</returns>
     private async Task<(long Tag, Origin? Origin)> ShakeHandsAsync(
-        AsyncDuplexStreamingCall<Envelope, Envelope> call, CancellationTokenSource ending)
+        AsyncDuplexStreamingCall<Envelope, Envelope> call, Envelope hello, CancellationTokenSource ending)
     {
         ending.CancelAfter(_options.ConnectTimeout);
-        var hello = Handshake.EnvelopeOf(_host, _peer.Id, _options.Secrets.Presented);
-        hello.Hello.Seat = _isMember ? _peer.Address : "";
         await call.RequestStream.WriteAsync(hello, ending.Token).ConfigureAwait(false);
         if (!await call.ResponseStream.MoveNext(ending.Token).ConfigureAwait(false))
             throw new IOException("the stream ended before the handshake");
@@ -204,9 +203,17 @@ internal sealed class PeerLane : IAsyncDisposable
         return (answer.Hello.Process, origin);
     }
 
-    private static async Task WriteAsync(
-        IClientStreamWriter<Envelope> stream, ChannelReader<Message> outbox, CancellationToken ending)
+    private async Task WriteAsync(
+        IClientStreamWriter<Envelope> stream, Envelope hello, ChannelReader<Message> outbox, CancellationToken ending)
     {
+        // Until then, this process may be a clone. It must not ask for votes.
+        if (hello.Hello.Unreached)
+        {
+            await Handshake.Seated(_host).WaitAsync(ending).ConfigureAwait(false);
+            hello.Hello.Unreached = false;
+            await stream.WriteAsync(hello, ending).ConfigureAwait(false);
+        }
+
         var batch = new AppendBatch();
         await foreach (var message in outbox.ReadAllAsync(ending).ConfigureAwait(false))
         {

@@ -24,6 +24,7 @@ internal sealed class RaftPeerService(
     private const int MaxSaid = 16;
 
     private static readonly TimeSpan RemindInterval = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan ClaimInterval = TimeSpan.FromSeconds(1);
 
     private readonly SnapshotSender _snapshots = new(options);
     private readonly Lock _gate = new();
@@ -86,15 +87,28 @@ internal sealed class RaftPeerService(
 
         var first = requests.Current;
         var (host, secret) = Admit(first.Hello, new NodeId(first.To), context);
+        Handshake.ProveSeat(first.Hello, host);
         var peer = new NodeId(first.From);
+        var hello = Handshake.EnvelopeOf(host, peer, secret);
+        if (first.Hello.Unreached)
+        {
+            // A clone stays here, where it takes neither the stream of its original nor the answers to that.
+            await answers.WriteAsync(hello, ending.Token).ConfigureAwait(false);
+            if (!await AwaitSecondHelloAsync(peer, requests, context, ending.Token).ConfigureAwait(false))
+                return;
+        }
+
         if (!processes.TryAdmit(peer, first.Hello.Process))
+        {
+            NoteClaim(peer, context);
             throw TwoProcesses(peer);
+        }
 
         var outbox = inbound.Open(peer, lane, first.Hello.PushesSnapshots);
         try
         {
-            var hello = Handshake.EnvelopeOf(host, peer, secret);
-            await answers.WriteAsync(hello, ending.Token).ConfigureAwait(false);
+            if (!first.Hello.Unreached)
+                await answers.WriteAsync(hello, ending.Token).ConfigureAwait(false);
             var reading = ReadAsync(host, peer, Handshake.OriginOf(first.Hello), requests, ending.Token);
             var writing = WriteAsync(outbox, answers, ending.Token);
             await Task.WhenAny(reading, writing).ConfigureAwait(false);
@@ -106,6 +120,29 @@ internal sealed class RaftPeerService(
             inbound.Close(peer, lane, outbox);
             processes.Closed(peer, first.Hello.Process, isOutgoing: false);
         }
+    }
+
+    /// <returns>False if the stream has ended before.</returns>
+    private async Task<bool> AwaitSecondHelloAsync(
+        NodeId peer, IAsyncStreamReader<Envelope> requests, ServerCallContext context, CancellationToken ending)
+    {
+        var next = requests.MoveNext(ending);
+        while (!next.IsCompleted)
+        {
+            Task waiting = next.WaitAsync(ClaimInterval, options.TimeProvider, CancellationToken.None);
+            await waiting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!next.IsCompleted)
+                NoteClaim(peer, context);
+        }
+
+        await ((Task)next).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return next.IsCompletedSuccessfully && await next.ConfigureAwait(false);
+    }
+
+    private void NoteClaim(NodeId peer, ServerCallContext context)
+    {
+        var from = context.GetHttpContext().Connection.RemoteIpAddress;
+        options.Claimed?.Invoke(peer, $"{(from is { IsIPv4MappedToIPv6: true } ? from.MapToIPv4() : from)}");
     }
 
     private (IRaftTransportHost Host, string Secret) Admit(Hello? hello, NodeId to, ServerCallContext context)
