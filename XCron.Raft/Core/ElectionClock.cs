@@ -6,6 +6,7 @@ namespace XCron.Raft.Core;
 internal sealed class ElectionClock(long timeoutMs, Random random)
 {
     private long _protectsUntilMs = long.MinValue;
+    private long _abstainsUntilMs = long.MinValue;
 
     // Used when the process of the last leader is known to have ended: the shorter wait, and how long it applies.
     private long _hurryMs;
@@ -17,8 +18,12 @@ internal sealed class ElectionClock(long timeoutMs, Random random)
     public void Restart(long nowMs)
     {
         _protectsUntilMs = long.MinValue;
-        DeadlineMs = nowMs + (nowMs < _hurriesUntilMs ? _hurryMs : timeoutMs + random.NextInt64(timeoutMs));
+        DeadlineMs = Math.Max(nowMs, _abstainsUntilMs)
+            + (nowMs < _hurriesUntilMs ? _hurryMs : timeoutMs + random.NextInt64(timeoutMs));
     }
+
+    /// <summary>No wait begins before this time, so that other nodes win the elections until then.</summary>
+    public void AbstainUntil(long untilMs) => _abstainsUntilMs = untilMs;
 
     /// <summary>A single node does not have to wait for others.</summary>
     public void Expire(long nowMs) => DeadlineMs = nowMs;

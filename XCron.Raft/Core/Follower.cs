@@ -4,6 +4,7 @@ namespace XCron.Raft.Core;
 internal sealed class Follower(RaftCore core) : Role
 {
     private readonly Dictionary<long, (long ReadId, long AskedMs)> _reads = [];
+    private readonly TrialPart _trial = new(core);
     private LogIndex? _acknowledge;
 
     // The leader's commit index, and the last entry at which this log is known to match the leader's log. Both only
@@ -53,23 +54,11 @@ internal sealed class Follower(RaftCore core) : Role
                 HearLeader(heartbeat, nowMs);
                 Follow(heartbeat.Commit, MatchOf(heartbeat));
                 core.Proposals.Acknowledged(heartbeat.Proposal, heartbeat.LedMs);
-                if (heartbeat.IsNews)
-                    break;
-
-                core.Outbox.Send(new Message.HeartbeatResponse
-                {
-                    From = core.Self,
-                    To = heartbeat.From,
-                    Term = core.Term,
-                    Round = heartbeat.Round,
-                    LastIndex = core.Log.LastIndex,
-                    Commit = core.Log.Commit,
-                    Disk = core.Disk,
-                    IsHeldUp = !core.Log.HasRoom,
-                    IsApplyStalled = core.IsApplyStalled,
-                    Unreached = core.Unreached,
-                    Leaderless = core.Leaderless,
-                });
+                if (!heartbeat.IsNews)
+                    Answer(heartbeat);
+                break;
+            case Message.TrialLoad load:
+                _trial.Receive(load);
                 break;
             case Message.TimeoutNow order:
                 // If the order arrives late, the leader may have given up and appended more entries. Ignore it then.
@@ -144,6 +133,29 @@ internal sealed class Follower(RaftCore core) : Role
 
         core.SetLeader(message.From);
         core.Clock.HeardLeader(nowMs);
+    }
+
+    private void Answer(Message.Heartbeat heartbeat)
+    {
+        _trial.Follow(heartbeat.Trial);
+        var isTried = heartbeat.Trial.Number != 0 && heartbeat.Trial.Number == _trial.Number;
+        core.Outbox.Send(new Message.HeartbeatResponse
+        {
+            From = core.Self,
+            To = heartbeat.From,
+            Term = core.Term,
+            Round = heartbeat.Round,
+            LastIndex = core.Log.LastIndex,
+            Commit = core.Log.Commit,
+            Disk = core.Disk,
+            IsHeldUp = !core.Log.HasRoom,
+            IsApplyStalled = core.IsApplyStalled,
+            Unreached = core.Unreached,
+            Leaderless = core.Leaderless,
+            StuckProposalBytes = core.Proposals.StuckBytes,
+            Trial = isTried ? _trial.Number : 0,
+            TrialSenders = isTried ? _trial.Senders : [],
+        });
     }
 
     /// <summary>Returns the last entry that this process has acknowledged to the leader.</summary>

@@ -17,6 +17,7 @@ internal sealed class Leader : Role
     private readonly Heartbeats _heartbeats;
     private readonly LeaderReads _reads;
     private readonly LeadershipHandover _handover;
+    private readonly LinkTrial _trial;
     private readonly ProposalGate _gate;
 
     // All proposals that are in the log or were rejected in this term. None of them is accepted again.
@@ -35,9 +36,10 @@ internal sealed class Leader : Role
         _peers = new PeerSet(core);
         var rounds = new ReadRounds(core.Options.MaxWaitingReads);
         _proposals = core.Log.AllProposals();
-        _heartbeats = new Heartbeats(core, rounds, _proposals);
+        _trial = new LinkTrial(core, _peers);
+        _heartbeats = new Heartbeats(core, rounds, _proposals, _trial);
         _reads = new LeaderReads(core, _peers, rounds, _heartbeats, _firstOfTerm);
-        _handover = new LeadershipHandover(core, _peers);
+        _handover = new LeadershipHandover(core, _peers, _trial);
         _gate = new ProposalGate(core, _peers);
         _nextHeartbeatMs = nowMs;
         _peers.FollowMembership(nowMs);
@@ -52,6 +54,9 @@ internal sealed class Leader : Role
     public VoterLinks Links => _peers.Links;
 
     public NodeId TransferTarget => _handover.Target;
+
+    /// <inheritdoc cref="LeadershipHandover.GivesWay"/>
+    public bool GivesWay => _handover.GivesWay;
 
     private bool IsJoint => !_core.Membership.Outgoing.IsEmpty;
 
@@ -132,6 +137,7 @@ internal sealed class Leader : Role
         _nextHeartbeatMs = nowMs + _core.Options.HeartbeatIntervalMs;
         _peers.DismissDeparted(nowMs);
         Links.Look(nowMs);
+        _trial.Look(nowMs);
         foreach (var peer in _peers.All)
         {
             _heartbeats.SendTo(peer);
@@ -163,13 +169,18 @@ internal sealed class Leader : Role
                 (peer.Disk, peer.IsHeldUp) = (response.Disk, response.IsHeldUp);
                 peer.IsApplyStalled = response.IsApplyStalled;
                 (peer.Unreached, peer.Leaderless) = (response.Unreached, response.Leaderless);
+                (peer.LastIndex, peer.StuckProposalBytes) = (response.LastIndex, response.StuckProposalBytes);
+                (peer.Trial, peer.TrialSenders) = (response.Trial, response.TrialSenders);
                 _replication.HeartbeatAnswered(peer, nowMs);
                 RepeatRefusals(peer, nowMs);
                 _reads.Confirm();
                 break;
             case Message.ProposeRequest request:
                 Take(request, peer);
-                peer.Awaited = _core.Log.LastIndex;
+                (peer.Awaited, peer.ProposedMs) = (_core.Log.LastIndex, nowMs);
+                break;
+            case Message.TrialLoad load:
+                _trial.Own.Receive(load);
                 break;
             case Message.ReadIndexRequest request:
                 _reads.Add(new ReadRounds.Read(request.From, request.ReadId));

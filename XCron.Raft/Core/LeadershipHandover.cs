@@ -4,8 +4,11 @@ namespace XCron.Raft.Core;
 /// Hands the leadership over to another node: on request (thesis §3.10), because this node was removed (§4.2.2), or
 /// because its disk, state machine or links have a problem. Exists for one leadership.
 /// </summary>
-internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
+internal sealed class LeadershipHandover(RaftCore core, PeerSet peers, LinkTrial trial)
 {
+    // A leader that gives way may have the longest log. So it starts no election for this many election timeouts.
+    private const int AbstainTimeouts = 5;
+
     private readonly Resignation _resignation = new(core, peers);
     private LeadershipTransfer? _transfer;
 
@@ -16,6 +19,9 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
 
     /// <summary>The next leader, or none if it is not chosen yet.</summary>
     public NodeId Target => _transfer?.Target ?? NodeId.None;
+
+    /// <summary>Whether it hands over because its links do not carry entries or proposals.</summary>
+    public bool GivesWay => _transfer is { GivesWay: true };
 
     public long DeadlineMs => _transfer?.DeadlineMs ?? long.MaxValue;
 
@@ -62,6 +68,7 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
         ResignIfRemoved(nowMs);
         ResignIfUnwell(nowMs);
         ResignIfUnreachable(nowMs);
+        GiveWayIfStuck(nowMs);
         OrderCampaign(nowMs);
     }
 
@@ -119,6 +126,16 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
         Begin(successor, nowMs, stepsDown: false);
     }
 
+    /// <summary>This does not wait for an earlier handover, which the same links may have prevented.</summary>
+    private void GiveWayIfStuck(long nowMs)
+    {
+        if (_transfer is not null || trial.TakeSuccessor() is var successor && successor == NodeId.None)
+            return;
+
+        core.Clock.AbstainUntil(nowMs + (AbstainTimeouts * core.Options.ElectionTimeoutMs));
+        _transfer = new(successor, nowMs + core.Options.ElectionTimeoutMs, stepsDown: false) { GivesWay = true };
+    }
+
     private bool CutsOffMore(NodeId target) => peers.Links.CountCutOff(target) > peers.Links.CountCutOff(core.Self);
 
     /// <summary>Whether the target would cut voters off at once, and still need this node for its majority.</summary>
@@ -127,19 +144,20 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers)
 
     private void OrderCampaign(long nowMs)
     {
-        // When everything is committed here, no proposal has an unknown outcome.
+        if (_transfer is not { } transfer || !peers.TryGet(transfer.Target, out var peer))
+            return;
+
+        // When everything is committed here, no proposal has an unknown outcome. But entries that are stuck never get
+        // there, so the successor starts with the log that it has.
         var log = core.Log;
-        var isReady = _transfer is { } transfer
-            && peers.TryGet(transfer.Target, out var peer)
-            && peer.Match == log.LastIndex
-            && log.Commit == log.LastIndex
-            && transfer.MayOrder(nowMs, core.Options.HeartbeatIntervalMs);
-        if (!isReady)
+        var isComplete = peer.Match == log.LastIndex && log.Commit == log.LastIndex;
+        if (!(isComplete || (transfer.GivesWay && trial.LacksEntries(peer)))
+            || !transfer.MayOrder(nowMs, core.Options.HeartbeatIntervalMs))
             return;
 
         core.Outbox.Send(new Message.TimeoutNow
         {
-            From = core.Self, To = Target, Term = core.Term, LastIndex = log.LastIndex,
+            From = core.Self, To = Target, Term = core.Term, LastIndex = isComplete ? log.LastIndex : peer.LastIndex,
         });
     }
 
@@ -160,6 +178,9 @@ internal sealed class LeadershipTransfer(NodeId target, long deadlineMs, bool st
     public long DeadlineMs => deadlineMs;
 
     public bool StepsDown => stepsDown;
+
+    /// <inheritdoc cref="LeadershipHandover.GivesWay"/>
+    public bool GivesWay { get; init; }
 
     /// <summary>The message can be lost, so it is repeated, but not in every turn.</summary>
     public bool MayOrder(long nowMs, long intervalMs)

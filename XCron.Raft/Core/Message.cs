@@ -144,6 +144,9 @@ internal abstract record Message
 
         /// <summary>For how long the sender has been the leader, by its monotonic clock.</summary>
         public long LedMs { get; init; }
+
+        /// <summary>The <see cref="LinkTrial"/> in progress, if any.</summary>
+        public TrialOrder Trial { get; init; }
     }
 
     public sealed record HeartbeatResponse : Message
@@ -169,6 +172,21 @@ internal abstract record Message
 
         /// <summary>The leader does not hand over to a node with a disk problem.</summary>
         public DiskHealth Disk { get; init; }
+
+        /// <inheritdoc cref="ProposalForwarding.StuckBytes"/>
+        public int StuckProposalBytes { get; init; }
+
+        /// <summary>The number of the heartbeat's trial if it takes part in that, or 0.</summary>
+        public long Trial { get; init; }
+
+        /// <inheritdoc cref="TrialPart.Senders"/>
+        public NodeId[] TrialSenders { get; init; } = [];
+    }
+
+    /// <summary>The message of a <see cref="LinkTrial"/>. It has the ordered size, and travels like entries.</summary>
+    public sealed record TrialLoad : Message
+    {
+        public required TrialOrder Order { get; init; }
     }
 
     /// <summary>A follower asks the leader for the index that a read has to wait for.</summary>
@@ -201,8 +219,8 @@ internal abstract record Message
     }
 
     /// <summary>
-    /// The leader hands over. The receiver should start an election immediately (thesis §3.10), if its log still has
-    /// the same end as the leader's.
+    /// The leader hands over. The receiver should start an election immediately (thesis §3.10), if its log still ends
+    /// where the leader expects.
     /// </summary>
     public sealed record TimeoutNow : Message
     {

@@ -85,6 +85,27 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// <summary>The state of its disk, as of its last answer.</summary>
     public DiskHealth Disk { get; set; }
 
+    /// <summary>The end of its log, as of its last answer to a heartbeat.</summary>
+    public LogIndex LastIndex { get; set; }
+
+    /// <summary>When <see cref="Match"/> last rose.</summary>
+    public long AdvancedMs { get; set; } = long.MinValue;
+
+    /// <summary>Since when entries have waited for it while <see cref="Match"/> has not risen, or null.</summary>
+    public long? BehindSinceMs { get; set; }
+
+    /// <summary>When proposals last arrived from it.</summary>
+    public long ProposedMs { get; set; } = long.MinValue;
+
+    /// <summary>Its <see cref="ProposalForwarding.StuckBytes"/>, as of its last answer.</summary>
+    public int StuckProposalBytes { get; set; }
+
+    /// <summary>The trial in which it takes part, as of its last answer.</summary>
+    public long Trial { get; set; }
+
+    /// <summary>Its <see cref="TrialPart.Senders"/> in that trial.</summary>
+    public NodeId[] TrialSenders { get; set; } = [];
+
     /// <summary>The configuration that removed it, or null for a member.</summary>
     public LogIndex? DepartsAt { get; set; }
 

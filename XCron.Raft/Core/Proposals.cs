@@ -34,6 +34,9 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     private long _taken;
     private long _progressMs;
 
+    // Since when the leader of this term has confirmed nothing that was sent to it, and the largest of those messages.
+    private (long SinceMs, long Bytes)? _unconfirmed;
+
     // The newest number that was sent to any leader, and the newest one that was sent to a leader before this term.
     private long _everSent;
     private long _sentBefore;
@@ -55,6 +58,13 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     /// would take all proposals of this process for duplicates.
     /// </summary>
     public bool IsOutnumbered => core.Log.CommittedProcessOf(core.Self) > Process;
+
+    /// <summary>
+    /// The size of the largest message that the leader has not confirmed, if it has confirmed none for an election
+    /// timeout; else 0. This outlasts the proposals, because their connection may still be blocked.
+    /// </summary>
+    public int StuckBytes => _term == core.Term && _unconfirmed is var (sinceMs, bytes)
+        && core.NowMs - sinceMs >= core.Options.ElectionTimeoutMs ? (int)bytes : 0;
 
     /// <summary>Goes on under another id. No proposal may be open.</summary>
     public void Renumber(long later)
@@ -120,6 +130,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
         if (_term != core.Term)
         {
             (_term, _sent, _taken, _sentBefore) = (core.Term, _settled, _settled, _everSent);
+            _unconfirmed = null;
             _refused.Clear();
         }
 
@@ -145,6 +156,8 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     {
         _leaderStart = (core.Term, core.NowMs - ledMs);
         var number = newest.Process == Process ? newest.Number : 0;
+        if (number > _taken)
+            _unconfirmed = null;
         if (number > _taken || _taken == _sent)
         {
             _taken = Math.Clamp(number, _taken, _sent);
@@ -179,6 +192,8 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
     {
         while (_settled < number)
             Remove(++_settled);
+        if (_settled > _taken)
+            _unconfirmed = null;
         _taken = Math.Max(_taken, _settled);
         _sent = Math.Max(_sent, _settled);
     }
@@ -231,7 +246,7 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
 
             if (batch.Count > 0 && bytes + proposed.Payload.Length > core.Options.MaxAppendBytes)
             {
-                Send(batch);
+                Send(batch, bytes);
                 bytes = 0;
             }
 
@@ -240,11 +255,12 @@ internal sealed class ProposalForwarding(RaftCore core, long process)
         }
 
         if (batch.Count > 0)
-            Send(batch);
+            Send(batch, bytes);
     }
 
-    private void Send(List<Proposed> batch)
+    private void Send(List<Proposed> batch, long bytes)
     {
+        _unconfirmed = (_unconfirmed?.SinceMs ?? core.NowMs, Math.Max(_unconfirmed?.Bytes ?? 1, bytes));
         if (_leaderStart.Term != core.Term)
             _leaderStart = (core.Term, core.NowMs);
         core.Outbox.Send(new Message.ProposeRequest

@@ -23,6 +23,8 @@ internal sealed class Replication(RaftCore core)
             return false; // cannot be of this term; nothing is concluded from it
 
         var isNews = peer.Accepted(match);
+        if (isNews)
+            (peer.AdvancedMs, peer.BehindSinceMs) = (core.NowMs, null);
         var meets = peer.State == PeerState.Probe
             || (peer.State == PeerState.Snapshot && peer.Match >= core.Log.View.Base);
         if (meets)
@@ -179,7 +181,7 @@ internal sealed class Replication(RaftCore core)
 /// The regular message of a leader. It contains the commit index (Raft §5.3), the current round of reads (thesis §6.4),
 /// and which proposals have arrived.
 /// </summary>
-internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilter proposals)
+internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilter proposals, LinkTrial trial)
 {
     private readonly long _startMs = core.NowMs;
 
@@ -208,6 +210,7 @@ internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilt
             Proposal = proposals.Of(peer.Id),
             IsNews = isNews,
             LedMs = LedMs,
+            Trial = trial.Order,
         });
     }
 }

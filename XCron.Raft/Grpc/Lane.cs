@@ -7,7 +7,7 @@ namespace XCron.Raft.Grpc;
 /// <summary>The two streams between a pair of nodes. Each has its own connection.</summary>
 internal enum Lane
 {
-    /// <summary>Appends, proposals, their answers, and offers of snapshots.</summary>
+    /// <summary>Appends, proposals, their answers, offers of snapshots, and the messages of trials.</summary>
     Replicate,
 
     /// <summary>Votes, heartbeats and reads, which must not wait behind large messages.</summary>
@@ -19,7 +19,7 @@ internal static class Route
 {
     public static Lane LaneOf(Message message) => message is
         Message.AppendRequest or Message.AppendResponse or Message.SnapshotOffer
-        or Message.ProposeRequest or Message.ProposeRefusal or SnapshotWanted
+        or Message.ProposeRequest or Message.ProposeRefusal or Message.TrialLoad or SnapshotWanted
             ? Lane.Replicate
             : Lane.Control;
 

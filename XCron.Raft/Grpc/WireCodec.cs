@@ -39,6 +39,8 @@ internal static class WireCodec
                     Proposal = heartbeat.Proposal.Number,
                     News = heartbeat.IsNews,
                     LedMs = heartbeat.LedMs,
+                    Trial = heartbeat.Trial.Number,
+                    TrialBytes = heartbeat.Trial.Bytes,
                 };
                 break;
             case Message.HeartbeatResponse response:
@@ -53,7 +55,16 @@ internal static class WireCodec
                         ApplyStalled = response.IsApplyStalled,
                         Unreached = { Array.ConvertAll(response.Unreached, static id => id.Value) },
                         Leaderless = { Array.ConvertAll(response.Leaderless, static id => id.Value) },
+                        StuckProposalBytes = response.StuckProposalBytes,
+                        Trial = response.Trial,
+                        TrialSenders = { Array.ConvertAll(response.TrialSenders, static id => id.Value) },
                     };
+                break;
+            case Message.TrialLoad load:
+                envelope.TrialLoad = new TrialLoad
+                {
+                    Trial = load.Order.Number, Padding = UnsafeByteOperations.UnsafeWrap(new byte[load.Order.Bytes]),
+                };
                 break;
             case Message.VoteRequest request:
                 envelope.VoteRequest = new VoteRequest
@@ -158,6 +169,7 @@ internal static class WireCodec
                     Proposal = new ProposalId(to, body.Process, body.Proposal),
                     IsNews = body.News,
                     LedMs = body.LedMs,
+                    Trial = new(body.Trial, Math.Clamp(body.TrialBytes, 0, RaftOptions.LargestEntryBytes)),
                 },
             Envelope.BodyOneofCase.HeartbeatResponse when envelope.HeartbeatResponse is var body =>
                 new Message.HeartbeatResponse
@@ -173,7 +185,12 @@ internal static class WireCodec
                     IsApplyStalled = body.ApplyStalled,
                     Unreached = IdsOf(body.Unreached),
                     Leaderless = IdsOf(body.Leaderless),
+                    StuckProposalBytes = body.StuckProposalBytes,
+                    Trial = body.Trial,
+                    TrialSenders = IdsOf(body.TrialSenders),
                 },
+            Envelope.BodyOneofCase.TrialLoad when envelope.TrialLoad is var body =>
+                new Message.TrialLoad { From = from, To = to, Term = term, Order = new(body.Trial, body.Padding.Length) },
             Envelope.BodyOneofCase.VoteRequest when envelope.VoteRequest is var body =>
                 new Message.VoteRequest
                 {

@@ -15,6 +15,7 @@ internal sealed class LinkWatch(RaftCore core, IRaftTransport transport, ILogger
     private readonly Dictionary<NodeId, long> _leaderlessUntilMs = [];
     private long _nextLookMs = long.MinValue;
     private (NodeId From, NodeId To)[] _logged = [];
+    private bool _givesWay;
 
     private (NodeId From, NodeId To)[] Broken => core.Role is Leader leader ? leader.Links.Broken : [];
 
@@ -32,6 +33,10 @@ internal sealed class LinkWatch(RaftCore core, IRaftTransport transport, ILogger
             RaftTrace.LinksBroken(logger, Describe());
         }
 
+        var givesWay = core.Role is Leader { GivesWay: true };
+        if (givesWay && !_givesWay)
+            RaftTrace.LeaderGivesWay(logger, NameOf(core.TransferTarget));
+        _givesWay = givesWay;
         if (nowMs < _nextLookMs)
             return;
 

@@ -165,6 +165,11 @@ internal static partial class RaftTrace
         "The thread pool is starved: work waited {Milliseconds} ms for one of {Threads} threads. Messages between "
         + "nodes wait as long, which can cause an election. Avoid blocking calls, or raise ThreadPoolMinThreads")]
     public static partial void PoolStarved(ILogger logger, long milliseconds, int threads);
+
+    [LoggerMessage(60, LogLevel.Warning,
+        "This node hands the leadership to {Successor}. Its heartbeats arrive, but larger messages between it and the "
+        + "other nodes do not. Check the network of this machine, and first its MTU")]
+    public static partial void LeaderGivesWay(ILogger logger, string successor);
 }
 
 /// <summary>The metrics of this library. The name of the meter is "XCron.Raft".</summary>
