@@ -50,7 +50,7 @@ public sealed record ClusterOptions
 
     /// <summary>
     /// Reads the keys Directory, Address, Peers, Join, SharedSecret, ElectionTimeoutMs, HeartbeatIntervalMs,
-    /// RequestTimeoutMs and SnapshotLogBytes. A list is an array, or one text with commas.
+    /// RequestTimeoutMs, DigestIntervalMs and SnapshotLogBytes. A list is an array, or one text with commas.
     /// </summary>
     /// <param name="section">A section that has no other keys.</param>
     /// <exception cref="ArgumentException">A key is missing or unknown, or has a bad value.</exception>

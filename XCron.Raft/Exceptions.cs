@@ -151,3 +151,19 @@ public sealed class StateMismatchException : Exception
     {
     }
 }
+
+/// <summary>
+/// The digest of this node's state (<see cref="IDigestStateMachine"/>) differs from those of so many voters that no
+/// majority can share it. The node stops, so that it gives no wrong answers. Its files are left unchanged.
+/// </summary>
+public sealed class StateDivergedException : Exception
+{
+    internal StateDivergedException(LogIndex index, string digests)
+        : base(
+            $"The nodes have applied the same commands up to index {index}, but the digests of their states differ: "
+            + $"{digests}. Either Apply, RestoreAsync or ComputeDigest gives different results in different processes, "
+            + "or something else has changed the state. Correct the program. If this node's snapshot or database has "
+            + "the wrong state, let the node join again with an empty directory.")
+    {
+    }
+}

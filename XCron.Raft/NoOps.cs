@@ -9,7 +9,13 @@ namespace XCron.Raft;
 internal static class NoOps
 {
     private const byte LeadershipKind = 1;
+    private const byte DigestKind = 2;
     private const int LeadershipBytes = 1 + sizeof(ulong);
+
+    /// <summary>The payload of an entry at which every node computes the digest of its state.</summary>
+    public static ReadOnlyMemory<byte> OfDigest { get; } = new[] { DigestKind };
+
+    public static bool AsksForDigest(LogEntry entry) => entry is { Kind: EntryKind.NoOp, Payload.Span: [DigestKind] };
 
     /// <summary>The payload of a leader's first entry. Empty for the id 0.</summary>
     public static byte[] OfLeadership(ulong id)

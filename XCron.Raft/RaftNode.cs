@@ -450,7 +450,7 @@ public sealed class RaftNode : IAsyncDisposable
         // Logging and stopping need memory. If they fail too, the application must still learn of the failure.
         if (failure is OutOfMemoryException)
             _ended.TrySetException(failure);
-        if (failure is LogDivergedException or LogDamagedException { IsOutdated: true })
+        if (failure is LogDivergedException or StateDivergedException or LogDamagedException { IsOutdated: true })
             RaftTrace.LogDoesNotFit(_logger, failure.Message);
         else
             RaftTrace.NodeFailed(_logger, failure);

@@ -128,6 +128,16 @@ public sealed class RaftOptions
         init => field = Positive(value);
     } = 512L << 10;
 
+    /// <summary>
+    /// The time between two comparisons of an <see cref="IDigestStateMachine"/>. Each costs one entry in the log, and
+    /// one digest on each node. The default is 10 s.
+    /// </summary>
+    public TimeSpan DigestInterval
+    {
+        get;
+        init => field = AtLeastOneMs(value);
+    } = TimeSpan.FromSeconds(10);
+
     /// <summary>The clock. Must be thread-safe. The default is the system's clock.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 

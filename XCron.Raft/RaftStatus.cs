@@ -50,6 +50,9 @@ public sealed record RaftStatus
     /// <inheritdoc cref="Core.RaftCore.ConflictingCandidate"/>
     internal NodeId ConflictingCandidate { get; init; }
 
+    /// <inheritdoc cref="Core.Digests.Disputed"/>
+    internal (NodeId Node, LogIndex Index) Disputed { get; init; }
+
     /// <summary>The size of the log on disk, in bytes.</summary>
     public required long LogBytes { get; init; }
 

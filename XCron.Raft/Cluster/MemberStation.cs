@@ -63,6 +63,12 @@ internal sealed class MemberStation
             return "the log cannot be written: the disk is full, or there is no file descriptor left";
         if (raft.Membership.Find(raft.Self) is null)
             return "this node is not a member of its cluster: it was removed, or it has not joined yet";
+        if (raft.Membership.Find(raft.Disputed.Node) is { } differing)
+        {
+            return $"the state of this node differs from that of {differing.Address} at index {raft.Disputed.Index}. "
+                + "Start all nodes, so that a majority decides which one is right";
+        }
+
         if (raft.Leader == NodeId.None && raft.Membership.Find(raft.ConflictingCandidate) is { } other)
         {
             return $"no leader is known. This node does not vote for {other.Address}, because their logs contradict "

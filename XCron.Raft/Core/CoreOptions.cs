@@ -18,6 +18,9 @@ internal sealed record CoreOptions
 
     public long HeartbeatIntervalMs { get; init; } = 100;
 
+    /// <summary>The time between two comparisons of digests. Null if the state machine has none.</summary>
+    public long? DigestIntervalMs { get; init; }
+
     /// <summary>
     /// Whether a committed entry waits for this node's own disk before it is applied. A state that outlives the process
     /// is then never ahead of the log.

@@ -137,6 +137,7 @@ internal sealed class Follower(RaftCore core) : Role
 
     private void Answer(Message.Heartbeat heartbeat)
     {
+        core.Digests.Compare(heartbeat.Digests);
         _trial.Follow(heartbeat.Trial);
         var isTried = heartbeat.Trial.Number != 0 && heartbeat.Trial.Number == _trial.Number;
         core.Outbox.Send(new Message.HeartbeatResponse
@@ -155,6 +156,7 @@ internal sealed class Follower(RaftCore core) : Role
             StuckProposalBytes = core.Proposals.StuckBytes,
             Trial = isTried ? _trial.Number : 0,
             TrialSenders = isTried ? _trial.Senders : [],
+            Digest = core.Digests.Own,
         });
     }
 

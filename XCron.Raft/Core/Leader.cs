@@ -18,6 +18,7 @@ internal sealed class Leader : Role
     private readonly LeaderReads _reads;
     private readonly LeadershipHandover _handover;
     private readonly LinkTrial _trial;
+    private readonly DigestRounds _digests;
     private readonly ProposalGate _gate;
 
     // All proposals that are in the log or were rejected in this term. None of them is accepted again.
@@ -37,7 +38,8 @@ internal sealed class Leader : Role
         var rounds = new ReadRounds(core.Options.MaxWaitingReads);
         _proposals = core.Log.AllProposals();
         _trial = new LinkTrial(core, _peers);
-        _heartbeats = new Heartbeats(core, rounds, _proposals, _trial);
+        _digests = new DigestRounds(core, _peers);
+        _heartbeats = new Heartbeats(core, rounds, _proposals, _trial, _digests);
         _reads = new LeaderReads(core, _peers, rounds, _heartbeats, _firstOfTerm);
         _handover = new LeadershipHandover(core, _peers, _trial);
         _gate = new ProposalGate(core, _peers);
@@ -138,6 +140,8 @@ internal sealed class Leader : Role
         _peers.DismissDeparted(nowMs);
         Links.Look(nowMs);
         _trial.Look(nowMs);
+        if (_digests.Look(nowMs) && TakesProposals)
+            Append(EntryKind.NoOp, NoOps.OfDigest);
         foreach (var peer in _peers.All)
         {
             _heartbeats.SendTo(peer);
@@ -164,13 +168,7 @@ internal sealed class Leader : Role
                 _replication.Rejected(peer, response);
                 break;
             case Message.HeartbeatResponse response:
-                peer.AckedRound = Math.Max(peer.AckedRound, response.Round);
-                peer.KnownCommit = LogIndex.Max(peer.KnownCommit, response.Commit);
-                (peer.Disk, peer.IsHeldUp) = (response.Disk, response.IsHeldUp);
-                peer.IsApplyStalled = response.IsApplyStalled;
-                (peer.Unreached, peer.Leaderless) = (response.Unreached, response.Leaderless);
-                (peer.LastIndex, peer.StuckProposalBytes) = (response.LastIndex, response.StuckProposalBytes);
-                (peer.Trial, peer.TrialSenders) = (response.Trial, response.TrialSenders);
+                peer.Answered(response);
                 _replication.HeartbeatAnswered(peer, nowMs);
                 RepeatRefusals(peer, nowMs);
                 _reads.Confirm();

@@ -147,6 +147,9 @@ internal abstract record Message
 
         /// <summary>The <see cref="LinkTrial"/> in progress, if any.</summary>
         public TrialOrder Trial { get; init; }
+
+        /// <inheritdoc cref="DigestRounds.All"/>
+        public Digest[] Digests { get; init; } = [];
     }
 
     public sealed record HeartbeatResponse : Message
@@ -181,6 +184,9 @@ internal abstract record Message
 
         /// <inheritdoc cref="TrialPart.Senders"/>
         public NodeId[] TrialSenders { get; init; } = [];
+
+        /// <inheritdoc cref="Digests.Own"/>
+        public Digest Digest { get; init; }
     }
 
     /// <summary>The message of a <see cref="LinkTrial"/>. It has the ordered size, and travels like entries.</summary>

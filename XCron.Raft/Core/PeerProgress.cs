@@ -50,7 +50,7 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     public long LastContactMs { get; set; } = nowMs;
 
     /// <summary>The newest round of heartbeats that it answered.</summary>
-    public long AckedRound { get; set; }
+    public long AckedRound { get; private set; }
 
     /// <summary>The last commit index that was sent to it.</summary>
     public LogIndex CommitSent { get; set; }
@@ -68,25 +68,25 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     public long CheckedMs { get; set; }
 
     /// <summary>The commit index in its last answer.</summary>
-    public LogIndex KnownCommit { get; set; }
+    public LogIndex KnownCommit { get; private set; }
 
     /// <summary>Whether it accepts no entries at the moment.</summary>
-    public bool IsHeldUp { get; set; }
+    public bool IsHeldUp { get; private set; }
 
     /// <summary>Whether its state machine hangs, as of its last answer.</summary>
-    public bool IsApplyStalled { get; set; }
+    public bool IsApplyStalled { get; private set; }
 
     /// <summary>The voters to which it cannot connect, as of its last answer.</summary>
-    public NodeId[] Unreached { get; set; } = [];
+    public NodeId[] Unreached { get; private set; } = [];
 
     /// <summary>Its <see cref="RaftCore.Leaderless"/>, as of its last answer.</summary>
-    public NodeId[] Leaderless { get; set; } = [];
+    public NodeId[] Leaderless { get; private set; } = [];
 
     /// <summary>The state of its disk, as of its last answer.</summary>
-    public DiskHealth Disk { get; set; }
+    public DiskHealth Disk { get; private set; }
 
     /// <summary>The end of its log, as of its last answer to a heartbeat.</summary>
-    public LogIndex LastIndex { get; set; }
+    public LogIndex LastIndex { get; private set; }
 
     /// <summary>When <see cref="Match"/> last rose.</summary>
     public long AdvancedMs { get; set; } = long.MinValue;
@@ -98,13 +98,16 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     public long ProposedMs { get; set; } = long.MinValue;
 
     /// <summary>Its <see cref="ProposalForwarding.StuckBytes"/>, as of its last answer.</summary>
-    public int StuckProposalBytes { get; set; }
+    public int StuckProposalBytes { get; private set; }
 
     /// <summary>The trial in which it takes part, as of its last answer.</summary>
-    public long Trial { get; set; }
+    public long Trial { get; private set; }
 
     /// <summary>Its <see cref="TrialPart.Senders"/> in that trial.</summary>
-    public NodeId[] TrialSenders { get; set; } = [];
+    public NodeId[] TrialSenders { get; private set; } = [];
+
+    /// <summary>The digest of its state, as of its last answer.</summary>
+    public Digest Digest { get; private set; }
 
     /// <summary>The configuration that removed it, or null for a member.</summary>
     public LogIndex? DepartsAt { get; set; }
@@ -118,6 +121,16 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// </summary>
     public bool IsWindowFull(CoreOptions options) => _inflightBytes >= options.MaxInflightBytes
         || (_inflight.Count >= options.MaxInflightAppends && Disk != DiskHealth.Full);
+
+    public void Answered(Message.HeartbeatResponse answer)
+    {
+        AckedRound = Math.Max(AckedRound, answer.Round);
+        KnownCommit = LogIndex.Max(KnownCommit, answer.Commit);
+        (Disk, IsHeldUp, IsApplyStalled) = (answer.Disk, answer.IsHeldUp, answer.IsApplyStalled);
+        (Unreached, Leaderless) = (answer.Unreached, answer.Leaderless);
+        (LastIndex, StuckProposalBytes) = (answer.LastIndex, answer.StuckProposalBytes);
+        (Trial, TrialSenders, Digest) = (answer.Trial, answer.TrialSenders, answer.Digest);
+    }
 
     public void Sent(LogIndex last, long bytes)
     {

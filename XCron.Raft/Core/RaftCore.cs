@@ -24,6 +24,7 @@ internal sealed class RaftCore
         Log = new ReplicaLog(options, recovered);
         Clock = new ElectionClock(options.ElectionTimeoutMs, random);
         _voting = new Voting(this);
+        Digests = new Digests(this);
         _hardState = recovered.HardState;
         Proposals = new ProposalForwarding(this, _hardState.Process);
 
@@ -49,6 +50,8 @@ internal sealed class RaftCore
 
     /// <summary>The proposals of this node.</summary>
     public ProposalForwarding Proposals { get; }
+
+    public Digests Digests { get; }
 
     public Role Role { get; private set; }
 

@@ -181,7 +181,8 @@ internal sealed class Replication(RaftCore core)
 /// The regular message of a leader. It contains the commit index (Raft §5.3), the current round of reads (thesis §6.4),
 /// and which proposals have arrived.
 /// </summary>
-internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilter proposals, LinkTrial trial)
+internal sealed class Heartbeats(
+    RaftCore core, ReadRounds rounds, DuplicateFilter proposals, LinkTrial trial, DigestRounds digests)
 {
     private readonly long _startMs = core.NowMs;
 
@@ -211,6 +212,7 @@ internal sealed class Heartbeats(RaftCore core, ReadRounds rounds, DuplicateFilt
             IsNews = isNews,
             LedMs = LedMs,
             Trial = trial.Order,
+            Digests = isNews ? [] : digests.All,
         });
     }
 }

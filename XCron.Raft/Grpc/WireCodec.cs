@@ -41,6 +41,7 @@ internal static class WireCodec
                     LedMs = heartbeat.LedMs,
                     Trial = heartbeat.Trial.Number,
                     TrialBytes = heartbeat.Trial.Bytes,
+                    Digests = { Array.ConvertAll(heartbeat.Digests, Encode) },
                 };
                 break;
             case Message.HeartbeatResponse response:
@@ -58,6 +59,7 @@ internal static class WireCodec
                         StuckProposalBytes = response.StuckProposalBytes,
                         Trial = response.Trial,
                         TrialSenders = { Array.ConvertAll(response.TrialSenders, static id => id.Value) },
+                        Digest = response.Digest == default ? null : Encode(response.Digest),
                     };
                 break;
             case Message.TrialLoad load:
@@ -170,6 +172,7 @@ internal static class WireCodec
                     IsNews = body.News,
                     LedMs = body.LedMs,
                     Trial = new(body.Trial, Math.Clamp(body.TrialBytes, 0, RaftOptions.LargestEntryBytes)),
+                    Digests = body.Digests.Count == 0 ? [] : [.. body.Digests.Select(DigestOf)],
                 },
             Envelope.BodyOneofCase.HeartbeatResponse when envelope.HeartbeatResponse is var body =>
                 new Message.HeartbeatResponse
@@ -188,6 +191,7 @@ internal static class WireCodec
                     StuckProposalBytes = body.StuckProposalBytes,
                     Trial = body.Trial,
                     TrialSenders = IdsOf(body.TrialSenders),
+                    Digest = body.Digest is { } digest ? DigestOf(digest) : default,
                 },
             Envelope.BodyOneofCase.TrialLoad when envelope.TrialLoad is var body =>
                 new Message.TrialLoad { From = from, To = to, Term = term, Order = new(body.Trial, body.Padding.Length) },
@@ -290,6 +294,11 @@ internal static class WireCodec
     private static Lineage LineageOf(RepeatedField<Leadership> starts) => starts.Count == 0
         ? Lineage.Empty
         : new([.. starts.Select(static start => new LeadershipStart(new(start.Index), new(start.Term), start.Id))]);
+
+    private static StateDigest Encode(Digest digest) =>
+        new() { Node = digest.Node.Value, Index = digest.Index.Value, Value = digest.Value };
+
+    private static Digest DigestOf(StateDigest digest) => new(new(digest.Node), new(digest.Index), digest.Value);
 
     private static string? NullIfEmpty(string text) => text.Length == 0 ? null : text;
 

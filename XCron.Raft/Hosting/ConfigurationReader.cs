@@ -27,6 +27,7 @@ internal sealed class ConfigurationReader(IConfigurationSection section)
                 ElectionTimeout = election,
                 HeartbeatInterval = Milliseconds("HeartbeatIntervalMs") ?? defaults.HeartbeatInterval,
                 RequestTimeout = Milliseconds("RequestTimeoutMs") ?? 3 * election,
+                DigestInterval = Milliseconds("DigestIntervalMs") ?? defaults.DigestInterval,
                 SnapshotLogBytes = Number("SnapshotLogBytes", long.MaxValue) ?? defaults.SnapshotLogBytes,
             },
             Terms = new ClusterTerms

@@ -113,7 +113,7 @@ internal sealed class HostedCluster(
         }
         catch (Exception failure)
         {
-            var isExplained = failure is FormationException or LogDivergedException;
+            var isExplained = failure is FormationException or LogDivergedException or StateDivergedException;
             await StopApplicationAsync(failure.Message, isExplained ? null : failure).ConfigureAwait(false);
         }
     }

@@ -14,6 +14,7 @@ internal sealed class Applier : Station<ApplierJob>
 
     private readonly IStateMachine _stateMachine;
     private readonly IPersistentStateMachine? _persistent;
+    private readonly IDigestStateMachine? _digest;
     private readonly AwaitedOutcomes _outcomes;
     private readonly SnapshotTrigger _snapshots;
     private readonly Func<NodeInput, bool> _tell;
@@ -51,6 +52,7 @@ internal sealed class Applier : Station<ApplierJob>
         _applied = start?.Index ?? LogIndex.Zero;
         _appliedTerm = start?.Term ?? default;
         _persistent = stateMachine as IPersistentStateMachine;
+        _digest = VersionFilter.DigestOf(stateMachine);
         _snapshots.NotBefore = _kept = _persistent?.Applied ?? LogIndex.Zero;
     }
 
@@ -107,7 +109,7 @@ internal sealed class Applier : Station<ApplierJob>
         switch (job)
         {
             case ApplierJob.Apply apply:
-                Apply(apply.Entries);
+                ApplyWithDigest(apply.Entries);
                 _snapshots.TakeIfDue(_stateMachine, _applied, _appliedTerm);
                 break;
             case ApplierJob.WaitFor wait when wait.Index <= _applied:
@@ -131,9 +133,22 @@ internal sealed class Applier : Station<ApplierJob>
         }
     }
 
-    private void Apply(LogEntry[] entries)
+    /// <summary>Of several entries that ask for a digest, only the last can still be compared with other nodes.</summary>
+    private void ApplyWithDigest(LogEntry[] entries)
     {
-        // After a restore, the entries that were handed out before are already in the state.
+        var asking = _digest is null ? -1 : Array.FindLastIndex(entries, NoOps.AsksForDigest);
+        if (asking >= 0 && entries[asking].Index > LogIndex.Max(_applied, _kept))
+        {
+            Apply(entries.AsSpan(..(asking + 1)));
+            _tell(new NodeInput.Digested(_applied, _digest!.ComputeDigest()));
+        }
+
+        Apply(entries);
+    }
+
+    private void Apply(ReadOnlySpan<LogEntry> entries)
+    {
+        // Some may be in the state already, for example if they were handed out before a restore.
         var skip = (int)Math.Clamp(_applied - entries[0].Index + 1, 0, entries.Length);
         if (skip == entries.Length)
             return;

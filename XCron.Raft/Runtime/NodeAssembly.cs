@@ -183,6 +183,8 @@ internal sealed class NodeAssembly : IRaftTransportHost
         AppliesOnlyDurable = stateMachine is IPersistentStateMachine,
         ElectionTimeoutMs = (long)options.ElectionTimeout.TotalMilliseconds,
         HeartbeatIntervalMs = (long)options.HeartbeatInterval.TotalMilliseconds,
+        DigestIntervalMs =
+            VersionFilter.DigestOf(stateMachine) is null ? null : (long)options.DigestInterval.TotalMilliseconds,
         MaxUncommittedBytes = options.MaxUncommittedBytes,
         MaxPinnedLogBytes = options.MaxPinnedLogBytes,
         MaxEntryBytes = options.MaxEntryBytes,

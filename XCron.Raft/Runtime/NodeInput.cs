@@ -24,6 +24,14 @@ internal abstract class NodeInput
         public LogIndex Index => index;
     }
 
+    /// <summary>The digest of the state when this entry was applied.</summary>
+    public sealed class Digested(LogIndex index, ulong value) : NodeInput
+    {
+        public LogIndex Index => index;
+
+        public ulong Value => value;
+    }
+
     public sealed class ReadsWaiting : NodeInput;
 
     public sealed class SnapshotTaken(SnapshotMark mark) : NodeInput

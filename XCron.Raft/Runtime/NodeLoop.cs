@@ -193,6 +193,9 @@ internal sealed class NodeLoop : Station<NodeInput>
             case NodeInput.Applied applied:
                 _core.OnApplied(applied.Index);
                 break;
+            case NodeInput.Digested digested:
+                _core.Digests.Own = new Digest(_core.Self, digested.Index, digested.Value);
+                break;
             case NodeInput.ReadsWaiting:
                 if (_parts.Reads.Ask() is var id and not 0)
                     _core.ReadIndex(id, nowMs);

@@ -35,8 +35,10 @@ internal sealed class StatusBoard
     private bool IsStale =>
         _core.Log.Commit != _current.Commit || _core.Log.Applied != _current.Applied
         || _core.InstallingSnapshot != _current.InstallingSnapshot
-        || _core.ConflictingCandidate != _current.ConflictingCandidate
+        || _core.ConflictingCandidate != _current.ConflictingCandidate || Disputed != _current.Disputed
         || _core.Log.LastIndex != _current.LastIndex || _core.Log.Durable != _current.Durable;
+
+    private (NodeId Node, LogIndex Index) Disputed => (_core.Digests.Disputed.Node, _core.Digests.Disputed.Index);
 
     public void MustRefresh() => _mustRefresh = true;
 
@@ -83,6 +85,7 @@ internal sealed class StatusBoard
             MembershipIndex = _core.Log.MembershipIndex,
             LastCommitted = _core.Log.LastCommitted,
             ConflictingCandidate = _core.ConflictingCandidate,
+            Disputed = Disputed,
             LogBytes = _parts.Log.DurableBytes,
             Disk = _core.Disk,
             PendingProposals = _parts.Outcomes.Count,

@@ -22,6 +22,10 @@ internal class VersionFilter : IStateMachine
     public static IStateMachine Around(IStateMachine state) =>
         state is IPersistentStateMachine persistent ? new Persistent(persistent) : new VersionFilter(state);
 
+    /// <summary>The application's state machine if it has a digest, whether or not it is behind a filter.</summary>
+    public static IDigestStateMachine? DigestOf(IStateMachine state) =>
+        ((state as VersionFilter)?._state ?? state) as IDigestStateMachine;
+
     public void Apply(ReadOnlySpan<LogEntry> batch, Span<ApplyResult> results)
     {
         var first = 0;
