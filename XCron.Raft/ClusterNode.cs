@@ -81,10 +81,10 @@ public sealed class ClusterNode : IAsyncDisposable
     /// </summary>
     public string? WhySecondCluster => _station?.WhySecondCluster;
 
-    /// <summary>The processes that have called this node as a member for 10 s, and do not count. Usually empty.</summary>
+    /// <summary>The processes that have claimed a seat here for 10 s, and count for nothing. Usually empty.</summary>
     public IReadOnlyList<SeatClaim> Claims => _station?.Claims.Lasting ?? [];
 
-    /// <summary>Whether this node is out of its cluster until an operator acts. <see cref="WhyNotReady"/> says how.</summary>
+    /// <summary>Whether this node stays out until an operator acts. <see cref="WhyNotReady"/> says more.</summary>
     public Exclusion Exclusion => _station?.Exclusion ?? Exclusion.None;
 
     /// <summary>

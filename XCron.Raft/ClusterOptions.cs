@@ -97,7 +97,8 @@ public sealed record ClusterOptions
 
     /// <param name="locate">See <see cref="GrpcTransportOptions.Locate"/>.</param>
     /// <param name="station">Is told of callers that do not belong. Returns null before the start.</param>
-    internal GrpcTransportOptions ToTransport(Func<Member, string> locate, Func<MemberStation?>? station = null) => new()
+    internal GrpcTransportOptions ToTransport(
+        Func<Member, string> locate, Func<MemberStation?>? station = null) => new()
     {
         Secrets = Secrets,
         PeerTls = PeerTls,

@@ -131,16 +131,15 @@ internal sealed class ElectionTests
         node.Wait(2000);
 
         Assert.That((node.Kind, node.Term), Is.EqualTo((RaftRole.PreCandidate, 2L)));
-        Assert.That(
-            node.Take<Message.VoteRequest>(),
-            Is.EqualTo(new[] { Say.Vote(1, 2, 3, 2, 2, preVote: true), Say.Vote(1, 3, 3, 2, 2, preVote: true) }));
+        var asked = Say.Vote(1, 2, 3, 2, 2, preVote: true) with { Lineage = node.Core.Log.View.Lineage };
+        Assert.That(node.Take<Message.VoteRequest>(), Is.EqualTo([asked, asked with { To = Make.Id(3) }]));
 
         node.Receive(Say.Voted(2, 1, 3, preVote: true));
 
         Assert.That((node.Kind, node.Term, node.Core.Vote), Is.EqualTo((RaftRole.Candidate, 3L, Make.Id(1))));
         Assert.That((node.Disk.HardState.Term, node.Disk.HardState.Vote), Is.EqualTo((new Term(3), Make.Id(1))));
-        Assert.That(
-            node.Take<Message.VoteRequest>(), Is.EqualTo(new[] { Say.Vote(1, 2, 3, 2, 2), Say.Vote(1, 3, 3, 2, 2) }));
+        asked = asked with { PreVote = false };
+        Assert.That(node.Take<Message.VoteRequest>(), Is.EqualTo([asked, asked with { To = Make.Id(3) }]));
     }
 
     // §5.2: "A candidate wins an election if it receives votes from a majority of the servers in the full cluster for
@@ -399,7 +398,7 @@ internal sealed class ElectionTests
     [TestCase(3, 2, true, TestName = "A vote is granted to an equal log")]
     [TestCase(4, 2, true, TestName = "A vote is granted to a longer log")]
     [TestCase(2, 2, false, TestName = "A vote is refused to a shorter log")]
-    [TestCase(1, 3, true, TestName = "A vote is granted to a shorter log of a newer term")]
+    [TestCase(2, 3, true, TestName = "A vote is granted to a shorter log of a newer term")]
     [TestCase(9, 1, false, TestName = "A vote is refused to a longer log of an older term")]
     public void A_vote_needs_a_log_that_is_up_to_date(long lastIndex, long lastTerm, bool granted)
     {

@@ -24,6 +24,7 @@ internal sealed class Telling
         Message.ReadIndexRequest => "read asked",
         Message.ReadIndexResponse response => response.Accepted ? "read answered" : "read refused",
         Message.SnapshotOffer => "snapshot offered",
+        Message.TrialLoad => "link tried",
         Message.TimeoutNow => "campaign ordered",
         _ => throw new UnreachableException(message.GetType().Name),
     };
@@ -57,6 +58,7 @@ internal sealed class Telling
             Message.ReadIndexResponse read => $", question {Question(read.ReadId)}",
             Message.SnapshotOffer offer => $", {offer.Index}/{offer.EntryTerm}",
             Message.TimeoutNow order => $", last {order.LastIndex}",
+            Message.TrialLoad load => $", trial {load.Order.Number}",
             Message.VoteResponse => "",
             _ => throw new UnreachableException(message.GetType().Name),
         };

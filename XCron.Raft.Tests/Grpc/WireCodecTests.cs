@@ -16,12 +16,14 @@ internal sealed class WireCodecTests
 
     private static readonly (NodeId From, NodeId To, Term Term) Way = (new NodeId(7), new NodeId(8), new Term(9));
 
+    private static readonly Lineage Leaderships = new([new(Make.At(1), new(1), 0), new(Make.At(3), new(4), 77)]);
+
     private static readonly Message[] Messages =
     [
         new Message.VoteRequest
         {
             From = Way.From, To = Way.To, Term = Way.Term, PreVote = true, LastIndex = Make.At(5),
-            LastTerm = new Term(4), Transfer = true,
+            LastTerm = new Term(4), Transfer = true, Lineage = Leaderships,
         },
         new Message.VoteResponse
         {
@@ -30,7 +32,7 @@ internal sealed class WireCodecTests
         new Message.AppendRequest
         {
             From = Way.From, To = Way.To, Term = Way.Term, PrevIndex = Make.At(2), PrevTerm = new Term(1),
-            Commit = Make.At(3),
+            PrevLeadership = ulong.MaxValue, Commit = Make.At(3),
             Entries = [Make.Command(3, 4), new LogEntry(Make.At(4), new Term(9), EntryKind.NoOp, default)],
         },
         new Message.AppendResponse
@@ -51,12 +53,15 @@ internal sealed class WireCodecTests
         {
             From = Way.From, To = Way.To, Term = Way.Term, Commit = Make.At(3), Match = Make.At(2), Round = 6,
             Proposal = new ProposalId(Way.To, 3, 4), IsNews = true, LedMs = 8, MatchTerm = new Term(4),
-            Receiver = "a:1",
+            Receiver = "a:1", MatchLeadership = 77, IsAhead = true, Trial = new(2, 300),
+            Digests = [new(Way.From, Make.At(2), 11), new(Way.To, Make.At(1), 12)],
         },
+        new Message.TrialLoad { From = Way.From, To = Way.To, Term = Way.Term, Order = new(2, 300) },
         new Message.HeartbeatResponse
         {
             From = Way.From, To = Way.To, Term = Way.Term, Round = 6, LastIndex = Make.At(5), Commit = Make.At(4),
-            Disk = DiskHealth.Stalled, IsHeldUp = true, IsApplyStalled = true,
+            Disk = DiskHealth.Stalled, IsHeldUp = true, IsApplyStalled = true, LastTerm = new Term(4),
+            StuckProposalBytes = 300, Trial = 2, TrialSenders = [Way.To], Digest = new(Way.From, Make.At(2), 11),
         },
         new Message.ReadIndexRequest { From = Way.From, To = Way.To, Term = Way.Term, ReadId = long.MaxValue },
         new Message.ReadIndexResponse
@@ -66,6 +71,7 @@ internal sealed class WireCodecTests
         new Message.SnapshotOffer
         {
             From = Way.From, To = Way.To, Term = Way.Term, Index = Make.At(5), EntryTerm = new Term(4),
+            Lineage = Leaderships,
         },
         new Message.TimeoutNow { From = Way.From, To = Way.To, Term = Way.Term, LastIndex = Make.At(5) },
     ];
@@ -97,7 +103,7 @@ internal sealed class WireCodecTests
             arrived = (Message.ProposeRefusal)arrived with { Refused = refusal.Refused };
         }
 
-        Assert.That(arrived, Is.EqualTo(sent));
+        Assert.That(arrived, Is.EqualTo(sent).UsingPropertiesComparer());
 
         static (long, ProposalUrgency, string) Told(Proposed proposed) =>
             (proposed.Number, proposed.Urgency, Convert.ToHexString(proposed.Payload.Span));

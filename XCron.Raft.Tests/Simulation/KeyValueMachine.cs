@@ -134,6 +134,12 @@ internal class KeyValueMachine : IStateMachine
     }
 }
 
+/// <summary>The same registers, which the nodes compare by their hash.</summary>
+internal sealed class DigestKeyValueMachine : KeyValueMachine, IDigestStateMachine
+{
+    public ulong ComputeDigest() => Hash;
+}
+
 /// <summary>The same registers in a database, which its simulated machine keeps for the next process.</summary>
 internal sealed class PersistentKeyValueMachine : KeyValueMachine, IPersistentStateMachine
 {

@@ -41,7 +41,7 @@ internal sealed class NetworkFaults(NetworkPlan plan, SimulatedNetwork network, 
     private void CutSomehow(NodeId[] nodes)
     {
         random.Shuffle(nodes);
-        switch (random.Next(6))
+        switch (random.Next(8))
         {
             case 0:
                 Isolate(nodes[0], nodes, isWhole: false);
@@ -60,10 +60,24 @@ internal sealed class NetworkFaults(NetworkPlan plan, SimulatedNetwork network, 
                 foreach (var other in nodes.Skip(1).Where(_ => random.Next(4) != 0))
                     network.Block(other, nodes[0], untilMs);
                 break;
+            case 5 or 6:
+                Narrow(nodes[0], nodes);
+                break;
             default: // two groups
                 var size = random.Next(1, Math.Max(2, nodes.Length));
                 Keep(nodes, (left, right) => left < size == right < size);
                 break;
+        }
+    }
+
+    /// <summary>A wrong MTU at one machine, in one direction or both.</summary>
+    private void Narrow(NodeId victim, NodeId[] nodes)
+    {
+        var (untilMs, directions) = (Begin().UntilMs, random.Next(3));
+        foreach (var other in nodes)
+        {
+            network.Narrow(victim, other, directions == 0 ? 0 : untilMs);
+            network.Narrow(other, victim, directions == 1 ? 0 : untilMs);
         }
     }
 

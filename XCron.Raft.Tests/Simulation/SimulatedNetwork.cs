@@ -14,6 +14,7 @@ internal sealed class SimulatedNetwork(NetworkPlan plan, VirtualTime time, Rando
     private readonly Dictionary<(NodeId From, NodeId To), Outage> _cut = [];
     private readonly Dictionary<(NodeId From, NodeId To), int> _slowMs = [];
     private readonly Dictionary<(NodeId From, NodeId To), long> _blockedUntilMs = [];
+    private readonly Dictionary<(NodeId From, NodeId To), long> _narrowUntilMs = [];
     private long _order;
 
     /// <summary>While set nothing is lost, doubled or late: it is merely slow.</summary>
@@ -58,8 +59,14 @@ internal sealed class SimulatedNetwork(NetworkPlan plan, VirtualTime time, Rando
 
     public bool IsBlocked(NodeId from, NodeId to) => _blockedUntilMs.GetValueOrDefault((from, to)) > time.NowMs;
 
+    /// <summary>For a while, this link loses entries, proposals and trials. Heartbeats arrive.</summary>
+    public void Narrow(NodeId from, NodeId to, long untilMs) => _narrowUntilMs[(from, to)] = untilMs;
+
+    public bool IsNarrow(NodeId from, NodeId to) => _narrowUntilMs.GetValueOrDefault((from, to)) > time.NowMs;
+
     public void HealAll()
     {
+        _narrowUntilMs.Clear();
         _cut.Clear();
         _blockedUntilMs.Clear();
     }

@@ -73,8 +73,8 @@ internal sealed class SimulatedNode(
     {
         Lives++;
         Transport = newTransport(this);
-        Machine = _isPersistent
-            ? new PersistentKeyValueMachine { OnApplied = Tell }
+        Machine = _isPersistent ? new PersistentKeyValueMachine { OnApplied = Tell }
+            : plan.HasDigests ? new DigestKeyValueMachine { OnApplied = Tell }
             : new KeyValueMachine { OnApplied = Tell };
         if (Database is not null)
             Machine.Load(new MemoryStream(Database));
@@ -173,6 +173,7 @@ internal sealed class SimulatedNode(
         ElectionTimeout = TimeSpan.FromMilliseconds(plan.ElectionMs),
         HeartbeatInterval = TimeSpan.FromMilliseconds(plan.ElectionMs / 10),
         RequestTimeout = TimeSpan.FromSeconds(2),
+        DigestInterval = TimeSpan.FromMilliseconds(plan.ElectionMs),
         SegmentBytes = plan.SegmentBytes,
         SnapshotLogBytes = plan.SnapshotLogBytes,
         CachedLogBytes = plan.CachedLogBytes,

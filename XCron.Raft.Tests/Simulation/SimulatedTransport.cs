@@ -22,7 +22,10 @@ internal sealed class SimulatedTransport(
     protected override void Carry(Message message)
     {
         watch.Sent(owner, message);
-        network.Carry(message.From, message.To, () => Deliver(message), static () => { });
+        var isLarge = message is Message.AppendRequest { Entries.Length: > 0 } or Message.ProposeRequest
+            or Message.TrialLoad;
+        if (!isLarge || !network.IsNarrow(message.From, message.To))
+            network.Carry(message.From, message.To, () => Deliver(message), static () => { });
     }
 
     protected override void CarrySnapshot(

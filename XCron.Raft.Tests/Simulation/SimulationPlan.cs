@@ -53,6 +53,9 @@ internal sealed record SimulationPlan
     /// <summary>How many of the machines keep their state when the process ends, as a share.</summary>
     public double PersistentStates { get; init; }
 
+    /// <summary>Whether the other machines compare digests of their states.</summary>
+    public bool HasDigests { get; init; }
+
     public NetworkPlan Network { get; init; } = new();
 
     public ProcessPlan Process { get; init; } = new();
@@ -90,7 +93,7 @@ internal sealed record SimulationPlan
             1 => SimulationThemes.DeposedLeaders(plan, dice),
             _ => plan,
         };
-        return plan with { PersistentStates = dice.Any(0, 0, 0, 50, 100) / 100.0 };
+        return plan with { PersistentStates = dice.Any(0, 0, 0, 50, 100) / 100.0, HasDigests = dice.Chance(0.3) };
     }
 
     /// <summary>The chances of a plan; the same seed draws the same.</summary>

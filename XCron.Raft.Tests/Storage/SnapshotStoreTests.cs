@@ -33,6 +33,19 @@ internal sealed class SnapshotStoreTests
         }
     }
 
+    [TestCase(0)]
+    [TestCase(Lineage.MaxStarts)]
+    public void A_snapshot_keeps_its_leaderships(int count)
+    {
+        var disk = new SimulatedDisk();
+        LeadershipStart[] starts =
+            [.. Enumerable.Range(1, count).Select(static i => new LeadershipStart(new(2 * i), new(i), ~(ulong)i))];
+
+        Sample.WriteSnapshot(new(disk, Sample.Identity), Mark with { Lineage = new([.. starts]) }, []);
+
+        Assert.That(new SnapshotStore(disk, Sample.Identity).Latest!.Lineage.Starts, Is.EqualTo(starts));
+    }
+
     [Test]
     public void A_snapshot_is_not_there_before_it_is_complete()
     {

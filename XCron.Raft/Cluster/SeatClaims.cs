@@ -1,9 +1,9 @@
 namespace XCron.Raft.Cluster;
 
-/// <summary>Remembers the processes that keep calling as a member, and do not answer at its address. Thread-safe.</summary>
+/// <summary>Remembers who keeps calling as a member, and does not answer at its address. Thread-safe.</summary>
 internal sealed class SeatClaims(TimeProvider time, ClusterTrace trace)
 {
-    /// <summary>Longer than it takes to reach a node that has just started, and to notice that its last one died.</summary>
+    /// <summary>Longer than it takes to reach a process that has just started.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan Memory = TimeSpan.FromSeconds(5);

@@ -1,6 +1,6 @@
 namespace XCron.Raft.Core;
 
-/// <summary>The digest of a node's state when it had applied the entry at this index. The index is 0 for none.</summary>
+/// <summary>The digest of a node's state after the entry at this index. The index is 0 for none.</summary>
 internal readonly record struct Digest(NodeId Node, LogIndex Index, ulong Value);
 
 /// <summary>
@@ -18,14 +18,12 @@ internal sealed class Digests(RaftCore core)
     /// <exception cref="StateDivergedException">No majority can have this node's digest.</exception>
     public void Compare(Digest[] all)
     {
-        if (all.Length == 0)
+        // Wait until the leader has this node's digest. If this node stopped before, the others would never see it.
+        if (Array.IndexOf(all, Own) < 0)
             return;
 
         var others = Array.FindAll(
             all, one => one.Index == Own.Index && one.Node != core.Self && core.Membership.IsVoter(one.Node));
-        if (others.Length == 0)
-            return;
-
         var differing = Array.FindAll(others, one => one.Value != Own.Value);
         if (!Quorum.IsMajority(core.Membership, id => !Array.Exists(differing, one => one.Node == id)))
             throw new StateDivergedException(Own.Index, Describe(differing));
@@ -64,7 +62,8 @@ internal sealed class DigestRounds(RaftCore core, PeerSet peers)
             .. peers.All.Select(static peer => peer.Digest).Append(core.Digests.Own)
                 .Where(static digest => digest.Index > LogIndex.Zero),
         ];
-        if (nowMs - _lastMs < intervalMs || peers.All.Count == 0 || core.Disk != DiskHealth.Well || peers.HaveLittleSpace)
+        var hasSpace = core.Disk == DiskHealth.Well && !peers.HaveLittleSpace;
+        if (nowMs - _lastMs < intervalMs || peers.All.Count == 0 || !hasSpace)
             return false;
 
         _lastMs = nowMs;

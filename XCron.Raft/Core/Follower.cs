@@ -147,6 +147,7 @@ internal sealed class Follower(RaftCore core) : Role
             Term = core.Term,
             Round = heartbeat.Round,
             LastIndex = core.Log.LastIndex,
+            LastTerm = core.Log.View.LastTerm,
             Commit = core.Log.Commit,
             Disk = core.Disk,
             IsHeldUp = !core.Log.HasRoom,
@@ -162,10 +163,13 @@ internal sealed class Follower(RaftCore core) : Role
 
     /// <summary>Returns the last entry that this process has acknowledged to the leader.</summary>
     /// <exception cref="LogDamagedException">It is not in the log.</exception>
+    /// <exception cref="LogDivergedException">The leader has another history.</exception>
     private LogIndex MatchOf(Message.Heartbeat heartbeat)
     {
         if (!core.IsReceiver(heartbeat.Receiver))
             return LogIndex.Zero;
+        if (heartbeat.IsAhead)
+            throw new LogDivergedException($"It has entries of term {core.Term} that the leader of that term lacks.");
 
         var (log, match, term) = (core.Log, heartbeat.Match, heartbeat.MatchTerm);
         var hasTerm = term > default(Term);

@@ -169,6 +169,7 @@ internal sealed class Leader : Role
                 break;
             case Message.HeartbeatResponse response:
                 peer.Answered(response);
+                peer.IsAhead |= response.LastTerm == _core.Term && response.LastIndex > _core.Log.LastIndex;
                 _replication.HeartbeatAnswered(peer, nowMs);
                 RepeatRefusals(peer, nowMs);
                 _reads.Confirm();

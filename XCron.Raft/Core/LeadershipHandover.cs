@@ -147,17 +147,17 @@ internal sealed class LeadershipHandover(RaftCore core, PeerSet peers, LinkTrial
         if (_transfer is not { } transfer || !peers.TryGet(transfer.Target, out var peer))
             return;
 
-        // When everything is committed here, no proposal has an unknown outcome. But entries that are stuck never get
-        // there, so the successor starts with the log that it has.
+        // When everything is committed here, no proposal has an unknown outcome. But entries that are stuck will not be
+        // committed, and the successor then starts with the log that it has.
         var log = core.Log;
-        var isComplete = peer.Match == log.LastIndex && log.Commit == log.LastIndex;
-        if (!(isComplete || (transfer.GivesWay && trial.LacksEntries(peer)))
-            || !transfer.MayOrder(nowMs, core.Options.HeartbeatIntervalMs))
+        var hasAll = peer.Match == log.LastIndex;
+        var isReady = transfer.GivesWay ? hasAll || trial.LacksEntries(peer) : hasAll && log.Commit == log.LastIndex;
+        if (!isReady || !transfer.MayOrder(nowMs, core.Options.HeartbeatIntervalMs))
             return;
 
         core.Outbox.Send(new Message.TimeoutNow
         {
-            From = core.Self, To = Target, Term = core.Term, LastIndex = isComplete ? log.LastIndex : peer.LastIndex,
+            From = core.Self, To = Target, Term = core.Term, LastIndex = hasAll ? log.LastIndex : peer.LastIndex,
         });
     }
 

@@ -34,7 +34,7 @@ internal sealed class LinkTrial(RaftCore core, PeerSet peers)
 
     private long TimeoutMs => core.Options.ElectionTimeoutMs;
 
-    /// <summary>Whether entries have waited for the peer for an election timeout, and it has acknowledged none.</summary>
+    /// <summary>Whether the peer is behind, and has acknowledged nothing new for an election timeout.</summary>
     public bool LacksEntries(PeerProgress peer) => core.NowMs - peer.BehindSinceMs >= TimeoutMs;
 
     /// <summary>Call this before each round of heartbeats.</summary>
@@ -57,7 +57,7 @@ internal sealed class LinkTrial(RaftCore core, PeerSet peers)
             _successor = FindSuccessor();
     }
 
-    /// <summary>Returns a voter that would serve a majority while this leader does not, and ends the trial then.</summary>
+    /// <summary>Returns a voter that would serve a majority while this leader does not. That ends the trial.</summary>
     public NodeId TakeSuccessor()
     {
         var successor = _successor;
@@ -68,8 +68,8 @@ internal sealed class LinkTrial(RaftCore core, PeerSet peers)
 
     /// <summary>A peer that says why it takes no entries needs no trial.</summary>
     private bool IsStuck(PeerProgress peer) => core.Membership.IsVoter(peer.Id) && peers.IsHeard(peer)
-        && (peer.StuckProposalBytes > 0
-            || (LacksEntries(peer) && peer is { IsHeldUp: false, Disk: < DiskHealth.Full, State: not PeerState.Snapshot }));
+        && (peer.StuckProposalBytes > 0 || (LacksEntries(peer)
+            && peer is { IsHeldUp: false, Disk: < DiskHealth.Full, State: not PeerState.Snapshot }));
 
     private void Begin(int bytes, long nowMs)
     {
@@ -83,7 +83,8 @@ internal sealed class LinkTrial(RaftCore core, PeerSet peers)
         .Sum(static entry => (int)ReplicaLog.CostOf(entry.Payload));
 
     private bool IsMajority(Func<PeerProgress, bool> holds) => Quorum.IsMajority(
-        core.Membership, id => id == core.Self || (peers.TryGet(id, out var peer) && peers.IsHeard(peer) && holds(peer)));
+        core.Membership,
+        id => id == core.Self || (peers.TryGet(id, out var peer) && peers.IsHeard(peer) && holds(peer)));
 
     /// <summary>
     /// On a busy link, the message of the trial waits behind others. So their arrival counts too, unless they were on
@@ -104,7 +105,7 @@ internal sealed class LinkTrial(RaftCore core, PeerSet peers)
             && peers.WeightOf(peer) == Weight.Unmoved).ToArray();
         return tried.Where(one => core.Membership.Voters.Contains(one.Id) && Quorum.IsMajority(
                 core.Membership, id => Array.Exists(tried, other => other.Id == id && Follows(other, one))))
-            .MinBy(static one => (one.Disk, one.IsApplyStalled, one.Id))?.Id ?? NodeId.None;
+            .MinBy(static one => (one.Disk, one.IsApplyStalled, -one.LastIndex.Value, one.Id))?.Id ?? NodeId.None;
 
         static bool Follows(PeerProgress voter, PeerProgress leader) => voter == leader
             || (voter.TrialSenders.Contains(leader.Id) && leader.TrialSenders.Contains(voter.Id)

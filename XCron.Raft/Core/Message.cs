@@ -145,6 +145,9 @@ internal abstract record Message
         /// <summary>For how long the sender has been the leader, by its monotonic clock.</summary>
         public long LedMs { get; init; }
 
+        /// <inheritdoc cref="PeerProgress.IsAhead"/>
+        public bool IsAhead { get; init; }
+
         /// <summary>The <see cref="LinkTrial"/> in progress, if any.</summary>
         public TrialOrder Trial { get; init; }
 
@@ -157,6 +160,9 @@ internal abstract record Message
         public required long Round { get; init; }
 
         public required LogIndex LastIndex { get; init; }
+
+        /// <summary>The term of that entry. 0 from a node before 0.7.</summary>
+        public Term LastTerm { get; init; }
 
         /// <summary>The commit index of the follower.</summary>
         public LogIndex Commit { get; init; }

@@ -88,6 +88,12 @@ internal sealed class PeerProgress(NodeId id, LogIndex next, long nowMs)
     /// <summary>The end of its log, as of its last answer to a heartbeat.</summary>
     public LogIndex LastIndex { get; private set; }
 
+    /// <summary>
+    /// Whether it has had more entries of this term than the leader. So the leader's machine has gone back to a
+    /// snapshot that includes its memory, and the id of the leadership is the same in both histories.
+    /// </summary>
+    public bool IsAhead { get; set; }
+
     /// <summary>When <see cref="Match"/> last rose.</summary>
     public long AdvancedMs { get; set; } = long.MinValue;
 

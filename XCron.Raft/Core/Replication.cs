@@ -211,6 +211,7 @@ internal sealed class Heartbeats(
             Proposal = proposals.Of(peer.Id),
             IsNews = isNews,
             LedMs = LedMs,
+            IsAhead = peer.IsAhead,
             Trial = trial.Order,
             Digests = isNews ? [] : digests.All,
         });

@@ -67,7 +67,7 @@ internal sealed class Voting(RaftCore core)
     private bool IsLeaderFresh(long nowMs) =>
         core.Role.Kind == RaftRole.Leader || core.Clock.IsLeaderFresh(nowMs);
 
-    /// <summary>As the leader, a candidate with another history would stop this node, and all that are like it.</summary>
+    /// <summary>If a candidate with another history won, this node would have to stop.</summary>
     private bool MayLead(Message.VoteRequest request)
     {
         if (!IsUpToDate(request))

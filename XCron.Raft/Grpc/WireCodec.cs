@@ -39,6 +39,7 @@ internal static class WireCodec
                     Proposal = heartbeat.Proposal.Number,
                     News = heartbeat.IsNews,
                     LedMs = heartbeat.LedMs,
+                    Ahead = heartbeat.IsAhead,
                     Trial = heartbeat.Trial.Number,
                     TrialBytes = heartbeat.Trial.Bytes,
                     Digests = { Array.ConvertAll(heartbeat.Digests, Encode) },
@@ -50,6 +51,7 @@ internal static class WireCodec
                     {
                         Round = response.Round,
                         LastIndex = response.LastIndex.Value,
+                        LastTerm = response.LastTerm.Value,
                         Commit = response.Commit.Value,
                         Disk = (uint)response.Disk,
                         HeldUp = response.IsHeldUp,
@@ -171,6 +173,7 @@ internal static class WireCodec
                     Proposal = new ProposalId(to, body.Process, body.Proposal),
                     IsNews = body.News,
                     LedMs = body.LedMs,
+                    IsAhead = body.Ahead,
                     Trial = new(body.Trial, Math.Clamp(body.TrialBytes, 0, RaftOptions.LargestEntryBytes)),
                     Digests = body.Digests.Count == 0 ? [] : [.. body.Digests.Select(DigestOf)],
                 },
@@ -182,6 +185,7 @@ internal static class WireCodec
                     Term = term,
                     Round = body.Round,
                     LastIndex = new LogIndex(body.LastIndex),
+                    LastTerm = new Term(body.LastTerm),
                     Commit = new LogIndex(body.Commit),
                     Disk = (DiskHealth)body.Disk,
                     IsHeldUp = body.HeldUp,
@@ -194,7 +198,10 @@ internal static class WireCodec
                     Digest = body.Digest is { } digest ? DigestOf(digest) : default,
                 },
             Envelope.BodyOneofCase.TrialLoad when envelope.TrialLoad is var body =>
-                new Message.TrialLoad { From = from, To = to, Term = term, Order = new(body.Trial, body.Padding.Length) },
+                new Message.TrialLoad
+                {
+                    From = from, To = to, Term = term, Order = new(body.Trial, body.Padding.Length),
+                },
             Envelope.BodyOneofCase.VoteRequest when envelope.VoteRequest is var body =>
                 new Message.VoteRequest
                 {

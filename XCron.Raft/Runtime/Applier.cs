@@ -133,7 +133,7 @@ internal sealed class Applier : Station<ApplierJob>
         }
     }
 
-    /// <summary>Of several entries that ask for a digest, only the last can still be compared with other nodes.</summary>
+    /// <summary>If several entries ask for a digest, the other nodes have only that of the last one.</summary>
     private void ApplyWithDigest(LogEntry[] entries)
     {
         var asking = _digest is null ? -1 : Array.FindLastIndex(entries, NoOps.AsksForDigest);

@@ -13,23 +13,24 @@ internal sealed class SeatClients(SeatWorld world)
 
     public void Begin()
     {
-        var machine = world.Machines[world.Random.Next(world.Machines.Count)];
+        var machine = world.Random.GetItems<SeatMachine>([.. world.Machines, .. world.Clones], 1)[0];
 
         // A second cluster often stays empty for a while.
         if (machine.Process is { Raft: not null, Station.Lone.WhyUndecided: null } process
             && (process.Cluster == world.Witness.Main || world.Random.Next(8) == 0))
-            process.Run(world.Random.Next(3) == 0 ? () => ReadAsync(process) : () => WriteAsync(process));
+            process.Run(world.Random.Next(3) == 0 ? () => ReadAsync(process) : () => WriteAnyAsync(process));
         world.Agenda.After(world.Random.Next(1, MaxGapMs), Begin);
     }
 
     /// <returns>Whether it was acknowledged.</returns>
-    public async Task<bool> WriteAsync(SeatProcess process)
+    public async Task<bool> WriteAsync(SeatProcess process, bool isLarge = false)
     {
         var (id, raft) = (++_lastId, process.Raft!);
-        var command = new KeyValueCommand(id, Key: 0, id, Expected: null).Encode(padding: 0);
+        var command = new KeyValueCommand(id, Key: 0, id, Expected: null).Encode(isLarge ? Packets.MaxBytes : 0);
         if (await raft.ProposeAsync(command, ProposalUrgency.Ordinary) is not ProposeOutcome.Applied)
             return false;
 
+        SeatWitness.Require(!process.Machine.IsClone, $"{process.Machine.RealAddress} acknowledges a write");
         var members = process.Core!.Log.LastCommitted.Membership;
         SeatWitness.Require(
             members.Find(process.Id) is not { } own || own.Address == process.Machine.Address
@@ -42,6 +43,8 @@ internal sealed class SeatClients(SeatWorld world)
 
     /// <summary>A copy may have taken its seat while the write was on its way.</summary>
     private static bool HasHeldSeat(SeatProcess process) => process.Station.Seat.Notes.Asked.IsEmpty;
+
+    private Task<bool> WriteAnyAsync(SeatProcess process) => WriteAsync(process, isLarge: world.Random.Next(20) == 0);
 
     private async Task ReadAsync(SeatProcess process)
     {

@@ -28,7 +28,7 @@ internal sealed class SeatDialer(SeatProcess self, SeatWorld world) : IMemberDia
         var answered = new TaskCompletionSource<T>();
         using var registration = cancellationToken.UnsafeRegister(
             static (state, token) => ((TaskCompletionSource<T>)state!).TrySetCanceled(token), answered);
-        var machine = world.Resolve(address);
+        var machine = world.Resolve(address, self.Machine);
         if (machine is null)
             throw new PeerCallException($"{address}: no such host", refused: false);
 

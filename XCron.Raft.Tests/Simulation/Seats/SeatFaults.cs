@@ -40,7 +40,7 @@ internal sealed class SeatFaults(SeatWorld world)
         [
             Crash, Crash, Crash, Freeze, Freeze, Partition, Partition, CutLink, SwapNames, Meet, Save, SaveAll,
             Copy, Copy, Copy, Copy, Move, Move, MoveMany, Wipe, WipeFirst, Grow, Revert, Revert, RevertOthers,
-            MoveInJointChange,
+            MoveInJointChange, Clone, Clone, Narrow, SlowDown, RevertLeader, RevertLeader,
         ];
         Pick(faults)(machine);
     }
@@ -108,6 +108,50 @@ internal sealed class SeatFaults(SeatWorld world)
     {
         if (Pick(Ours) is var other && other != machine)
             world.Cut(machine, other, OutageMs());
+    }
+
+    private void Narrow(SeatMachine machine)
+    {
+        var (isInward, isOutward, forMs) = (Random.Next(3) > 0, Random.Next(3) > 0, 2 * OutageMs());
+        world.Tell($"large packets vanish at {machine.Address} for {forMs} ms");
+        foreach (var other in Ours)
+        {
+            world.Narrow(other, machine, isInward ? forMs : 0);
+            world.Narrow(machine, other, isOutward ? forMs : 0);
+        }
+    }
+
+    private void SlowDown(SeatMachine machine)
+    {
+        var slow = (Random.Next(300, 4000), world.NowMs + OutageMs());
+        foreach (var one in Ours.Where(one => one == machine || Random.Next(2) == 0))
+        {
+            world.Tell($"{one.Address} flushes slowly");
+            one.SlowFlush = slow;
+        }
+    }
+
+    /// <summary>
+    /// Starts a clone of a machine, with the same address in its configuration. Often it reaches only some nodes, and
+    /// these do not reach the original. One of them may know the clone by its real address.
+    /// </summary>
+    private void Clone(SeatMachine original)
+    {
+        if (!IsSeated(original) || original.Process?.Raft is not { LastCommitted.Membership.Voters.Length: >= 2 })
+            return;
+
+        Array.ForEach([.. world.Clones], world.Scrap);
+        var (clone, forMs) = (world.Clone(original), 2 * OutageMs());
+        world.Tell($"{clone.RealAddress} is a clone of {original.Address}");
+        clone.StartsAtMs = world.NowMs + Random.Next(500);
+        var side = Array.FindAll(Ours, one => one != original && Random.Next(2) == 0);
+        foreach (var other in Ours.Except(side))
+            Array.ForEach([.. side, clone], one => world.Cut(one, other, forMs));
+        if (side is [{ Join.Length: > 0, IsBound: true } told, ..] && Random.Next(2) == 0)
+        {
+            told.Join = [.. told.Join, clone.RealAddress];
+            Crash(told);
+        }
     }
 
     private void SwapNames(SeatMachine machine)
@@ -289,17 +333,47 @@ internal sealed class SeatFaults(SeatWorld world)
             Revert(other);
     }
 
+    /// <summary>
+    /// A minority is down. The leader goes back to the time before the next election, and wins it with that minority.
+    /// The others come back later, with another history of the same term.
+    /// </summary>
+    private void RevertLeader(SeatMachine _)
+    {
+        if (!world.Plan.HasReverts || Array.Find(Ours, static one => one.Process?.Raft is { IsLeader: true })
+                is not { Process.Raft: { Membership.Voters.Length: >= 3 and var voters } raft } leader)
+            return;
+
+        var others = Array.FindAll(Ours, one => one != leader);
+        Random.Shuffle(others);
+        var (down, old) = (others.Take((voters - 1) / 2).ToArray(), leader.Disk.Fork());
+        world.Tell($"{leader.Address} hands over while {down.Length} are down");
+        Array.ForEach(down, static one => one.Kill());
+        world.GoOn(Random.Next(1500));
+        leader.Process?.Run(() => raft.TransferLeadershipAsync(NodeId.None, CancellationToken.None));
+        world.GoOn(Random.Next(2000));
+        foreach (var one in others)
+        {
+            one.Kill();
+            one.StartsAtMs = world.NowMs + (down.Contains(one) ? 0 : 2 * OutageMs());
+        }
+
+        Revert(leader, old);
+    }
+
     /// <summary>The machine goes back to a snapshot of its disk.</summary>
     private void Revert(SeatMachine machine)
     {
         var older = _saved.FindAll(saved => saved.Address == machine.Address);
-        if (!world.Plan.HasReverts || older.Count == 0)
-            return;
+        if (world.Plan.HasReverts && older.Count > 0)
+            Revert(machine, Pick(older).Disk.Fork());
+    }
 
+    private void Revert(SeatMachine machine, SimulatedDisk old)
+    {
         world.Tell($"{machine.Address} is reverted");
         world.Witness.IsSafe = false;
         machine.Kill();
-        machine.Disk = Pick(older).Disk.Fork();
+        machine.Disk = old;
         machine.Kill();
         machine.StartsAtMs = world.NowMs + Random.Next(1000);
     }

@@ -7,7 +7,15 @@ internal sealed class SeatMachine(string address, SeatWorld world)
 {
     private const int RestartMs = 2000;
 
-    public string Address => address;
+    public string Address { get; } = address;
+
+    /// <summary>The name that really leads to this machine. Only that of a clone is not its address.</summary>
+    public string RealAddress { get; init; } = address;
+
+    public bool IsClone => RealAddress != Address;
+
+    /// <summary>How long each flush takes, and until when.</summary>
+    public (int Ms, long UntilMs) SlowFlush { get; set; }
 
     public SimulatedDisk Disk { get; set; } = new();
 
@@ -65,7 +73,7 @@ internal sealed class SeatMachine(string address, SeatWorld world)
     {
         Kill();
         var before = Id;
-        using var recovery = new RaftRecovery(address, Disk, directoryLock: null);
+        using var recovery = new RaftRecovery(Address, Disk, directoryLock: null);
         if (step(recovery) is RecoveryOutcome.Refused refused)
             throw new InvalidOperationException(refused.Why);
 
@@ -99,5 +107,5 @@ internal sealed class SeatMachine(string address, SeatWorld world)
     }
 
     public override string ToString() =>
-        $"{address} as {Id}: {(Process is null ? $"down {Exit?.Message}" : Process.WhyNotReady ?? "ready")}";
+        $"{RealAddress} as {Id}: {(Process is null ? $"down {Exit?.Message}" : Process.WhyNotReady ?? "ready")}";
 }

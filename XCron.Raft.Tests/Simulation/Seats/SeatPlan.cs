@@ -15,8 +15,14 @@ internal sealed record SeatPlan
     /// <summary>Whether the nodes have a secret.</summary>
     public bool IsGuarded { get; init; }
 
-    /// <summary>Whether directories go back in time at their own address. Then nothing promises safety.</summary>
+    /// <summary>
+    /// Whether directories go back in time at their own address. Acknowledged writes can then be lost, but no node may
+    /// mix two histories, or drop what it has applied.
+    /// </summary>
     public bool HasReverts { get; init; }
+
+    /// <summary>Whether the nodes compare digests. They must never find a difference.</summary>
+    public bool HasDigests { get; init; }
 
     public int MaxDelayMs { get; init; } = 5;
 
@@ -35,10 +41,11 @@ internal sealed record SeatPlan
             Learners = random.GetItems([0, 0, 1, 2], 1)[0],
             Grows = random.Next(3) == 0,
             IsGuarded = random.Next(2) == 0,
-            HasReverts = random.Next(8) == 0,
+            HasReverts = random.Next(3) == 0,
             MaxDelayMs = random.GetItems([2, 10, 60], 1)[0],
             SnapshotLogBytes = random.GetItems([4 << 10, 1 << 20], 1)[0],
             FaultGapMs = random.GetItems([800, 2000, 5000], 1)[0],
+            HasDigests = random.Next(3) == 0,
         };
     }
 }
@@ -61,4 +68,7 @@ internal enum SeatEvent
     Outdated,
     Vouched,
     Diverged,
+    TermWithTwoLeaders,
+    CloneWaits,
+    LeaderGaveWay,
 }

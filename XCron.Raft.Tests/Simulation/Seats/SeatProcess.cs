@@ -48,7 +48,10 @@ internal sealed class SeatProcess
             identity, _options, _dialer, new Seat(machine.Disk, _options, Traces.None),
             new AdmissionMark(machine.Disk, Traces.None), _clock, new Random(world.Random.Next()), Traces.None);
         Transport = new SeatTransport(this, world);
-        State = new KeyValueMachine { OnApplied = (entry, hash) => world.Witness.Applied(this, entry, hash) };
+        Action<LogEntry, ulong> applied = (entry, hash) => world.Witness.Applied(this, entry, hash);
+        State = world.Plan.HasDigests
+            ? new DigestKeyValueMachine { OnApplied = applied }
+            : new KeyValueMachine { OnApplied = applied };
         Context.Do(() => _loops.Add(StartAsync(directory)));
     }
 
@@ -142,6 +145,7 @@ internal sealed class SeatProcess
         {
             SegmentBytes = 16 * 1024,
             SnapshotLogBytes = _world.Plan.SnapshotLogBytes,
+            DigestInterval = TimeSpan.FromSeconds(1),
             TimeProvider = _clock,
             Seed = _world.Random.Next(),
             ProcessBits = _world.Random.Next(),
@@ -150,11 +154,13 @@ internal sealed class SeatProcess
             Machine.Disk, directory.InitialMembership!, Id, options, State, Transport,
             work => _stations!.Background(work), NullLogger.Instance, CancellationToken.None);
         directory.MarkLogBegun();
-        _stations = new ProcessStations(node, _hardware, () => _world.Random.Next(4), _world.Time, _world.Random);
+        _stations = new ProcessStations(node, _hardware, FlushMs, _world.Time, _world.Random);
         var raft = Raft = new ProcessNode(Id, _clock, options.RequestTimeout, RetryDelay);
         raft.Attach(node);
         _loops.AddRange(Station.Start(raft, CancellationToken.None));
     }
+
+    private int FlushMs() => Machine.SlowFlush.UntilMs > _world.NowMs ? Machine.SlowFlush.Ms : _world.Random.Next(4);
 
     private async Task AwaitVouchAsync()
     {

@@ -6,7 +6,7 @@ namespace XCron.Raft.Tests.Simulation.Seats;
 /// <summary>
 /// A cluster from its empty disks on: it forms, grows, and is moved and copied under faults. Then the faults end, and
 /// an operator does only what the nodes' messages say. In the end, each seat must have one ready process that has all
-/// writes.
+/// writes. That cluster then meets one of the <see cref="GreyFailures"/>.
 /// </summary>
 internal sealed class SeatSimulation
 {
@@ -48,6 +48,8 @@ internal sealed class SeatSimulation
             for (var endMs = FaultsMs; World.NowMs < endMs; _faults.Strike())
                 World.GoOn(World.Random.Next(1, World.Plan.FaultGapMs));
             Settle();
+            if (World.Witness.IsSafe && Members is { Voters.Length: >= 3 })
+                new GreyFailures(World, Clients).Try(Seated());
         }
         catch (Exception failure)
         {
@@ -63,9 +65,11 @@ internal sealed class SeatSimulation
     {
         World.Tell("the faults end");
         World.Heal();
+        if (World.Clones.Any(static clone => clone.Process?.Station.Exclusion == Exclusion.Unreached))
+            World.Witness.Count(SeatEvent.CloneWaits);
         foreach (var machine in World.Machines)
         {
-            machine.PausedUntilMs = 0;
+            (machine.PausedUntilMs, machine.SlowFlush) = (0, default);
             machine.Start();
         }
 

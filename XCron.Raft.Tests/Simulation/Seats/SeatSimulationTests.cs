@@ -4,7 +4,7 @@ namespace XCron.Raft.Tests.Simulation.Seats;
 internal sealed class SeatSimulationTests
 {
     [Test]
-    public void No_move_copy_or_empty_disk_splits_a_cluster_or_loses_a_write() =>
+    public void No_move_copy_clone_or_empty_disk_splits_a_cluster_or_loses_a_write() =>
         Assert.That(SeatsCommand.Simulate(from: 1, seeds: 20, threads: 1).Failures, Is.Empty);
 
     [Test]
@@ -14,10 +14,9 @@ internal sealed class SeatSimulationTests
     {
         var (failures, counts) = SeatsCommand.Simulate(from: 21, seeds: 200, threads: 1);
 
-        // Only one seed in a hundred diverges, so that has a story of its own.
         var missing = Enum.GetValues<SeatEvent>().Where(happened => counts[(int)happened] == 0);
         Assert.That(failures, Is.Empty);
-        Assert.That(missing.Except([SeatEvent.Diverged]), Is.Empty);
+        Assert.That(missing, Is.Empty);
     }
 
     [Test]

@@ -1,3 +1,4 @@
+using XCron.Raft.Cluster.Wire;
 using XCron.Raft.Storage;
 
 namespace XCron.Raft.Tests.Simulation.Seats;
@@ -220,6 +221,149 @@ internal sealed class SeatStoryTests
         Write(b);
     }
 
+    /// <summary>With a small log, B gets a snapshot in place of the entries that contradict its own.</summary>
+    [Test]
+    public void A_node_with_another_history_of_the_same_term_keeps_it_and_stops(
+        [Values(1 << 10, 1 << 20)] int snapshotLogBytes)
+    {
+        var (a, b, c) = SplitHistory(new SeatPlan { Seed = 1, SnapshotLogBytes = snapshotLogBytes }, writesOfB: 1);
+        for (var round = 0; round < 4; round++)
+            Write(a);
+        HandOver(a.Process!.Raft!.IsLeader ? a : c);
+        var last = DirectoryExamination.Examine(b.Disk).Last;
+
+        b.Start();
+        Until(() => b.Process?.Station.Exclusion == Exclusion.Diverged);
+
+        Assert.That(b.Process!.WhyNotReady, Does.Contain("may hold changes").And.Contain("two leaders"));
+        Assert.That(DirectoryExamination.Examine(b.Disk).Last, Is.EqualTo(last));
+        Write(a);
+    }
+
+    [Test]
+    public void A_node_with_a_longer_second_history_gets_no_votes_and_the_majority_goes_on()
+    {
+        var (a, b, c) = SplitHistory(new SeatPlan { Seed = 1 }, writesOfB: 3);
+        Write(a);
+        a.Kill();
+        c.Kill();
+
+        b.Start();
+        a.Start();
+        World.GoOn(PatienceMs);
+        Assert.That(a.Process!.WhyNotReady, Does.Contain($"does not vote for {b.Address}"));
+
+        c.Start();
+        Until(() => b.Notes.Loss == SeatLoss.Diverged);
+        Write(a);
+        Write(c);
+    }
+
+    [Test]
+    public void A_clone_beside_a_node_that_is_behind_counts_for_nothing_and_is_named([Values] bool isKnownByItsAddress)
+    {
+        var (a, b, c) = FormThree();
+        c.Kill();
+        Write(a);
+        var clone = World.Clone(b);
+        Write(a);
+        foreach (var other in (SeatMachine[])[a, b])
+            Array.ForEach([c, clone], one => World.Cut(one, other, 2 * PatienceMs));
+        if (isKnownByItsAddress)
+            c.Peers = [.. c.Peers, clone.RealAddress];
+
+        clone.Start();
+        c.Start();
+        World.GoOn(PatienceMs);
+
+        Assert.That(c.Process!.Raft!.Leader, Is.EqualTo(NodeId.None));
+        Assert.That(clone.Process!.WhyNotReady, Does.Contain($"no other node reaches this process at {b.Address}"));
+        Assert.That(
+            c.Process.Station.Claims.Lasting.Select(static claim => (claim.Member.Address, claim.From)),
+            Is.EqualTo([(b.Address, clone.RealAddress)]));
+        World.Scrap(clone);
+        _simulation.Settle();
+        Until(() => c.Process.Station.Claims.Lasting.Length == 0);
+    }
+
+    [Test]
+    public void A_voter_that_only_a_node_with_an_old_log_can_elect_is_called_back()
+    {
+        var (a, b, c) = FormThree();
+        b.Kill();
+        var added = World.Build();
+        added.Join = [a.Address];
+        added.Start();
+        Until(() => World.Witness.Committed.Membership is { Outgoing.IsEmpty: true, Voters.Length: 4 });
+        var leader = a.Process!;
+        leader.Run(() => leader.Station.ChangeAsync(MemberRequest.Types.Action.Remove, c.Address, default));
+        Until(() => World.Witness.Committed.Membership is { Outgoing.IsEmpty: true, Voters.Length: 3 });
+        Write(added);
+        Array.ForEach([a, c, added], static one => one.Kill());
+
+        added.Start();
+        b.Start();
+
+        Write(added);
+    }
+
+    [Test]
+    public void The_old_disk_of_a_replaced_node_says_how_to_rejoin()
+    {
+        var (_, _, c) = FormThree();
+        c.Kill();
+        var old = c.Disk;
+        c.Disk = new SimulatedDisk();
+        c.Start();
+        Write(c);
+
+        c.Kill();
+        c.Disk = old;
+        c.Start();
+        Until(() => c.Process!.Station.Exclusion == Exclusion.Removed);
+
+        Assert.That(c.Process!.WhyNotReady, Does.Contain("replaced").And.Contain(new ClusterTerms().HowToRejoin));
+    }
+
+    [TestCase(3, true, true)]
+    [TestCase(3, true, false)]
+    [TestCase(3, false, true)]
+    [TestCase(5, true, true)]
+    public void A_leader_whose_large_packets_vanish_gives_way(int voters, bool isInward, bool isOutward)
+    {
+        var machines = Form(new SeatPlan { Seed = 1, Voters = voters });
+        var term = machines[0].Process!.Raft!.Term;
+
+        new GreyFailures(World, _simulation.Clients).NarrowLinksAtLeader(machines, isInward, isOutward);
+
+        Assert.That(machines.Select(static one => one.Process!.Raft!.Term), Is.All.EqualTo(term.Next));
+    }
+
+    /// <summary>A and C elect a leader in the term in which B has led. B is down, and they lack its writes.</summary>
+    private (SeatMachine A, SeatMachine B, SeatMachine C) SplitHistory(SeatPlan plan, int writesOfB)
+    {
+        var (a, b, c) = FormThree(plan);
+        c.Kill();
+        var old = a.Disk.Fork();
+        HandOver(a, b.Id);
+        var term = b.Process!.Raft!.Term;
+        for (var round = 0; round < writesOfB; round++)
+            Write(b);
+        b.Kill();
+        Revert(a, old);
+        c.Start();
+        Until(() => a.IsReady && c.IsReady);
+        Assert.That(a.Process!.Raft!.Term, Is.EqualTo(term));
+        return (a, b, c);
+    }
+
+    private void HandOver(SeatMachine leader, NodeId target = default)
+    {
+        var raft = leader.Process!.Raft!;
+        leader.Process.Run(() => raft.TransferLeadershipAsync(target, CancellationToken.None));
+        Until(() => raft.Leader != NodeId.None && !raft.IsLeader);
+    }
+
     private SeatMachine[] Form(SeatPlan plan)
     {
         _simulation = new SeatSimulation(plan);
@@ -231,9 +375,10 @@ internal sealed class SeatStoryTests
     }
 
     /// <summary>The first is the leader.</summary>
-    private (SeatMachine A, SeatMachine B, SeatMachine C) FormThree()
+    private (SeatMachine A, SeatMachine B, SeatMachine C) FormThree(SeatPlan? plan = null)
     {
-        var machines = Form(new SeatPlan { Seed = 1 }).OrderBy(static one => !one.Process!.Raft!.IsLeader).ToArray();
+        plan ??= new SeatPlan { Seed = 1 };
+        var machines = Form(plan).OrderBy(static one => !one.Process!.Raft!.IsLeader).ToArray();
         return (machines[0], machines[1], machines[2]);
     }
 

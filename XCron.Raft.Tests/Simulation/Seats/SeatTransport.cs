@@ -8,10 +8,14 @@ namespace XCron.Raft.Tests.Simulation.Seats;
 /// <summary>
 /// The streams of one process. They lead to addresses, not to ids, and begin with the product's handshake. Unlike the
 /// real transport, it lets two processes of one node take turns on a peer, so that the core alone must keep them apart.
+/// As in TCP, a large message that is lost blocks its lane until the connection is made anew.
 /// </summary>
 internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTransport
 {
     private const int MaxRedialMs = 400;
+
+    // How long the pings on the lane for entries take to end a blocked connection.
+    private const int BlockedMs = 10_000;
 
     private readonly SortedDictionary<NodeId, Lane> _lanes = [];
 
@@ -48,14 +52,22 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
     {
         var isAnswer = Route.IsAnswer(message);
         var connection = isAnswer ? _inbound.GetValueOrDefault(message.To) : ConnectionTo(message.To);
-        if (connection is not { IsOpen: true })
+        if (connection is not { IsOpen: true } || !Handshake.Seated(_host!).IsCompleted)
             return;
 
         var (receiver, origin) =
             isAnswer ? (connection.Caller, connection.CalledOrigin) : (connection.Called, connection.CallerOrigin);
+        if (Route.LaneOf(message) == XCron.Raft.Grpc.Lane.Replicate && !isAnswer)
+        {
+            if (world.IsNarrow(self.Machine, receiver.Machine) && Packets.IsLarge(message))
+                connection.BreaksAtMs = Math.Min(connection.BreaksAtMs, world.NowMs + BlockedMs);
+            if (connection.BreaksAtMs != long.MaxValue)
+                return;
+        }
+
         var received = message is Message.AppendRequest ? message : WireCodec.Decode(WireCodec.Encode(message))!;
         received.Origin = origin;
-        world.Witness.Sent(self, message);
+        world.Witness.Sent(self, receiver, message);
         world.Carry(self.Machine, receiver.Machine, () =>
         {
             if (!receiver.IsAlive)
@@ -74,6 +86,7 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
     {
         var leader = ConnectionTo(from)?.Called ?? _inbound.GetValueOrDefault(from)?.Caller;
         using var snapshot = leader is { IsAlive: true } && !world.IsCut(self.Machine, leader.Machine)
+            && !world.IsNarrow(leader.Machine, self.Machine)
             ? leader.Transport._host!.OpenSnapshot(index, entryTerm)
             : null;
         var content = new byte[snapshot?.Length ?? 0];
@@ -98,6 +111,12 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
         NextDueMs = world.NowMs + world.Random.Next(MaxRedialMs / 8, MaxRedialMs);
         foreach (var lane in _lanes.Values.Where(lane => world.NowMs < lane.UntilMs))
         {
+            if (lane.Connection is { } blocked && world.NowMs >= blocked.BreaksAtMs)
+            {
+                blocked.BreaksAtMs = long.MaxValue;
+                _host!.PeerDisconnected(lane.Peer.Id);
+            }
+
             if (lane.Connection is { } open && (!open.IsOpen || !CanTalkTo(open.Called.Machine)))
             {
                 (open.IsClosed, lane.Connection) = (true, null);
@@ -106,10 +125,26 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
                     _host.PeerExited(lane.Peer.Id);
             }
 
-            lane.Connection ??= Dial(lane);
+            if ((lane.Connection ??= Dial(lane)) is { } connection)
+                Enter(connection);
         }
 
         return true;
+    }
+
+    /// <summary>A stream gets answers only when its caller has been reached. Until then, it is a claim.</summary>
+    private void Enter(Connection connection)
+    {
+        var inbound = connection.Called.Transport._inbound;
+        if (!Handshake.Seated(_host!).IsCompleted)
+        {
+            connection.Called.Station.Claimed(self.Id, self.Machine.RealAddress);
+        }
+        else if (!ReferenceEquals(inbound.GetValueOrDefault(self.Id), connection))
+        {
+            inbound.GetValueOrDefault(self.Id)?.IsClosed = true;
+            inbound[self.Id] = connection;
+        }
     }
 
     private Connection? ConnectionTo(NodeId peer) =>
@@ -125,16 +160,16 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
         if (world.Resolve(location) is not { Process: { Raft: not null } there } machine || !CanTalkTo(machine))
             return null;
 
-        var (host, hello) = (there.Transport._host!, Handshake.HelloOf(_host!, ""));
-        hello.Seat = lane.UntilMs == long.MaxValue ? lane.Peer.Address : "";
+        var host = there.Transport._host!;
+        var hello = Handshake.CallOf(_host!, lane.Peer, lane.UntilMs == long.MaxValue, location, "").Hello;
         try
         {
             Handshake.Check(hello, lane.Peer.Id, host, new());
+            Handshake.ProveSeat(hello, host);
             var answer = Handshake.EnvelopeOf(host, self.Id, "");
             var origin = Handshake.CheckAnswer(answer, lane.Peer, location, _host!, new());
-            there.Transport._inbound.GetValueOrDefault(self.Id)?.IsClosed = true;
             world.Witness.Connected(self, lane.Peer, there);
-            return there.Transport._inbound[self.Id] = new Connection(self, Handshake.OriginOf(hello), there, origin);
+            return new Connection(self, Handshake.OriginOf(hello), there, origin);
         }
         catch (RpcException)
         {
@@ -158,6 +193,9 @@ internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTr
     private sealed record Connection(SeatProcess Caller, Origin? CallerOrigin, SeatProcess Called, Origin? CalledOrigin)
     {
         public bool IsClosed { get; set; }
+
+        /// <summary>When its lane for entries works again, if that is blocked.</summary>
+        public long BreaksAtMs { get; set; } = long.MaxValue;
 
         public bool IsOpen => !IsClosed && Caller.IsAlive && Called.IsAlive;
     }

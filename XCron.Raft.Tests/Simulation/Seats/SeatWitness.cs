@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using XCron.Raft.Core;
 using XCron.Raft.Storage;
 
@@ -67,8 +68,21 @@ internal sealed class SeatWitness(SeatWorld world)
             $"{seat} is a second cluster and takes data");
     }
 
-    public void Sent(SeatProcess from, Message message)
+    public void Sent(SeatProcess from, SeatProcess to, Message message)
     {
+        Require(!from.Machine.IsClone, $"{from.Machine.RealAddress} takes part in place of {from.Machine.Address}");
+        if (message is Message.TimeoutNow && from.Core!.Role is Leader { GivesWay: true })
+            Count(SeatEvent.LeaderGaveWay);
+
+        // Even after a revert, a node must not confirm a log as its own that has another history.
+        if (message is Message.AppendResponse { Accepted: true } accepted && accepted.Match >= from.State.Applied
+            && to.Core!.Role is Leader && to.Core.Term == message.Term)
+        {
+            Require(
+                AreOneHistory(from.State.Commands, to.State.Commands),
+                $"{from.Machine.Address} follows {to.Machine.Address}, which has another history");
+        }
+
         if (message is Message.VoteResponse { PreVote: false, Granted: true } vote
             && !_votes.TryAdd((from, vote.Term), vote.Receiver))
             Require(_votes[(from, vote.Term)] == vote.Receiver, $"{from.Machine.Address} votes for two processes");
@@ -93,10 +107,11 @@ internal sealed class SeatWitness(SeatWorld world)
         var (before, commit, term) = (RulesOf(core), core.Log.Commit, core.Role is Leader ? core.Term : default);
         var openIndex = core.Log.MembershipIndex > commit ? core.Log.MembershipIndex : new LogIndex(long.MaxValue);
         var did = turn();
+        var heard = _heard.GetOrCreateValue(process);
+        KeepsItsCommands(process, heard);
         if (core.Role is not Leader)
             return did;
 
-        var heard = _heard.GetOrCreateValue(process);
         if (term != core.Term)
             Elected(process, heard, before);
         if (core.Log.Commit > commit && term == core.Term)
@@ -134,7 +149,11 @@ internal sealed class SeatWitness(SeatWorld world)
     {
         if (_exits.Add((machine, exit.Message)))
             world.Tell($"{machine.Address} exits: {exit.Message}");
-        if (exit is not FormationException)
+        if (machine.IsClone)
+        {
+            Require(exit is FormationException, $"{machine.RealAddress} has heard a leader");
+        }
+        else if (exit is not FormationException)
         {
             Require(!IsSafe, $"{machine.Address} distrusts its log, although no directory was reverted");
             Count(exit is LogDivergedException ? SeatEvent.Diverged : SeatEvent.Outdated);
@@ -153,11 +172,33 @@ internal sealed class SeatWitness(SeatWorld world)
 
     private static Rules RulesOf(RaftCore core) => new(core.Membership, core.Log.LastCommitted.Membership);
 
+    private static bool AreOneHistory(IReadOnlyList<long> one, IReadOnlyList<long> other) =>
+        CollectionsMarshal.AsSpan((List<long>)one).CommonPrefixLength(CollectionsMarshal.AsSpan((List<long>)other))
+        == Math.Min(one.Count, other.Count);
+
+    /// <summary>The snapshot of a leader with another history would replace them.</summary>
+    private static void KeepsItsCommands(SeatProcess process, Heard heard)
+    {
+        var commands = process.State.Commands;
+        Require(
+            heard.Restores == process.State.Restores
+                || (commands.Count >= heard.Commands.Count && AreOneHistory(commands, heard.Commands)),
+            $"{process.Machine.Address} drops writes that it has applied");
+        heard.Restores = process.State.Restores;
+        for (var i = heard.Commands.Count; i < commands.Count; i++)
+            heard.Commands.Add(commands[i]);
+    }
+
     private void Elected(SeatProcess process, Heard heard, Rules rules)
     {
         var (address, term) = (process.Machine.Address, process.Core!.Term);
         world.Tell($"{address} leads in term {term}");
-        Require(!IsSafe || _leaders.TryAdd((process.Cluster, term), address), $"term {term} has two leaders");
+        if (!_leaders.TryAdd((process.Cluster, term), address))
+        {
+            Require(!IsSafe, $"term {term} has two leaders");
+            Count(SeatEvent.TermWithTwoLeaders);
+        }
+
         SeatProcess[] voters = [process, .. heard.Votes.Where(vote => vote.Term == term).Select(vote => vote.Process)];
         Require(rules.AreMetBy(voters), $"{address} is elected in term {term} without a quorum");
         if (!rules.IsUnmoved(process))
@@ -207,5 +248,10 @@ internal sealed class SeatWitness(SeatWorld world)
         public Dictionary<(SeatProcess Process, Term Term), LogIndex> Matches { get; } = [];
 
         public Dictionary<SeatProcess, long> AnsweredMs { get; } = [];
+
+        /// <summary>What its state had after its last turn.</summary>
+        public List<long> Commands { get; } = [];
+
+        public int Restores { get; set; }
     }
 }
