@@ -92,6 +92,8 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
                 return;
             await work.SettleAsync($"settles-{place}");
             await work.FallBehindAsync($"behind-{place}");
+            if (old.Version >= ClusterVersion.V06)
+                await work.BackfillAsync($"past-{place}");
 
             // An export has no calendars.
             await empty.CallAsync("setCalendar", LastingWork.CalendarOf($"settles-{place}"));

@@ -56,18 +56,18 @@ public class JobsTest {
     }
 
     @Test
+    public void aServerOf05ShowsTheDetailsOfARun() throws Exception {
+        checkDetails("XCRON_TEST_SERVER_05");
+    }
+
+    @Test
+    public void theLatestReleaseShowsTheDetailsOfARun() throws Exception {
+        checkDetails("XCRON_TEST_SERVER_06");
+    }
+
+    @Test
     public void aRunShowsItsBodyItsWorkerItsCauseAndItsLog() throws Exception {
-        start("XCRON_TEST_SERVER", "--log_url", "https://logs.test/?run={run_id}");
-        assertEquals(Optional.empty(), declare(XCronTask.manual("settle", "/job").asJob().maxAttempts(1)));
-
-        String id = client.runWithBody("settle", Collections.singletonMap("day", LocalDate.of(2030, 1, 7))).getRunId();
-        XCronStoredRun run = await("settle", Status.FAILED);
-
-        assertTrue(run.toString(), run.hasOwnBody() && run.getError().get().contains("IOException: no bank"));
-        assertTrue(run.toString(), run.getLog().get().startsWith("settling {day=2030-01-07}\njava.io.IOException"));
-        assertEquals("shop-2 https://logs.test/?run=" + id, run.getWorker().get() + " " + run.getLogUrl().get());
-        client.retryRun(id);
-        assertEquals(Optional.of("settling {day=2030-01-07}"), await("settle", Status.OK).getLog());
+        checkDetails("XCRON_TEST_SERVER");
     }
 
     @Test
@@ -95,6 +95,20 @@ public class JobsTest {
             throw new UndeclaredThrowableException(new IOException("no bank"));
         }
         return XCronOutcome.done("settled");
+    }
+
+    private void checkDetails(String variable) throws Exception {
+        start(variable, "--log_url", "https://logs.test/?run={run_id}");
+        assertEquals(Optional.empty(), declare(XCronTask.manual("settle", "/job").asJob().maxAttempts(1)));
+
+        String id = client.runWithBody("settle", Collections.singletonMap("day", LocalDate.of(2030, 1, 7))).getRunId();
+        XCronStoredRun run = await("settle", Status.FAILED);
+
+        assertTrue(run.toString(), run.hasOwnBody() && run.getError().get().contains("IOException: no bank"));
+        assertTrue(run.toString(), run.getLog().get().startsWith("settling {day=2030-01-07}\njava.io.IOException"));
+        assertEquals("shop-2 https://logs.test/?run=" + id, run.getWorker().get() + " " + run.getLogUrl().get());
+        client.retryRun(id);
+        assertEquals(Optional.of("settling {day=2030-01-07}"), await("settle", Status.OK).getLog());
     }
 
     private void checkOlder(String variable) throws Exception {
