@@ -1,10 +1,12 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
+using XCron.Daemon.Api.Operations;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Api.Operations.Backup;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Upgrades;
 
@@ -29,6 +31,27 @@ internal sealed class BeforeTheSwitchTests
             var answer = await host.PostAsync("/xcron/createTask", sample.Create(Url));
             Assert.That(answer.Code, Is.EqualTo(sample.Since <= version ? 0 : 1040), $"{sample}: {answer}");
         }
+    }
+
+    [TestCase(ClusterVersion.V05, true)]
+    [TestCase(ClusterVersion.V06, false)]
+    public async Task A_dry_run_on_a_node_that_is_behind_needs_only_a_version_that_knows_its_command(
+        ClusterVersion ofCluster, bool isRefused)
+    {
+        var host = HostOf(ClusterVersion.V04);
+        var state = host.Parts.State with
+        {
+            RaiseVersion = async _ =>
+            {
+                var raise = new RaiseVersion { Version = (uint)ofCluster };
+                await host.Replica.ProposeAsync(new TaskCommand { Raise = raise }.ToByteArray());
+                return new MemberOutcome.Refused("one is old");
+            },
+        };
+
+        var error = await state.RefuseUnknownAsync(new TaskCommand { Pause = new() { UntilMs = 1 } }.ToByteArray());
+
+        Assert.That(error is not null, Is.EqualTo(isRefused));
     }
 
     [Test]

@@ -36,6 +36,10 @@ internal static class ClusterVersions
 
     public static bool Has(this ClusterVersion version, Rule rule) => version >= rule.Since;
 
+    /// <summary>This version, or the first one with the rule if that is later.</summary>
+    public static ClusterVersion AtLeast(this ClusterVersion version, Rule rule) =>
+        version.Has(rule) ? version : rule.Since;
+
     /// <summary>The number of the release, such as "0.3".</summary>
     public static string Name(this ClusterVersion version) => version switch
     {

@@ -16,28 +16,32 @@ internal static class UpgradeCheck
     /// <param name="needed">The rule that the request depends on.</param>
     /// <param name="what">What the request asks for, as the subject of "needs".</param>
     /// <param name="cancellationToken">Abandons the wait for the other nodes.</param>
-    public static async Task<ApiError?> RefuseUntilUpgradedAsync(
+    public static Task<ApiError?> RefuseUntilUpgradedAsync(
         this StateAccess state, Rule needed, string what, CancellationToken cancellationToken) =>
-        state.Tasks.Version.Has(needed) ? null : await state.RaiseVersion(cancellationToken) switch
-        {
-            // This node may have been behind. The attempt to raise the version brings it up to date.
-            _ when state.Tasks.Version.Has(needed) => null,
-            MemberOutcome.Done => null,
-            MemberOutcome.Refused refused => ErrorOf(what, refused.Why),
-            MemberOutcome.NoLeader or MemberOutcome.Unknown => WriteOutcome.OfBarrier,
-            var answer => throw new UnreachableException($"No answer: {answer}."),
-        };
+        state.RefuseUnlessAsync(version => version.Has(needed), what, cancellationToken);
 
     /// <summary>
     /// For a dry run: the error that the command would get, because a member may not know it. Or null.
     /// </summary>
-    public static async Task<ApiError?> RefuseUnknownAsync(this StateAccess state, byte[] command) =>
-        state.Tasks.Version.Knows(command)
-            ? null
-            : await state.RefuseUntilUpgradedAsync(new(ClusterVersions.Newest), "this request", CancellationToken.None);
+    public static Task<ApiError?> RefuseUnknownAsync(this StateAccess state, byte[] command) =>
+        state.RefuseUnlessAsync(version => version.Knows(command), "this request", CancellationToken.None);
 
     public static ApiError ErrorOf(string what, string obstacle) => new(
         ApiCode.Conflict,
         $"{what} needs xcron {ClusterVersions.Newest.Name()} on every node, but {obstacle}",
         ApiReason.UpgradePending);
+
+    /// <summary>Returns the error, or null if the version of the cluster is enough or could be raised.</summary>
+    private static async Task<ApiError?> RefuseUnlessAsync(
+        this StateAccess state, Func<ClusterVersion, bool> isEnough, string what,
+        CancellationToken cancellationToken) =>
+        isEnough(state.Tasks.Version) ? null : await state.RaiseVersion(cancellationToken) switch
+        {
+            // This node may have been behind. The attempt to raise the version brings it up to date.
+            _ when isEnough(state.Tasks.Version) => null,
+            MemberOutcome.Done => null,
+            MemberOutcome.Refused refused => ErrorOf(what, refused.Why),
+            MemberOutcome.NoLeader or MemberOutcome.Unknown => WriteOutcome.OfBarrier,
+            var answer => throw new UnreachableException($"No answer: {answer}."),
+        };
 }

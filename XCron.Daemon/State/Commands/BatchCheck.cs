@@ -94,7 +94,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         if (FindStaying(resume.TaskId) is not { } task)
             return ResultCode.UnknownTask;
         if (_updates.TryGetValue(resume.TaskId, out var update))
-            task = UpdateTaskHandler.Preview(task, update);
+            task = UpdateTaskHandler.Preview(task, update, state.Version);
         return PauseHandler.IsValid(resume, task) ? ResultCode.Ok : ResultCode.Invalid;
     }
 

@@ -110,9 +110,9 @@ internal static class UpdateTaskHandler
     /// <summary>
     /// The task after the update, for a proposer that wants to know when it runs. It is not for the store.
     /// </summary>
-    public static TaskRecord Preview(TaskRecord record, UpdateTask command)
+    public static TaskRecord Preview(TaskRecord record, UpdateTask command, ClusterVersion version)
     {
-        var after = Update(record, command, record.Queue, ClusterVersions.Newest);
+        var after = Update(record, command, record.Queue, version);
         return WaitForEnds(after with
         {
             Plan = command.ReplacesDue ? command.Plan : record.Plan,

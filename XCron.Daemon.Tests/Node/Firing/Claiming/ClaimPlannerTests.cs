@@ -246,7 +246,7 @@ internal sealed class ClaimPlannerTests
         var terms = new ScheduleTerms(TaskType.Periodic, "stuck", "UTC", Misfire.FireOnce);
 
         Assert.That(
-            () => _planner.Plan(Waiting(Due), terms, new StuckSchedule(), Due + 1),
+            () => _planner.Plan(Waiting(Due), terms, new StuckSchedule(), Due + 1, null, 0, ClusterVersions.Newest),
             Throws.TypeOf<InvalidDataException>());
     }
 
@@ -285,14 +285,17 @@ internal sealed class ClaimPlannerTests
         new() { TaskId = 5, Revision = 3, Action = action, RunSequence = 1 };
 
     private ClaimRun? PlanOneShot(TaskRecord record, long nowMs) =>
-        _planner.Plan(record, new ScheduleTerms(TaskType.OneShot, "1581823751", "", Misfire.FireOnce), null, nowMs);
+        _planner.Plan(
+            record, new ScheduleTerms(TaskType.OneShot, "1581823751", "", Misfire.FireOnce), null, nowMs, null, 0,
+            ClusterVersions.Newest);
 
     private ClaimRun? Plan(string format, Misfire misfire, TaskRecord record, long nowMs)
     {
         // The interval counts from a start that has Due on its grid.
         var parsed = (ScheduleParse.Parsed)ScheduleParser.Parse(format, "UTC", Due - 7 * Hour);
         return _planner.Plan(
-            record, new ScheduleTerms(TaskType.Periodic, format, "UTC", misfire), parsed.Schedule, nowMs);
+            record, new ScheduleTerms(TaskType.Periodic, format, "UTC", misfire), parsed.Schedule, nowMs, null, 0,
+            ClusterVersions.Newest);
     }
 
     private sealed class StuckSchedule : ISchedule

@@ -153,7 +153,7 @@ internal sealed class DuePlannerTests
 
         Assert.That(Plan(terms, record, Due)!.Action, Is.EqualTo(ClaimAction.Reclaim));
         Assert.That(
-            _planner.Plan(record, terms, ScheduleOf(terms), Due, Ownership.Nobody.Renew(Sessions.Of(Other)))!.Action,
+            Plan(terms, record, Due, Ownership.Nobody.Renew(Sessions.Of(Other)))!.Action,
             Is.EqualTo(ClaimAction.SkipDue), "the other is alive, and so is its run");
     }
 
@@ -329,6 +329,8 @@ internal sealed class DuePlannerTests
     private static ISchedule ScheduleOf(in ScheduleTerms terms) =>
         ((ScheduleParse.Parsed)ScheduleParser.Parse(terms.Format, "UTC", Due)).Schedule;
 
-    private ClaimRun? Plan(in ScheduleTerms terms, TaskRecord record, long nowMs) => _planner.Plan(
-        record, terms, terms.Type == TaskType.Periodic ? ScheduleOf(terms) : null, nowMs);
+    private ClaimRun? Plan(in ScheduleTerms terms, TaskRecord record, long nowMs, Ownership? owners = null) =>
+        _planner.Plan(
+            record, terms, terms.Type == TaskType.Periodic ? ScheduleOf(terms) : null, nowMs, owners, 0,
+            ClusterVersions.Newest);
 }

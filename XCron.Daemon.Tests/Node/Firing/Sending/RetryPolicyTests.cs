@@ -2,6 +2,7 @@ using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Node.Firing.Sending;
 
@@ -19,7 +20,7 @@ internal sealed class RetryPolicyTests
     {
         for (var i = 0; i < 200; i++)
         {
-            var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(failures), Failed, End) - End;
+            var waitMs = RetryAtMs(Sample.OneShot(), Record(failures), Failed) - End;
 
             Assert.That(waitMs, Is.InRange((expectedMs * 0.8) - 1, expectedMs * 1.2));
         }
@@ -34,7 +35,7 @@ internal sealed class RetryPolicyTests
         (definition.MaxAttempts, definition.MaxBackoffMs) = (100, maxMs);
 
         var waitsMs = Enumerable.Range(0, 200)
-            .Select(_ => _policy.RetryAtMs(definition, Record(failures), Failed, End) - End).ToHashSet();
+            .Select(_ => RetryAtMs(definition, Record(failures), Failed) - End).ToHashSet();
 
         Assert.That(waitsMs, Has.Count.GreaterThan(100).And.All.InRange(leastMs, maxMs));
     }
@@ -42,7 +43,7 @@ internal sealed class RetryPolicyTests
     [Test]
     public void The_last_attempt_is_not_followed_by_another()
     {
-        Assert.That(_policy.RetryAtMs(Sample.OneShot(), Record(failures: 4), Failed, End), Is.Zero);
+        Assert.That(RetryAtMs(Sample.OneShot(), Record(failures: 4), Failed), Is.Zero);
     }
 
     [Test]
@@ -50,7 +51,7 @@ internal sealed class RetryPolicyTests
     {
         var answer = Failed with { IsFinal = true };
 
-        Assert.That(_policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End), Is.Zero);
+        Assert.That(RetryAtMs(Sample.OneShot(), Record(0), answer), Is.Zero);
     }
 
     [Test]
@@ -58,7 +59,7 @@ internal sealed class RetryPolicyTests
     {
         var answer = Failed with { RetryAfterMs = 90_000 };
 
-        var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End) - End;
+        var waitMs = RetryAtMs(Sample.OneShot(), Record(0), answer) - End;
 
         Assert.That(waitMs, Is.EqualTo(90_000));
     }
@@ -68,7 +69,7 @@ internal sealed class RetryPolicyTests
     {
         var answer = Failed with { RetryAfterMs = 86_400_000 };
 
-        var waitMs = _policy.RetryAtMs(Sample.OneShot(), Record(0), answer, End) - End;
+        var waitMs = RetryAtMs(Sample.OneShot(), Record(0), answer) - End;
 
         Assert.That(waitMs, Is.EqualTo(300_000));
     }
@@ -79,7 +80,7 @@ internal sealed class RetryPolicyTests
     {
         var record = Record(0) with { NextDueMs = End + nextDueInMs };
 
-        var retryAtMs = _policy.RetryAtMs(Sample.Periodic("* * * * *"), record, Failed, End);
+        var retryAtMs = RetryAtMs(Sample.Periodic("* * * * *"), record, Failed);
 
         Assert.That(retryAtMs != 0, Is.EqualTo(isRetried));
     }
@@ -89,7 +90,7 @@ internal sealed class RetryPolicyTests
     {
         var record = Record(0) with { QueuedDueMs = End - 1, NextDueMs = End + 86_400_000 };
 
-        Assert.That(_policy.RetryAtMs(Sample.Periodic("* * * * *"), record, Failed, End), Is.Zero);
+        Assert.That(RetryAtMs(Sample.Periodic("* * * * *"), record, Failed), Is.Zero);
     }
 
     [Test]
@@ -100,12 +101,14 @@ internal sealed class RetryPolicyTests
 
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(_policy.RetryAtMs(definition, record, Failed, End), Is.Zero);
-            Assert.That(
-                _policy.RetryAtMs(definition, record with { Phase = TaskPhase.Paused }, Failed, End), Is.Not.Zero);
-            Assert.That(_policy.RetryAtMs(definition, record with { NextDelayMs = 60_000 }, Failed, End), Is.Not.Zero);
+            Assert.That(RetryAtMs(definition, record, Failed), Is.Zero);
+            Assert.That(RetryAtMs(definition, record with { Phase = TaskPhase.Paused }, Failed), Is.Not.Zero);
+            Assert.That(RetryAtMs(definition, record with { NextDelayMs = 60_000 }, Failed), Is.Not.Zero);
         }
     }
+
+    private long RetryAtMs(TaskDefinition definition, TaskRecord record, CallbackAnswer answer) =>
+        _policy.RetryAtMs(definition, record, answer, End, ClusterVersions.Newest);
 
     private static TaskRecord Record(int failures) => new()
     {

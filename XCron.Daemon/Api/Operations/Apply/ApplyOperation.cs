@@ -101,8 +101,7 @@ internal sealed class ApplyOperation(
         var command = TaskCommands.EncodeBatch(plan.Batch);
         if ((command.Length + ApiLimits.MaxAuthorBytes > MaxBytes ? TooLarge : noMemory) is { } refusal)
             return refusal;
-        if (request.IsDryRun && !state.Tasks.Version.Knows(command) && await state.RefuseUntilUpgradedAsync(
-            new Rule(ClusterVersions.Newest), "this request", CancellationToken.None) is { } tooOld)
+        if (request.IsDryRun && await state.RefuseUnknownAsync(command) is { } tooOld)
             return tooOld;
         if (request.IsDryRun)
             return response with { Plan = fingerprint };

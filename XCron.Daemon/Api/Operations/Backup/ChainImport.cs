@@ -117,7 +117,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         {
             if (replaced.Ledger is { OlderCount: > 0 })
                 return CannotReplace(line, "it has more outstanding runs than it can list; dismiss the oldest first");
-            var succession = new Succession(replaced, state.Tasks.Failures, DueTimesOf, nowMs);
+            var succession = new Succession(replaced, state.Tasks.Failures, DueTimesOf, nowMs, state.Tasks.Version);
             task = succession.PassTo(task);
             Expect(command, replaced, isReplaced: true);
             shown.Add(Describe(task, replaced, succession));

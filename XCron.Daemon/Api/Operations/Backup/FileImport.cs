@@ -263,7 +263,10 @@ internal sealed class FileImport(
             || (item.Task is { } task && RestoredTask.Refusal(task, version) is not null),
     };
 
-    /// <summary>Afterwards this node knows the version of the cluster, even if it was behind.</summary>
+    /// <summary>
+    /// Afterwards this node knows the version of the cluster, even if it was behind. The error is only for the lines
+    /// that need more than that version.
+    /// </summary>
     private Task<ApiError?> AskForUpgradeAsync(CancellationToken cancellationToken) =>
         state.RefuseUntilUpgradedAsync(new Rule(ClusterVersions.Newest), "this line", cancellationToken);
 

@@ -21,14 +21,21 @@ internal sealed class Succession
     private readonly TaskAccount _replaced;
     private readonly Func<TaskRecord, DueTimes?> _dueTimesOf;
     private readonly long _nowMs;
+    private readonly ClusterVersion _version;
     private readonly List<TimeAccount> _times;
 
     /// <param name="replaced">It has no attempt under way.</param>
     /// <param name="listed">The log of failures.</param>
     /// <param name="dueTimesOf">The due times of a task's chain; null if it has none.</param>
     /// <param name="nowMs">The time of the restore.</param>
-    public Succession(TaskRecord replaced, IFailedRuns listed, Func<TaskRecord, DueTimes?> dueTimesOf, long nowMs)
+    /// <param name="version">The version in force.</param>
+    public Succession(
+        TaskRecord replaced, IFailedRuns listed, Func<TaskRecord, DueTimes?> dueTimesOf, long nowMs,
+        ClusterVersion version)
     {
+        // The command carries the result, so a cluster of 0.5 can keep these dismissals too.
+        _version = version.AtLeast(Rule.LastingDismissals);
+
         // A retry would have another id, so the run ends with its last attempt.
         foreach (var run in replaced.Runs)
         {
@@ -36,7 +43,7 @@ internal sealed class Succession
                 replaced = RunEnding.Finish(replaced, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs));
         }
 
-        _replaced = new TaskAccount(DebtRules.Carry(replaced, ClusterVersions.Newest), listed);
+        _replaced = new TaskAccount(DebtRules.Carry(replaced, _version), listed);
         _times = [.. _replaced.Times.Select(_replaced.At)];
         (_dueTimesOf, _nowMs) = (dueTimesOf, nowMs);
     }
@@ -69,7 +76,7 @@ internal sealed class Succession
         task = TakeRuns(task, times);
         var maxRuns = task.Definition.Terms.MaxRuns;
         return maxRuns == 0 || task.CountedRuns < maxRuns ? task : DebtRules.EndSchedule(
-            task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }, lastMs: 0, _nowMs, ClusterVersions.Newest);
+            task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }, lastMs: 0, _nowMs, _version);
     }
 
     private static bool IsDue(DueTimes? due, long timeMs) => due?.NextAfter(timeMs - 1) == timeMs;

@@ -139,6 +139,7 @@ internal sealed class TaskLineKind : ILineKind
         if (read is { Record.Ledger: null, Debts.Count: > 0 })
             return LineContent.Of(ApiError.BadRequest("debts is given, but ledger is not"));
 
+        // This refuses what no version allows. FileImport asks whether the version in force allows the rest.
         read.Pack();
         if (RestoredTask.Refusal(read.Record, ClusterVersions.Newest) is { } refusal)
             return LineContent.Of(ApiError.BadRequest(refusal));

@@ -37,7 +37,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     {
         if (record is not { IsInOrder: true, IsFollower: false, NextDueMs: not 0 } || update.NextDueMs == 0)
             return null;
-        var after = UpdateTaskHandler.Preview(record, update);
+        var after = UpdateTaskHandler.Preview(record, update, state.Version);
         var (old, terms) = (record.Definition.Terms, after.Definition.Terms);
         if (!after.Definition.IsInOrder || terms.Timezone != old.Timezone
             || after.Definition.Calendar != record.Definition.Calendar

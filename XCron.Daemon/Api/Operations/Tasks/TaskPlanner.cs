@@ -85,7 +85,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         {
             update.UsedMs = update.ReplacesDue ? new TaskAccount(record).LastDueMs : 0;
             steps.Add(new TaskCommand { Update = update });
-            after = UpdateTaskHandler.Preview(record, update);
+            after = UpdateTaskHandler.Preview(record, update, state.Tasks.Version);
         }
 
         if (task.IsSet(TaskFields.Paused) && after is { IsFinished: false, IsPausedWithoutEnd: false, HasFuture: true })

@@ -91,8 +91,8 @@ internal sealed class UpdateTaskOperation(
         return state.ResultOf(new() { Task = request.Key, Definition = update.Definition.Memory }, outcome, warnings);
     }
 
-    private static PlannedTask PlanOf(TaskRecord record, UpdateTask update) =>
-        new(record, UpdateTaskHandler.Preview(record, update), [new() { Update = update }]);
+    private PlannedTask PlanOf(TaskRecord record, UpdateTask update) =>
+        new(record, UpdateTaskHandler.Preview(record, update, state.Tasks.Version), [new() { Update = update }]);
 
     /// <summary>Asks the checks that the command would meet on its way into the log, and there.</summary>
     private async Task<ApiResult<ChangeResponse>?> PreviewAsync(TaskKey key, PlannedTask planned, string[] warnings)

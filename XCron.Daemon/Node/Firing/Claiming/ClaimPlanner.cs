@@ -27,8 +27,8 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     /// <param name="version">The version of the cluster.</param>
     /// <returns>The claim, or null if there is nothing to do now.</returns>
     public ClaimRun? Plan(
-        TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners = null,
-        long outageEndMs = 0, ClusterVersion version = ClusterVersions.Newest)
+        TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
+        long outageEndMs, ClusterVersion version)
     {
         var claim = record.Runs.IsEmpty
             ? PlanIdle(record, terms, schedule, nowMs)

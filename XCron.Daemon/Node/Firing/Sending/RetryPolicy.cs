@@ -26,8 +26,7 @@ internal sealed class RetryPolicy(Random random)
     /// <param name="version">The version of the cluster.</param>
     /// <returns>The time of the next attempt, or 0 if there is none.</returns>
     public long RetryAtMs(
-        TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long endMs,
-        ClusterVersion version = ClusterVersions.Newest)
+        TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long endMs, ClusterVersion version)
     {
         var run = record.Run!;
 
