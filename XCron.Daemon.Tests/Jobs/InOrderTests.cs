@@ -273,7 +273,7 @@ internal sealed class InOrderTests : IDisposable
         var answer = await world.PostAsync("createTask", JobWorld.TaskOf("job", Every10, Nightly));
 
         Assert.That(world.Tasks.FindByName("job"), Is.Null);
-        Assert.That(answer.Text, Does.Contain("0.6"));
+        Assert.That(answer.Text, Does.Contain($"needs xcron {ClusterVersions.Newest.Name()}"));
     }
 
     public void Dispose() => _world.Dispose();

@@ -74,7 +74,7 @@ internal sealed class OrderWorkload(SimulationPlan plan, SimulationWorld world)
         if (_chains.Count == Chains || NowMs > EndMs)
             return;
         var chain = new OrderedChain(_chains, world);
-        var isEarly = world.Release != ClusterVersions.Newest && !chain.IsFixed;
+        var isEarly = !world.Release.Has(Rule.TimesInOrder) && !chain.IsFixed;
         _client.Insist("apply", 0, chain.Body(!isEarly), () =>
         {
             _chains.Add(chain);

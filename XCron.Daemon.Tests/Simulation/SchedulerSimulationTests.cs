@@ -57,7 +57,7 @@ internal sealed class SchedulerSimulationTests
 
     [Test]
     public void Backfills_end_and_give_a_step_another_id_only_with_again() => Assert.That(
-        Run(WorkloadKind.Backfills, firstSeed: 3, seeds: 2).Debts.Values, Has.All.GreaterThan(0));
+        Run(WorkloadKind.Backfills, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
 
     [Test]
     [Category("Slow")]

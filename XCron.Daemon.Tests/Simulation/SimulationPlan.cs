@@ -65,7 +65,7 @@ internal sealed record SimulationPlan
         return seed % 2 == 0 ? plan.WithSets() : plan;
     }
 
-    /// <summary>Three minutes around midnight, on one node or three. Every fourth seed starts at 0.4.</summary>
+    /// <summary>Three minutes around midnight, on one node or three. Some even seeds start at 0.4 or 0.6.</summary>
     public static SimulationPlan DrawOrdered(int seed, Random random) =>
         DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
         {
@@ -73,19 +73,19 @@ internal sealed record SimulationPlan
             IsOrdered = true,
             StartMs = (random.Next(1, 300) * DayMs) - random.NextInt64(MinuteMs, 2 * MinuteMs),
             LengthMs = 3 * MinuteMs,
-            UpgradeMs = seed % 4 == 0 ? MinuteMs / 2 : 0,
-            OldRelease = ClusterVersion.V04,
+            UpgradeMs = (seed % 8) switch { 0 or 4 => MinuteMs / 2, 6 => 2 * MinuteMs, _ => 0 },
+            OldRelease = seed % 4 == 0 ? ClusterVersion.V04 : ClusterVersion.V06,
             MaxTaskMemoryBytes = seed % 5 == 0 ? MemoryWorkload.LimitBytes : 1L << 32,
         };
 
-    /// <summary>Three minutes, on one node or three. Every fourth seed starts at 0.5.</summary>
+    /// <summary>Three minutes, on one node or three. Even seeds start at 0.5 or 0.6.</summary>
     public static SimulationPlan DrawBackfills(int seed, Random random) =>
         DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
         {
             HasBackfills = true,
             LengthMs = 3 * MinuteMs,
-            UpgradeMs = seed % 4 == 0 ? MinuteMs / 2 : 0,
-            OldRelease = ClusterVersion.V05,
+            UpgradeMs = (seed % 4) switch { 0 => MinuteMs / 2, 2 => 2 * MinuteMs, _ => 0 },
+            OldRelease = seed % 4 == 0 ? ClusterVersion.V05 : ClusterVersion.V06,
         };
 
     /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>

@@ -22,6 +22,7 @@ internal sealed class BeforeTheSwitchTests
     [TestCase(ClusterVersion.V03)]
     [TestCase(ClusterVersion.V04)]
     [TestCase(ClusterVersion.V05)]
+    [TestCase(ClusterVersion.V06)]
     public async Task A_create_gets_1040_exactly_if_the_release_cannot_read_it(ClusterVersion version)
     {
         var host = HostOf(version);

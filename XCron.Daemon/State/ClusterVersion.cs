@@ -24,12 +24,15 @@ internal enum ClusterVersion
 
     /// <summary>xcron 0.6.</summary>
     V06 = 4,
+
+    /// <summary>xcron 0.7.</summary>
+    V07 = 5,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V06;
+    public const ClusterVersion Newest = ClusterVersion.V07;
 
     /// <summary>Every log begins with the oldest version. A new cluster leaves it when all members are there.</summary>
     public static bool IsInitial(this ClusterVersion version) => version is ClusterVersion.V02;
@@ -48,6 +51,7 @@ internal static class ClusterVersions
         ClusterVersion.V04 => "0.4",
         ClusterVersion.V05 => "0.5",
         ClusterVersion.V06 => "0.6",
+        ClusterVersion.V07 => "0.7",
         _ => throw new UnreachableException($"No version: {version}."),
     };
 
@@ -58,7 +62,8 @@ internal static class ClusterVersions
         ClusterVersion.V03 => ReleasedCommands.Of03.Include(command),
         ClusterVersion.V04 => ReleasedCommands.Of04.Include(command),
         ClusterVersion.V05 => ReleasedCommands.Of05.Include(command),
-        ClusterVersion.V06 => true,
+        ClusterVersion.V06 => ReleasedCommands.Of06.Include(command),
+        ClusterVersion.V07 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

@@ -36,6 +36,8 @@ internal sealed class ReleasedCommands
 
     public static ReleasedCommands Of05 { get; } = new(5);
 
+    public static ReleasedCommands Of06 { get; } = new(6);
+
     private bool Is02 => _release == 2;
 
     private static MessageShape Session => new(2);
@@ -45,6 +47,10 @@ internal sealed class ReleasedCommands
     private static MessageShape Calendar => new(5);
 
     private static MessageShape Skipped => new(3);
+
+    private static MessageShape Expected => new(3);
+
+    private static MessageShape BackfillPlan => new(13) { [Backfill.StepsFieldNumber] = new(3) };
 
     private MessageShape Deciding => new(Last(0, 0, 16, 23), unused: [11, 12, 14, 17, 18, 19, 20, 21]);
 
@@ -83,7 +89,7 @@ internal sealed class ReleasedCommands
         [OpenRunMessage.DecidingAttemptFieldNumber] = Deciding,
     };
 
-    private MessageShape Record => new(Last(0, 22, 26, 29), unused: [15])
+    private MessageShape Record => new(Last(0, 22, 26, 29, 30), unused: [15])
     {
         [TaskRecordMessage.DefinitionFieldNumber] = Definition,
         [TaskRecordMessage.OpenRunFieldNumber] = OpenRun,
@@ -93,9 +99,14 @@ internal sealed class ReleasedCommands
         [TaskRecordMessage.PlanFieldNumber] = Plan,
         [TaskRecordMessage.OpenFailureFieldNumber] = FinishedRun,
         [TaskRecordMessage.LedgerFieldNumber] = new(Last(0, 0, 9, 11)),
-        [TaskRecordMessage.PauseFieldNumber] = new(4),
+        [TaskRecordMessage.PauseFieldNumber] = new(Last(0, 0, 4, 4, 5)),
         [TaskRecordMessage.TakenTimesFieldNumber] = new(2),
         [TaskRecordMessage.OwnBodiesFieldNumber] = new(3) { [OwnBodyMessage.FailureFieldNumber] = FinishedRun },
+        [TaskRecordMessage.BackfillFieldNumber] = new(4)
+        {
+            [BackfillStateMessage.StoppedRunFieldNumber] = FinishedRun,
+            [BackfillStateMessage.BackfillsFieldNumber] = BackfillPlan,
+        },
     };
 
     private MessageShape RestoredItem => new(Last(0, 4, 5))
@@ -116,7 +127,7 @@ internal sealed class ReleasedCommands
             [RestoreChange.GapsFieldNumber] = new(2),
             [RestoreChange.EntryFieldNumber] = new(Last(0, 0, 22, 23))
             {
-                [ChangeEntry.ActionFieldNumber] = new(Last(0, 0, 10, 14)),
+                [ChangeEntry.ActionFieldNumber] = new(Last(0, 0, 10, 14, 16)),
                 [ChangeEntry.KindFieldNumber] = new(Last(0, 0, 2, 3)),
                 [ChangeEntry.LongValuesFieldNumber] = new(3),
             },
@@ -133,7 +144,7 @@ internal sealed class ReleasedCommands
 
     private MessageShape Command(MessageShape? batch) =>
         new(
-            Last(21, 36, 41, 42),
+            Last(21, 36, 41, 42, 45),
             unused: Is02 ? [12, 13, 15, 18, 19] : [12, 13, 18, 19, 23, 25, 28, 29, 30, 31, 34, 35])
         {
             [TaskCommand.CreateFieldNumber] = new(1)
@@ -167,7 +178,7 @@ internal sealed class ReleasedCommands
                 },
             },
             [TaskCommand.RenewFieldNumber] = new(Last(14, 14, 14, 15)) { [RenewSession.SessionFieldNumber] = Session },
-            [TaskCommand.PauseFieldNumber] = new(2),
+            [TaskCommand.PauseFieldNumber] = new(Last(2, 2, 2, 2, 3)),
             [TaskCommand.ResumeFieldNumber] = new(Last(8, 9, 12))
             {
                 [ResumeTask.PlanFieldNumber] = Plan,
@@ -175,7 +186,7 @@ internal sealed class ReleasedCommands
                 [ResumeTask.OwedFieldNumber] = Owed,
             },
             [TaskCommand.RunFieldNumber] = new(Last(8, 8, 8, 11)),
-            [TaskCommand.UpdateFieldNumber] = new(Last(7, 9, 13, 14))
+            [TaskCommand.UpdateFieldNumber] = new(Last(7, 9, 13, 14, 16))
             {
                 [UpdateTask.DefinitionFieldNumber] = Definition,
                 [UpdateTask.PlanFieldNumber] = Plan,
@@ -202,13 +213,16 @@ internal sealed class ReleasedCommands
             },
             [TaskCommand.SetQueueFieldNumber] = new(4),
             [TaskCommand.DeleteQueueFieldNumber] = new(1),
-            [TaskCommand.IncidentFieldNumber] = new(6) { [ReportIncident.KindFieldNumber] = new(Last(5, 6, 7, 11)) },
+            [TaskCommand.IncidentFieldNumber] = new(Last(6, 6, 6, 6, 7))
+            {
+                [ReportIncident.KindFieldNumber] = new(Last(5, 6, 7, 11, 12)),
+            },
             [TaskCommand.AlertFieldNumber] = new(Last(6, 6, 6, 8)),
-            [TaskCommand.RaiseFieldNumber] = new(1),
+            [TaskCommand.RaiseFieldNumber] = new(Last(1, 1, 1, 1, 2)),
             [TaskCommand.RestoreFieldNumber] = new(Last(0, 2, 2, 3))
             {
                 [Restore.ItemsFieldNumber] = RestoredItem,
-                [Restore.ExpectedFieldNumber] = new(3),
+                [Restore.ExpectedFieldNumber] = Expected,
             },
             [TaskCommand.ReportFieldNumber] = new(Last(0, 8, 8, 10)) { [ReportRun.StatusFieldNumber] = new(3) },
             [TaskCommand.CancelFieldNumber] = new(4),
@@ -220,9 +234,16 @@ internal sealed class ReleasedCommands
             {
                 [WatchDebts.TasksFieldNumber] = new(4) { [WatchTask.OwedFieldNumber] = Owed },
             },
-            [TaskCommand.DismissFieldNumber] = new(Last(0, 0, 6, 9)) { [DismissRun.OwedFieldNumber] = Owed },
+            [TaskCommand.DismissFieldNumber] = new(Last(0, 0, 6, 9, 10)) { [DismissRun.OwedFieldNumber] = Owed },
             [TaskCommand.RemindFieldNumber] = new(2),
             [TaskCommand.AuthorFieldNumber] = new(7),
-            [TaskCommand.NodeFieldNumber] = new(5) { [ChangeNode.ActionFieldNumber] = new(14) },
+            [TaskCommand.NodeFieldNumber] = new(5) { [ChangeNode.ActionFieldNumber] = new(Last(0, 0, 0, 14, 16)) },
+            [TaskCommand.SettleFieldNumber] = new(1),
+            [TaskCommand.BackfillFieldNumber] = new(4)
+            {
+                [StartBackfill.BackfillFieldNumber] = BackfillPlan,
+                [StartBackfill.ExpectedFieldNumber] = Expected,
+            },
+            [TaskCommand.CancelBackfillFieldNumber] = new(3),
         };
 }

@@ -17,7 +17,7 @@ internal static class StateLines
             ClusterVersion.V02 or ClusterVersion.V03 => BackupLines.VersionOf03,
             ClusterVersion.V04 => BackupLines.VersionOf04,
             ClusterVersion.V05 => BackupLines.VersionOf05,
-            ClusterVersion.V06 => BackupLines.Version,
+            ClusterVersion.V06 or ClusterVersion.V07 => BackupLines.Version,
         },
         TimeMs = nowMs,
         Release = release,
