@@ -45,6 +45,8 @@ internal sealed class ClusterView(
 
     public required Func<bool> IsMemoryFull { get; init; }
 
+    public required Func<FailingWrites?> OwnWrites { get; init; }
+
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
 
     public string? HostOf(NodeId id) => raft.Status?.Membership.Find(id)?.Address;
@@ -57,15 +59,18 @@ internal sealed class ClusterView(
         IsUpToDate = () => readiness.IsUpToDate,
         OddSettings = () => raft.IsAlone ? [] : poll.FindOddSettings(),
         Backups = backups,
-        Members = () =>
-        [
-            .. (raft.Status?.Membership.Members ?? []).Select(one => new MemberHealth(
-                one.Id, one.Address, one.Id == raft.Self || Renews(one.Id),
-                liveness.Find(one.Id) is { } heard
-                    ? DateTimeOffset.FromUnixTimeMilliseconds(heard.Session.LastRenewal.NowMs)
-                    : null)),
-        ],
+        Members = () => [.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)],
     };
+
+    /// <summary>For how long writes have failed on a majority of the voters. Null if they do not.</summary>
+    public (long FirstMs, long LastMs)? FindWritesFailingOnMost()
+    {
+        var voters = raft.Status?.Membership.Voters ?? [];
+        var spell = voters
+            .Select(id => id == raft.Self ? OwnWrites() : poll.RecentAnswerOf(id)?.Reply.Condition?.FailingWrites)
+            .OrderByDescending(static one => one?.LastMs - one?.FirstMs).ElementAtOrDefault(voters.Length / 2);
+        return spell is null ? null : (spell.FirstMs, spell.LastMs);
+    }
 
     /// <summary>Returns this node's status for another node.</summary>
     public StatusReply Own(StatusRequest request) => new()
@@ -87,6 +92,7 @@ internal sealed class ClusterView(
             Links = { poll.Links },
             OddSettings = { poll.FindOddSettings() ?? [] },
             IsDiskFull = raft.IsDiskFull,
+            FailingWrites = OwnWrites(),
             Certificates = { Certificates().ToDictionary() },
             Backups = backups() is not { } own ? null : new BackupCondition
             {
@@ -113,6 +119,28 @@ internal sealed class ClusterView(
 
     /// <summary>A node that catches up hears old renewals, but it also reads the end of their session.</summary>
     private bool Renews(NodeId id) => !liveness.IsSilent(id) && tasks.Ownership.Find(id) is not null;
+
+    private MemberHealth HealthOf(Member member)
+    {
+        if (member.Id == raft.Self)
+            return new(member.Id, member.Address, IsUp: true);
+
+        var isReached = IsReached(member.Id, poll.Answers);
+        if (liveness.Find(member.Id) is not { Session.LastRenewal: var renewal } heard)
+            return new(member.Id, member.Address, IsUp: false) { IsReached = isReached };
+
+        // After a cut, a node asks for a long hold. That must not hide its silence in the next cut.
+        var silentFor = Clock.GetElapsedTime(heard.Timestamp);
+        var isUp = Renews(member.Id) && (isReached || silentFor.TotalMilliseconds <= renewal.OwnerTimeoutMs);
+        return new(member.Id, member.Address, isUp, DateTimeOffset.FromUnixTimeMilliseconds(renewal.NowMs))
+        {
+            IsReached = isReached, SilentFor = silentFor,
+        };
+    }
+
+    /// <summary>Whether it has answered this node or one that has answered, or sends heartbeats as leader.</summary>
+    private bool IsReached(NodeId id, IEnumerable<PeerAnswer> answers) =>
+        id == raft.Status?.Leader || answers.Any(answer => answer.Id == id || LinkOf(answer, id) is "");
 
     /// <summary>
     /// Offsets count from the time of the cluster, which is this node's unless the others overrule it.
@@ -159,9 +187,16 @@ internal sealed class ClusterView(
             CanLose = FailureTolerance.Of(
                 members.Count(static member => member.IsVoter),
                 [.. members.Where(static member => member.IsVoter && member.FollowsLog).Select(member => member.Id)],
-                (caller, called) => LinkOf(answers.GetValueOrDefault(caller), called) is { Length: > 0 }),
+                (caller, called) => caller != called && !IsKnownToWork(LatestOf(caller, answers), called)),
         };
     }
+
+    private PeerAnswer? LatestOf(NodeId id, Dictionary<NodeId, PeerAnswer> answers) =>
+        answers.GetValueOrDefault(id) ?? poll.RecentAnswerOf(id);
+
+    /// <summary>A node before 0.5 reports no links. If it answers, its calls are taken to work.</summary>
+    private static bool IsKnownToWork(PeerAnswer? caller, NodeId called) =>
+        caller is { Reply.Condition: null } || LinkOf(caller, called) is "";
 
     /// <summary>The error; empty if the link works, and null if that is unknown.</summary>
     private static string? LinkOf(PeerAnswer? caller, NodeId called) =>
@@ -171,8 +206,7 @@ internal sealed class ClusterView(
     {
         var (heard, answer) = (liveness.Find(member.Id), answers.GetValueOrDefault(member.Id));
         var condition = answer?.Reply.Condition;
-        var isUp = answer is not null || !liveness.IsSilent(member.Id)
-            || answers.Values.Any(other => LinkOf(other, member.Id) is "");
+        var isUp = !liveness.IsSilent(member.Id) || IsReached(member.Id, answers.Values);
         return new MemberFigures
         {
             Id = member.Id,
@@ -201,6 +235,7 @@ internal sealed class ClusterView(
             NamesNoPeers = condition is { NamesNoPeers: true },
             OddSettings = condition?.OddSettings ?? [],
             IsDiskFull = condition is { IsDiskFull: true },
+            WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,
             Certificates = condition?.Certificates ?? [],
 
             // The answer can be older than the state.

@@ -27,6 +27,10 @@ internal sealed class PeerPoll(
     /// <summary>Those of the last turn.</summary>
     public IEnumerable<PeerAnswer> Answers => _peers.Where(static peer => peer.Failures == 0).Select(one => one.Last!);
 
+    /// <summary>The last answer of a member, unless the link to it is broken. One lost call hides nothing.</summary>
+    public PeerAnswer? RecentAnswerOf(NodeId id) =>
+        Array.Find(_peers, peer => peer.Id == id && peer.Failures < MaxFailures)?.Last;
+
     /// <summary>See <see cref="NodeCondition.Links"/>.</summary>
     public Dictionary<ulong, string> Links => _peers.Where(static peer => peer.Failures is 0 or MaxFailures)
         .ToDictionary(static peer => peer.Id.Value, static peer => peer.Error);

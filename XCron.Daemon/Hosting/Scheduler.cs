@@ -38,6 +38,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly SchedulerState _state = new(version: ClusterVersion.V02);
     private readonly ILocalNode _raft;
     private readonly VersionRaiser _version;
+    private readonly WriteWatch _writes;
     private readonly VersionGuard _replica;
     private readonly MemberRules _rules;
     private readonly Lease _lease;
@@ -68,7 +69,9 @@ internal sealed class Scheduler : IAsyncDisposable
         _logger = around.Loggers.CreateLogger(DaemonTrace.Category);
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
-        _replica = new VersionGuard(_raft, _state, _version.RaiseAsync);
+        _writes = new WriteWatch(
+            _raft, () => _raft.IsAlone, around.LookInterval, options.Get(Settings.RequestTimeout), _time);
+        _replica = new VersionGuard(_writes, _state, _version.RaiseAsync);
         _rules = new MemberRules(_raft, _state, around.Dialer) { Protection = PartOptions.ProtectionOf(options) };
         Session = new OwnerSession(_raft.Self, around.Incarnation);
         var taskMemory = new TaskMemory.Limit(
@@ -117,6 +120,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Lost = () => _loss?.Lost,
             Certificates = around.Certificates,
             IsMemoryFull = () => _memory.IsFull,
+            OwnWrites = _writes.Read,
         };
         var figures = _clusterView.ForAlerts(_firing) with
         {
@@ -142,7 +146,10 @@ internal sealed class Scheduler : IAsyncDisposable
         ApiParts = ApiPartsOf(options);
         Api = new ApiEndpoints(ApiParts);
         Status = new StatusOperation(ApiParts.State, ApiParts.Settings, _runs, _clusterView, ApiParts.Sender);
-        _outages = new OutageWatch(_state, _replica, () => _raft.IsAlone, _time.Settled, _time);
+        _outages = new OutageWatch(_state, _replica, () => _raft.IsAlone, _time.Settled, _time)
+        {
+            Self = Session.Node, Look = around.LookInterval, FailingWrites = _clusterView.FindWritesFailingOnMost,
+        };
         if (options.Backup.To.Length > 0)
         {
             _backups = BackupsOf(options.Backup);
@@ -228,6 +235,8 @@ internal sealed class Scheduler : IAsyncDisposable
             new TurnGuard("Asking the other nodes", _time, _logger)
                 .RepeatAsync(() => _poll.TurnAsync(stopping), _around.LookInterval, stopping),
             Api.Reports.RunAsync(stopping),
+            new TurnGuard("Watching the writes", _time, _logger)
+                .RepeatAsync(_writes.TurnAsync, _around.LookInterval, stopping),
             new TurnGuard("Reporting outages", _time, _logger)
                 .RepeatAsync(_outages.TurnAsync, _around.LookInterval, stopping),
             new TurnGuard("Ending pauses", _time, _logger)

@@ -129,6 +129,9 @@ internal sealed record MemberFigures
     /// <summary>Whether it refuses ordinary writes.</summary>
     public bool IsDiskFull { get; init; }
 
+    /// <summary>Since when its proposals have mostly failed, in Unix milliseconds. Null if they do not.</summary>
+    public long? WritesFailSinceMs { get; init; }
+
     /// <summary>When each certificate that it presents ends, in Unix milliseconds, by its setting.</summary>
     public IEnumerable<KeyValuePair<string, long>> Certificates { get; init; } = [];
 }

@@ -11,6 +11,9 @@ internal static class Findings
     public const string OfDisk = "disk";
     public const string OfMemory = "memory";
 
+    /// <summary>The detail of member_gone for a node that is silent, but not down.</summary>
+    public const string NotDown = "other nodes reach it, at least at times";
+
     private const decimal MaxClockOffsetSeconds = 1;
 
     public static IEnumerable<Finding> OfNodes(ClusterResponse? cluster)

@@ -205,7 +205,10 @@ internal static class FindingKinds
     /// <summary>With disk or memory as detail, and for a disk with name.</summary>
     public const string WritesRefused = "writes_refused";
 
-    /// <summary>A notice with since, until and the count of runs.</summary>
+    /// <summary>With since, and with name if only one node is concerned.</summary>
+    public const string WritesFailing = "writes_failing";
+
+    /// <summary>A notice with since and until, and with the count of runs or writes_failing as detail.</summary>
     public const string Outage = "outage";
 
     /// <summary>With backfill, its first task as tasks, and the count of times that are left.</summary>

@@ -35,6 +35,15 @@ internal static class FindingMessages
         var (name, detail) = (found.Name, DetailOf(found));
         return found.Kind switch
         {
+            FindingKinds.MemberGone when found.Detail == Findings.NotDown => Say(
+                    $"Node {name} has been silent", $"节点 {name} 长时间静默",
+                    new(
+                        "It wrote nothing to the log for at least half of a minute, but other nodes reach it, at "
+                            + "least at times.",
+                        "它在一分钟里至少有一半时间没有写入日志，但其他节点至少有时能连上它。"))
+                .Advise(
+                    NextActions.FixNode, "Check its network, its disk and its log.", "请检查它的网络、磁盘和日志。",
+                    "xcron node list"),
             FindingKinds.NodeDown or FindingKinds.MemberGone =>
                 Say($"Node {name} is down", $"节点 {name} 已失联").Advise(
                     NextActions.FixNode, "Start it, or remove it if its machine is lost.", "请启动它；如果机器已丢失，请移除该节点。",
@@ -120,6 +129,16 @@ internal static class FindingMessages
                 NextActions.FreeSpace,
                 $"Free some space on the disk of {(name is null ? "the nodes" : $"node {name}")}.",
                 $"请释放{(name is null ? "各节点" : $"节点 {name} ")}的磁盘空间。"),
+            FindingKinds.WritesFailing => Say(
+                    name is null ? "Writes are failing" : $"Writes are failing on node {name}",
+                    name is null ? "写入持续失败" : $"节点 {name} 的写入持续失败",
+                    new(
+                        "Most of them fail or time out. Creates and changes can get errors, and runs can be late.",
+                        "多数写入失败或超时。创建和修改可能报错，执行可能迟到。"))
+                .Advise(
+                    NextActions.FixNode,
+                    "Check the load, the speed of the disks, and whether large packets pass between the nodes (MTU).",
+                    "请检查负载、磁盘速度，以及大数据包能否在节点之间通过（MTU）。"),
             FindingKinds.DataLost when name is null =>
                 Say("The tasks of an earlier cluster may be lost", "之前集群的任务可能已丢失", LostTasks)
                     .Advise(NextActions.AskOwner, "Ask the operator of xcron to restore them.", "请联系 xcron 的管理员恢复。"),
@@ -159,6 +178,14 @@ internal static class FindingMessages
     {
         var (from, to) =
             (Phrase.Time(found.Since!.Value.UnixMs, zone), Phrase.TimeInZone(found.Until!.Value.UnixMs, zone));
+        if (found.Detail == FindingKinds.WritesFailing)
+        {
+            return Say("xcron could not write reliably", "xcron 曾经无法正常写入", new(
+                $"Most writes failed or timed out from {from.English} to {to.English}. Creates and changes may have "
+                    + "got errors, and runs may have been late or skipped.",
+                $"从 {from.Chinese} 到 {to.Chinese}，多数写入失败或超时。其间的创建和修改可能报错，执行可能迟到或被跳过。"));
+        }
+
         var message = Say("xcron was down", "xcron 曾经停止服务", Phrase.Sentences(
             new(
                 $"No node could send from {from.English} to {to.English}.",

@@ -26,7 +26,7 @@ internal sealed class NodeWatch(
     /// <summary>The detail of an incident that ended because its node was removed.</summary>
     public const string Removed = "is no longer a member";
 
-    /// <summary>Longer than a restart takes.</summary>
+    /// <summary>So much silence within a minute is an incident. It is longer than a restart takes.</summary>
     public static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(30);
 
     /// <summary>Nodes that start together get this long to hear each other.</summary>
@@ -43,7 +43,11 @@ internal sealed class NodeWatch(
     private const double SpaceAgain = 0.12;
     private const int OnTimeShare = 2;
 
-    private readonly Dictionary<NodeId, long> _downSince = [];
+    private readonly long _origin = time.GetTimestamp();
+    private Dictionary<NodeId, Silence> _silences = [];
+
+    // Since when this node has followed the log without a break, counted from the origin. Null while it does not.
+    private TimeSpan? _watchedSince;
     private long? _oddSince;
 
     /// <summary>Details are stored in English. <c>StoredErrors</c> translates them.</summary>
@@ -68,23 +72,22 @@ internal sealed class NodeWatch(
         // To a node that does not follow the log, all others seem silent.
         if (!figures.IsUpToDate())
         {
-            _downSince.Clear();
+            _watchedSince = null;
             return;
         }
 
-        // Every node measures the silence, so that it does not start again when another node gets the turn.
-        foreach (var member in members)
+        // The owner cannot know how often it was silent itself, so the other nodes report on it.
+        var owner = tasks.Ownership.Of(Notifier.Shard);
+        foreach (var (member, reading) in ReadMembers(members))
         {
-            if (member.IsUp)
-                _downSince.Remove(member.Id);
-            else
-                _downSince.TryAdd(member.Id, time.GetTimestamp());
+            if ((owner == self || owner.Node == member.Id) && figures.IsUpToDate())
+                await SayAsync(open, member, reading);
         }
 
-        if (tasks.Ownership.Of(Notifier.Shard) != self)
+        if (owner != self)
             return;
 
-        await SayWhoIsGoneAsync(open, members);
+        await EndThoseOfRemovedAsync(open, members);
 
         // If the last address was removed from the configuration, there is no notifier, and no message is waiting any
         // more.
@@ -124,24 +127,46 @@ internal sealed class NodeWatch(
         }
     }
 
-    private async Task SayWhoIsGoneAsync(
+    /// <summary>Every node measures the silence, so that it does not start again when another gets the turn.</summary>
+    private (MemberHealth, Reading)[] ReadMembers(IReadOnlyList<MemberHealth> members)
+    {
+        var now = time.GetElapsedTime(_origin);
+        var watchedSince = _watchedSince ??= now;
+        _silences = members.ToDictionary(static one => one.Id, one => _silences.GetValueOrDefault(one.Id) ?? new());
+        return [.. members.Select(member => (member, ReadMember(member, watchedSince, now)))];
+    }
+
+    private Reading ReadMember(MemberHealth member, TimeSpan watchedSince, TimeSpan now)
+    {
+        var silence = _silences[member.Id];
+        if (member.IsUp)
+        {
+            // A node that keeps dropping out is back only after a whole minute without silence.
+            silence.NoteHeard();
+            var isBack = member.Id == self.Node
+                ? now - watchedSince >= Silence.Window
+                : !silence.IsRepeated || silence.InWindow(now) == TimeSpan.Zero;
+            return new(IncidentKind.MemberGone, Begins: false, isBack, "");
+        }
+
+        // The log shows the silence from before this process started.
+        silence.NoteSilent(now - member.SilentFor, watchedSince, now);
+        var isGone = silence.InWindow(now) >= GoneAfter
+            || (silence.LastPiece >= LeastWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter);
+        var isDown = !member.IsReached && (!silence.IsRepeated || silence.LastPiece >= GoneAfter);
+        return new(IncidentKind.MemberGone, isGone, Ends: false, isDown ? "" : Findings.NotDown);
+    }
+
+    /// <summary>A removed node no longer reports its own state.</summary>
+    private async Task EndThoseOfRemovedAsync(
         Dictionary<(ulong Node, IncidentKind Kind), string> open, IReadOnlyList<MemberHealth> members)
     {
-        foreach (var member in members.TakeWhile(_ => figures.IsUpToDate()))
-            await SayAsync(open, member, new(IncidentKind.MemberGone, IsGone(member), member.IsUp, ""));
-
-        // A removed node no longer reports its own state.
         foreach (var (node, kind) in open.Keys.Order())
         {
             if (members.All(member => member.Id.Value != node))
                 await ProposeAsync(new() { Kind = kind, NodeId = node, Over = true, Detail = Removed });
         }
     }
-
-    /// <summary>The log shows the silence from before this process started.</summary>
-    private bool IsGone(MemberHealth member) =>
-        _downSince.TryGetValue(member.Id, out var since) && time.GetElapsedTime(since) is var watched
-        && (watched >= GoneAfter || (watched >= LeastWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter));
 
     private async Task SayAsync(Dictionary<(ulong, IncidentKind), string> open, MemberHealth node, Reading reading)
     {
@@ -208,6 +233,13 @@ internal sealed record NodeFigures
 /// <summary>A member as this node sees it.</summary>
 /// <param name="Id">The node.</param>
 /// <param name="Host">Its address.</param>
-/// <param name="IsUp">Whether it was heard recently.</param>
+/// <param name="IsUp">Whether it was heard in the log recently.</param>
 /// <param name="LastRenewal">When it last renewed its session, if this process has read that in the log.</param>
-internal sealed record MemberHealth(NodeId Id, string Host, bool IsUp, DateTimeOffset? LastRenewal = null);
+internal sealed record MemberHealth(NodeId Id, string Host, bool IsUp, DateTimeOffset? LastRenewal = null)
+{
+    /// <summary>How long ago this process applied its last renewal. Zero if it has applied none.</summary>
+    public TimeSpan SilentFor { get; init; }
+
+    /// <summary>Whether some node can call it. Then it is not down, even if it is silent.</summary>
+    public bool IsReached { get; init; }
+}

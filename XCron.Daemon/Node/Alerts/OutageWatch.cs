@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -8,8 +9,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Notices that no node could send for a while: the log has a gap before a renewal. Every node that sees that renewal
-/// when it is new reports the outage, and the state keeps the first report. Register it as an observer of the state.
+/// Reports an outage after its end. Either no node could send, and the log has a gap before a renewal. Every node that
+/// sees that renewal when it is new reports the gap, and the state keeps the first report. Or the log went on, but
+/// writes failed on most nodes. Register it as an observer of the state.
 /// </summary>
 /// <param name="tasks">The state.</param>
 /// <param name="replica">Takes the report.</param>
@@ -22,15 +24,33 @@ internal sealed class OutageWatch(
 {
     private const long MinGapMs = 60_000;
 
-    // Only for the applier: the last sign of life in the log, and whether it was a stop.
+    /// <summary>Long enough for one node's report to reach the others.</summary>
+    private const int LooksBetweenReports = 5;
+
+    // Only for the applier: the last sign of life in the log, the entry before it, and whether it was a stop.
     private long _aliveMs;
+    private long _beforeAlive = -1;
     private bool _hasStopped;
+
+    // Only for the applier: the tasks when the log went on after a gap, until a sign of life ends that gap.
+    private FrozenTasks? _afterGap;
 
     // The applier puts a gap here, with the tasks as they were at its end. The turn takes it.
     private Gap? _gap;
 
     // Only for the turn: counted, and not in the log yet.
     private Finding? _unreported;
+
+    // Only for the turn: writes have failed for long enough, and the turn saw that last at this timestamp.
+    private (Finding Outage, long Seen)? _failing;
+
+    public required NodeId Self { get; init; }
+
+    /// <summary>The time between two turns.</summary>
+    public required TimeSpan Look { get; init; }
+
+    /// <summary>From when to when writes have failed on most nodes, as long as they do.</summary>
+    public required Func<(long FirstMs, long LastMs)?> FailingWrites { get; init; }
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -39,20 +59,35 @@ internal sealed class OutageWatch(
         var (atMs, minMs) = (session.LastRenewal.NowMs, Math.Max(MinGapMs, 2 * session.LastRenewal.HoldMs));
         if (atMs - _aliveMs >= minMs && Math.Abs(NowMs - atMs) < minMs && !session.LastRenewal.Draining
             && tasks.Counters.Tasks > 0)
+            _afterGap ??= tasks.Freeze();
+
+        // Renewals are also proposed while nothing is committed, and enter the state afterwards. So a renewal is a sign
+        // of life only if its node had applied the previous one.
+        if (session.LastRenewal.Applied <= _beforeAlive)
+            return;
+
+        if (_afterGap is { } frozen)
         {
             var isExact = _aliveMs != 0 && (_hasStopped || !isAlone());
-            Interlocked.Exchange(ref _gap, new Gap(_aliveMs, atMs, minMs, isExact, tasks.Freeze()))?.Tasks.Dispose();
+            Interlocked.Exchange(ref _gap, new Gap(_aliveMs, atMs, minMs, isExact, frozen))?.Tasks.Dispose();
+            _afterGap = null;
         }
 
         NoteAlive(atMs);
-        _hasStopped = session.LastRenewal.Draining;
+        (_beforeAlive, _hasStopped) = (tasks.Applied.Value, session.LastRenewal.Draining);
     }
 
-    public void RunEnded(TaskRecord before, FinishedRun run) => _aliveMs = Math.Max(_aliveMs, run.EndMs);
+    /// <summary>Only for a single node, which does not renew. A result can be committed late too.</summary>
+    public void RunEnded(TaskRecord before, FinishedRun run)
+    {
+        if (tasks.Ownership.Live.Length <= 1)
+            _aliveMs = Math.Max(_aliveMs, run.EndMs);
+    }
 
     public void StateReplaced()
     {
-        (_aliveMs, _hasStopped) = (0, false);
+        _afterGap?.Dispose();
+        (_aliveMs, _beforeAlive, _hasStopped, _afterGap) = (0, -1, false, null);
         foreach (var live in tasks.Ownership.Live)
             NoteAlive(live.LastRenewal.NowMs);
     }
@@ -66,9 +101,41 @@ internal sealed class OutageWatch(
                 _unreported = Judge(gap) ?? _unreported;
         }
 
-        if (_unreported is { } outage && tasks.Version.Has(Rule.FindingsAsIncidents)
-            && await replica.ProposeAsync(ProblemWatch.Report(outage, isOver: false, NowMs)) is ProposeOutcome.Applied)
+        WatchWrites();
+        if (_unreported is not { } outage || !tasks.Version.Has(Rule.FindingsAsIncidents))
+            return;
+        if (IsReported(outage)
+            || await replica.ProposeAsync(ProblemWatch.Report(outage, isOver: false, NowMs)) is ProposeOutcome.Applied)
             _unreported = null;
+    }
+
+    /// <summary>Each node has measured slightly different times, so they report one after another.</summary>
+    private void WatchWrites()
+    {
+        if (FailingWrites() is var (firstMs, lastMs) && lastMs - firstMs >= MinGapMs)
+        {
+            var soFar = new Finding
+            {
+                Kind = FindingKinds.Outage, Detail = FindingKinds.WritesFailing, Since = new(firstMs),
+                Until = new(lastMs),
+            };
+            _failing = (soFar, time.GetTimestamp());
+        }
+        else if (_failing is var (outage, seen) && _unreported is null)
+        {
+            var rank = 1 + tasks.Ownership.Live.Count(live => live.Session.Node.Value < Self.Value);
+            if (time.GetElapsedTime(seen) >= rank * LooksBetweenReports * Look)
+                (_unreported, _failing) = (outage, null);
+        }
+    }
+
+    /// <summary>Whether the outages in the state leave less than a minute of this one.</summary>
+    private bool IsReported(Finding outage)
+    {
+        var (fromMs, toMs) = (outage.Since!.Value.UnixMs, outage.Until!.Value.UnixMs);
+        var knownMs = tasks.OpenIncidents.FindingsOf(FindingKinds.Outage).Sum(known =>
+            Math.Max(0, Math.Min(toMs, known.Until!.Value.UnixMs) - Math.Max(fromMs, known.Since!.Value.UnixMs)));
+        return toMs - fromMs - knownMs < MinGapMs;
     }
 
     /// <summary>A time in the future comes from a wrong clock, and must not hide the gaps before it.</summary>

@@ -11,7 +11,7 @@ internal static class FailureTolerance
 
     /// <param name="voters">The number of all voters.</param>
     /// <param name="working">Those that follow the log.</param>
-    /// <param name="isBroken">Whether calls from one node to another fail. A link needs both directions.</param>
+    /// <param name="isBroken">Whether calls from one node to another may fail. A link needs both directions.</param>
     public static int Of(int voters, NodeId[] working, Func<NodeId, NodeId, bool> isBroken)
     {
         var majority = (voters / 2) + 1;

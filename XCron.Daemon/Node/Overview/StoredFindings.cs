@@ -66,7 +66,7 @@ internal static class StoredFindings
     public static Finding? ForTeam(this Finding found, NamePrefix team) => found.Kind switch
     {
         FindingKinds.DataLost => new() { Kind = found.Kind },
-        FindingKinds.WritesRefused => found with { Name = null },
+        FindingKinds.WritesRefused or FindingKinds.WritesFailing => found with { Name = null },
         FindingKinds.Outage => found with { Count = 0 },
         FindingKinds.BackfillStopped when found.Backfill is { Step: { } step } backfill && !team.Covers(step) =>
             team.Covers(backfill.Name ?? "")

@@ -324,7 +324,7 @@ export const chinese = {
       runs_outstanding: '已逾期',
       more_failing: '还有其他任务失败',
       runs_late: '执行迟到',
-      member_gone: '失联',
+      member_gone: '静默',
       disk_nearly_full: '磁盘即将写满',
       calendar_ending: '日历有效期至',
       node_cannot_reach: '无法访问服务',
@@ -336,7 +336,8 @@ export const chinese = {
       ahead_of_clock: '有任务超前于时钟',
       certificate_expiring: '证书即将过期',
       writes_refused: '无法创建任务',
-      outage: 'xcron 曾经停止服务',
+      writes_failing: '写入持续失败',
+      outage: 'xcron 曾经中断服务',
     },
   },
 

@@ -334,7 +334,7 @@ export const english = {
       runs_outstanding: 'has outstanding runs',
       more_failing: 'More tasks are failing',
       runs_late: 'starts runs late',
-      member_gone: 'is down',
+      member_gone: 'is silent',
       disk_nearly_full: 'disk is nearly full',
       calendar_ending: 'last day of the calendar',
       node_cannot_reach: 'cannot reach a service',
@@ -346,7 +346,8 @@ export const english = {
       ahead_of_clock: 'Tasks have run ahead of the clock',
       certificate_expiring: 'certificate expires',
       writes_refused: 'New tasks are refused',
-      outage: 'xcron was down',
+      writes_failing: 'Writes are failing',
+      outage: 'xcron had an outage',
     },
   },
 

@@ -30,6 +30,14 @@ internal static class Causes
         (FindingKinds.NodeDown, FindingKinds.RunsLate or FindingKinds.NodeCannotReach or FindingKinds.BackupFailing) =>
             cause.Name == found.Name,
         (FindingKinds.Stranger or FindingKinds.NodeNotReady, FindingKinds.NodeDown) => cause.Name == found.Name,
+        (FindingKinds.NodeNotReady, FindingKinds.MemberGone) => cause.Name == found.Name,
+        (FindingKinds.NoLeader, FindingKinds.WritesFailing) => true,
+
+        // A full memory refuses a create before it is proposed, so it does not explain a failed proposal.
+        (FindingKinds.WritesRefused, FindingKinds.WritesFailing) => cause.Detail == Findings.OfDisk,
+        (FindingKinds.NodeNotReady, FindingKinds.WritesFailing) =>
+            cause.Kind == found.CausedBy && (found.Name is null || cause.Name == found.Name),
+        (FindingKinds.WritesFailing, FindingKinds.RunsLate) => cause.Name is null || cause.Name == found.Name,
         (FindingKinds.WritesRefused, FindingKinds.DiskNearlyFull) => cause.Detail == Findings.OfDisk,
         (FindingKinds.WritesRefused, FindingKinds.MemoryNearlyFull) => cause.Detail == Findings.OfMemory,
         (FindingKinds.CertificateExpiring, FindingKinds.CertificateExpiring) => cause.Detail == found.Detail,

@@ -31,6 +31,24 @@ internal static class ClusterFindings
             yield return new() { Kind = FindingKinds.WritesRefused, Detail = Findings.OfMemory };
     }
 
+    /// <summary>One problem for all nodes whose writes fail. It names the node if the others can write.</summary>
+    public static IEnumerable<Finding> OfWrites(IEnumerable<MemberFigures> members)
+    {
+        MemberFigures[] failing = [.. members.Where(static member => member.WritesFailSinceMs is not null)];
+        if (failing.Length == 0)
+            yield break;
+
+        yield return new()
+        {
+            Kind = FindingKinds.WritesFailing,
+            Name = failing is [var only] ? only.Host : null,
+            Since = new Moment(failing.Min(static member => member.WritesFailSinceMs!.Value)),
+            CausedBy = Array.TrueForAll(failing, static member => member.NotReady is not null)
+                ? FindingKinds.NodeNotReady
+                : null,
+        };
+    }
+
     /// <summary>The certificates that end soon, by whether that is a problem yet.</summary>
     public static ILookup<bool, Finding> OfCertificates(ClusterFigures? cluster, long nowMs) => (
         from member in cluster?.Members ?? []

@@ -55,9 +55,16 @@ internal sealed class StatusOperation(
     }
 
     /// <summary>The problems that send an alert although they are no incident by themselves.</summary>
-    public IEnumerable<Finding> FindUnwatched() =>
-        Causes.Link([.. FindOfCluster(clusterView.Read()), .. _tasks.FindUnwatched()])
+    public IEnumerable<Finding> FindUnwatched()
+    {
+        // A silent node has an alert already, which explains why its writes fail.
+        var cluster = clusterView.Read();
+        var silent = state.Tasks.OpenIncidents.Where(static one => one.Kind == IncidentKind.MemberGone)
+            .Select(static one => one.Subject).ToHashSet();
+        var writers = cluster.Members.Where(member => !silent.Contains(member.Id.Value));
+        return Causes.Link([.. FindOfCluster(cluster, writers), .. _tasks.FindUnwatched()])
             .Where(static found => found.CausedBy is null);
+    }
 
     private StatusResponse ResponseOf(Finding[] problems, Finding[] notices, Language language) => new()
     {
@@ -75,19 +82,24 @@ internal sealed class StatusOperation(
         var host = clusterView.HostOf(cluster.Self);
         var isOwnFault = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog)
             && nodes.Any(found => found.Kind == FindingKinds.NodeNotReady && found.Name == host);
-        nodes = Causes.Link([.. nodes, .. FindOfCluster(cluster)]);
-        return isOwnFault ? nodes : [new() { Kind = FindingKinds.NoLeader }, .. nodes];
+        nodes = [.. nodes, .. FindOfCluster(cluster, cluster.Members)];
+        return Causes.Link(isOwnFault ? nodes : [new() { Kind = FindingKinds.NoLeader }, .. nodes]);
     }
 
     private Finding[] FindProblems(ClusterFigures cluster, IEnumerable<Finding> holdups) => Causes.Link(Findings.Join(
-        [.. FindOfCluster(cluster), .. OfNodes(cluster), .. FindUndeliverable()],
-        state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding)
-            .Select(StoredFindings.ToFinding),
+        [.. FindOfCluster(cluster, cluster.Members), .. OfNodes(cluster), .. FindUndeliverable()],
+        state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding).Select(ProblemOf),
         _tasks.FindProblems([.. holdups])));
 
-    private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster)
+    /// <summary>node_down stands for the incident of a silent node, unless somebody reaches that node.</summary>
+    private static Finding ProblemOf(Incident incident) => incident.Kind == IncidentKind.MemberGone
+        ? incident.ToFinding() with { Detail = Findings.NotDown }
+        : incident.ToFinding();
+
+    private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster, IEnumerable<MemberFigures> writers)
     {
-        var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfCertificates(cluster, state.NowMs)[true]);
+        var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfWrites(writers))
+            .Concat(ClusterFindings.OfCertificates(cluster, state.NowMs)[true]);
         return state.Guard is { Prefix: var team } ? all.Select(found => found.ForTeam(team)).OfType<Finding>() : all;
     }
 

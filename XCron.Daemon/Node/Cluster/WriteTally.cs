@@ -1,0 +1,65 @@
+namespace XCron.Daemon.Node.Cluster;
+
+/// <summary>
+/// Decides from the outcomes of one kind of write whether it mostly fails. A spell begins with a failure. It ends when
+/// the successes have caught up with the failures, or when nothing has failed for a while. All times count from one
+/// origin. Not thread-safe.
+/// </summary>
+/// <param name="look">The time between two outcomes if there are many writes. All limits are multiples of it.</param>
+/// <param name="requestTimeout">How long a failure can take.</param>
+internal sealed class WriteTally(TimeSpan look, TimeSpan requestTimeout)
+{
+    /// <summary>An election or a restart takes less time.</summary>
+    private const int MinSpellLooks = 10;
+
+    /// <summary>Failures that are further apart have nothing to do with each other.</summary>
+    private const int MaxGapLooks = 30;
+
+    /// <summary>So many successes in a row end a spell. After a success, so many looks without a failure do.</summary>
+    private const int RecoveryLooks = 5;
+
+    private const int MinLead = 3;
+    private const int MaxLead = 10;
+
+    // The failures of the spell minus its successes, at most MaxLead. 0 if there is no spell.
+    private int _lead;
+    private int _successesInRow;
+    private TimeSpan _first;
+    private TimeSpan _last;
+    private TimeSpan _longestGap;
+
+    private TimeSpan MaxGap => (MaxGapLooks * look) + requestTimeout;
+
+    /// <summary>How long the last failure counts. If clients write rarely, their next write is waited for.</summary>
+    private TimeSpan Patience =>
+        TimeSpan.FromTicks(Math.Clamp(2 * _longestGap.Ticks, MinSpellLooks * look.Ticks, MaxGap.Ticks));
+
+    public void NoteFailure(TimeSpan proposed, TimeSpan now)
+    {
+        if (_lead == 0 || now - _last > MaxGap)
+        {
+            // A write that took longer than its timeout was in a paused process.
+            _first = now - proposed > requestTimeout ? now - requestTimeout : proposed;
+            (_lead, _longestGap) = (0, TimeSpan.Zero);
+        }
+        else if (now - _last > _longestGap)
+        {
+            _longestGap = now - _last;
+        }
+
+        (_lead, _successesInRow, _last) = (Math.Min(_lead + 1, MaxLead), 0, now);
+    }
+
+    public void NoteSuccess(TimeSpan now)
+    {
+        if (_lead > 0)
+            _lead = ++_successesInRow == RecoveryLooks || now - _last > Patience ? 0 : _lead - 1;
+    }
+
+    /// <summary>From the first failure to the latest one. Null unless the writes mostly fail.</summary>
+    public (TimeSpan First, TimeSpan Last)? FindSpell(TimeSpan now) =>
+        _lead >= MinLead && _last - _first >= MinSpellLooks * look
+        && now - _last <= (_successesInRow > 0 ? RecoveryLooks * look : Patience)
+            ? (_first, _last)
+            : null;
+}

@@ -1,0 +1,103 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Encodings;
+using XCron.Proto.Cluster;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Cluster;
+
+/// <summary>
+/// Passes this node's proposals on, and knows whether they mostly fail. Each urgency has its own tally, so renewals
+/// that succeed do not hide creates or claims that fail. In each look, it follows only the first proposal of each
+/// urgency, so all others allocate nothing. Thread-safe.
+/// </summary>
+/// <param name="replica">Gets the proposals.</param>
+/// <param name="isAlone">Whether this node is the only member.</param>
+/// <param name="look">The time between two turns.</param>
+/// <param name="requestTimeout">How long a proposal waits for its outcome.</param>
+/// <param name="time">The time of the cluster.</param>
+internal sealed class WriteWatch(
+    IReplica replica, Func<bool> isAlone, TimeSpan look, TimeSpan requestTimeout, TimeProvider time) : IReplica
+{
+    private const int AllUrgencies = ~0;
+
+    private readonly long _origin = time.GetTimestamp();
+    private readonly Lock _gate = new();
+
+    // Guarded by _gate. One for each urgency.
+    private readonly WriteTally[] _tallies =
+        Array.ConvertAll(Enum.GetValues<ProposalUrgency>(), _ => new WriteTally(look, requestTimeout));
+
+    // A bit for each urgency whose next proposal is followed. The turn sets the bits, and proposals clear them.
+    private int _wanted = AllUrgencies;
+
+    // Set by each outcome that is a failure, and cleared by the turn.
+    private volatile bool _hasFailed;
+
+    private TimeSpan Now => time.GetElapsedTime(_origin);
+
+    public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
+    {
+        var urgency = CommandUrgency.Of(command.Span);
+        var bit = 1 << (int)urgency;
+        return (Volatile.Read(ref _wanted) & bit) != 0 && (Interlocked.And(ref _wanted, ~bit) & bit) != 0
+            ? FollowAsync(command, urgency)
+            : replica.ProposeAsync(command);
+    }
+
+    public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
+        replica.ReadBarrierAsync(cancellationToken);
+
+    /// <summary>The longest spell of failures that is going on. Null if there is none.</summary>
+    public FailingWrites? Read()
+    {
+        var origin = time.GetUtcNow() - Now;
+        lock (_gate)
+        {
+            var spells = _tallies.Select(tally => tally.FindSpell(Now));
+            return spells.MaxBy(static spell => spell?.Last - spell?.First) is var (first, last)
+                ? new() { FirstMs = UnixMsOf(first), LastMs = UnixMsOf(last) }
+                : null;
+        }
+
+        long UnixMsOf(TimeSpan at) => (origin + at).ToUnixTimeMilliseconds();
+    }
+
+    /// <summary>Call this once in each look, from one thread at a time.</summary>
+    public async Task TurnAsync()
+    {
+        Volatile.Write(ref _wanted, AllUrgencies);
+        if (!_hasFailed)
+            return;
+
+        // A single node does not renew its session. In place of renewals, it writes a command that changes nothing.
+        _hasFailed = false;
+        if (isAlone())
+            await FollowAsync(TaskCommands.EncodeProbe(), ProposalUrgency.Vital);
+    }
+
+    private async ValueTask<ProposeOutcome> FollowAsync(ReadOnlyMemory<byte> command, ProposalUrgency countsAs)
+    {
+        var proposed = Now;
+        var outcome = await replica.ProposeAsync(command);
+
+        // These say nothing about the cluster.
+        if (outcome is ProposeOutcome.Rejected { Reason: RejectReason.Stopping or RejectReason.TooLarge })
+            return outcome;
+
+        lock (_gate)
+        {
+            if (outcome is ProposeOutcome.Applied)
+            {
+                _tallies[(int)countsAs].NoteSuccess(Now);
+            }
+            else
+            {
+                _tallies[(int)countsAs].NoteFailure(proposed, Now);
+                _hasFailed = true;
+            }
+        }
+
+        return outcome;
+    }
+}
