@@ -2,6 +2,7 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Network;
 
 namespace XCron.Daemon.Cli;
 
@@ -25,6 +26,7 @@ internal static class NodeConnection
             Proxy = settings.Proxy is { } proxy
                 ? new WebProxy($"{proxy.Scheme}://{proxy.Authority}") { Credentials = credential }
                 : null,
+            ConnectCallback = Dialer.ConnectAsync,
             ConnectTimeout = TimeoutOf(settings),
             RequestHeaderEncodingSelector = static (_, _) => Encoding.UTF8,
         };

@@ -4,6 +4,7 @@ using Amazon.Runtime;
 using Amazon.RuntimeDependencies;
 using Amazon.S3;
 using Amazon.SecurityToken;
+using XCron.Daemon.Basics.Network;
 
 namespace XCron.Daemon.Api.Stores;
 
@@ -70,19 +71,10 @@ internal static class S3Client
         private static async ValueTask<Stream> ConnectAsync(
             SocketsHttpConnectionContext context, CancellationToken cancellationToken)
         {
-            var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            try
-            {
-                await socket.ConnectAsync(context.DnsEndPoint, cancellationToken);
-                if (OperatingSystem.IsLinux())
-                    LimitUnsent(socket);
-                return new NetworkStream(socket, ownsSocket: true);
-            }
-            catch
-            {
-                socket.Dispose();
-                throw;
-            }
+            var connection = (NetworkStream)await Dialer.ConnectAsync(context, cancellationToken);
+            if (OperatingSystem.IsLinux())
+                LimitUnsent(connection.Socket);
+            return connection;
         }
 
         private static void LimitUnsent(Socket socket)

@@ -1,4 +1,5 @@
 using System.Net;
+using XCron.Daemon.Basics.Network;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 
@@ -46,7 +47,7 @@ internal sealed class AttemptRequest(HttpMethod method, Uri url) : HttpRequestMe
 /// <param name="Last">The address of the last failed attempt.</param>
 /// <param name="IsKept">Whether the instance at that address may have the run.</param>
 /// <param name="Patience">How long the wanted addresses can be silent before an unwanted one is tried too.</param>
-internal sealed record AddressPreference(IPAddress Last, bool IsKept, TimeSpan Patience)
+internal sealed record AddressPreference(IPAddress Last, bool IsKept, TimeSpan Patience) : IAddressOrder
 {
     /// <summary>TCP repeats a lost first packet after a second.</summary>
     private const int MaxPatienceMs = 1500;

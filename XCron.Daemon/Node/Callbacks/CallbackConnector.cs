@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using XCron.Daemon.Basics.Network;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
 using XCron.Proto.Tasks;
@@ -197,22 +198,19 @@ internal sealed class CallbackConnector(
 
     private async Task<Stream> ConnectAsync(IPAddress address, int port, CancellationToken cancellationToken)
     {
-        var socket = new Socket(address.AddressFamily, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         try
         {
-            await socket.ConnectAsync(new IPEndPoint(address, port), cancellationToken);
+            var socket = await Dialer.ConnectAsync(address, port, cancellationToken);
             Interlocked.Increment(ref _open);
             return new CountedStream(socket, address, () => Interlocked.Decrement(ref _open));
         }
         catch (SocketException none)
             when (none.SocketErrorCode == SocketError.AddressNotAvailable && IsWithinReach(address))
         {
-            socket.Dispose();
             throw new ShortageException("this node has no local port left to connect from", none);
         }
         catch (Exception failure)
         {
-            socket.Dispose();
             failure.Data[nameof(IPAddress)] = address;
             throw;
         }

@@ -1,5 +1,6 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
+using XCron.Daemon.Basics.Network;
 
 namespace XCron.Daemon.Node.Diagnostics;
 
@@ -14,7 +15,7 @@ internal static class CollectorClient
     /// <param name="timeout">The limit of one export.</param>
     public static HttpClient Open(TelemetryVariables variables, string signal, TimeSpan timeout)
     {
-        var handler = new SocketsHttpHandler { UseCookies = false };
+        var handler = new SocketsHttpHandler { UseCookies = false, ConnectCallback = Dialer.ConnectAsync };
         if (OpenSsl.IsThere)
             handler.SslOptions = TlsOf(variables, signal);
         var client = new HttpClient(handler) { Timeout = timeout };

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace XCron.Daemon.Node.Callbacks;
+namespace XCron.Daemon.Basics.Network;
 
 /// <summary>
 /// Connects to the address of a host that responds first (Happy Eyeballs, RFC 8305). Only one connection is returned,
@@ -15,15 +15,15 @@ internal static class AddressRace
     /// <summary>How long an address can be silent before the next one is tried too. A failure does not wait.</summary>
     public static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(200);
 
-    /// <param name="addresses">At least one, the preferred one first. The rules must allow all of them.</param>
-    /// <param name="preference">For a retry, it decides the order. Otherwise null.</param>
+    /// <param name="addresses">At least one, the preferred one first.</param>
+    /// <param name="preference">Decides another order, as for a retry. Otherwise null.</param>
     /// <param name="connect">Connects to one address.</param>
     /// <param name="time">The clock.</param>
     /// <param name="cancellationToken">Ends all tries.</param>
     /// <exception cref="SocketException">All addresses have failed.</exception>
-    /// <exception cref="ShortageException">Likewise, and this machine is to blame for one of them.</exception>
+    /// <exception cref="IOException">Likewise, and connect has blamed this machine for one of them.</exception>
     public static async Task<Stream> RunAsync(
-        IPAddress[] addresses, AddressPreference? preference, Func<IPAddress, CancellationToken, Task<Stream>> connect,
+        IPAddress[] addresses, IAddressOrder? preference, Func<IPAddress, CancellationToken, Task<Stream>> connect,
         TimeProvider time, CancellationToken cancellationToken)
     {
         if (addresses is [var only])
@@ -57,7 +57,7 @@ internal static class AddressRace
                         using (Leave(racing, ended))
                             return await ended.Connecting;
                     }
-                    catch (Exception failure) when (failure is SocketException or ShortageException)
+                    catch (Exception failure) when (failure is SocketException or IOException)
                     {
                         failures.Add(failure);
                     }
@@ -80,7 +80,10 @@ internal static class AddressRace
         .OrderBy(static one => one.Index)
         .Select(static one => one.Item);
 
-    /// <summary>That this machine has no IPv6 says less than what happened at the IPv4 address.</summary>
+    /// <summary>
+    /// That this machine has no IPv6 says less than what happened at the IPv4 address. That it lacks a resource says
+    /// most.
+    /// </summary>
     private static int Weight(Exception failure) => failure switch
     {
         SocketException
@@ -88,7 +91,11 @@ internal static class AddressRace
             SocketErrorCode: SocketError.NetworkUnreachable or SocketError.AddressNotAvailable
                 or SocketError.AddressFamilyNotSupported,
         } => 0,
-        _ => ShortageException.Behind(failure) is null ? 1 : 2,
+        SocketException
+        {
+            SocketErrorCode: not (SocketError.TooManyOpenSockets or SocketError.NoBufferSpaceAvailable),
+        } => 1,
+        _ => 2,
     };
 
     private static Entrant Leave(List<Entrant> racing, Entrant entrant)
@@ -118,4 +125,13 @@ internal static class AddressRace
 
         public void Dispose() => _givenUp.Dispose();
     }
+}
+
+/// <summary>The order in which an <see cref="AddressRace"/> tries the addresses of a host.</summary>
+internal interface IAddressOrder
+{
+    IPAddress[] Order(IPAddress[] addresses);
+
+    /// <summary>How long an address can be silent before the next one is tried too.</summary>
+    TimeSpan HeadStartOf(IPAddress address, IPAddress next);
 }

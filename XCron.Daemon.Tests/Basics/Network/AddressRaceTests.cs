@@ -2,10 +2,11 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
 using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Basics.Network;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Tests.Node.Firing;
 
-namespace XCron.Daemon.Tests.Node.Callbacks;
+namespace XCron.Daemon.Tests.Basics.Network;
 
 /// <summary>The tests decide how each address responds. Only the last one uses sockets, on the loopback.</summary>
 [CancelAfter(20_000)]
