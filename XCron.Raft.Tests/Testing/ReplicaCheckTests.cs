@@ -92,13 +92,32 @@ internal sealed class ReplicaCheckTests
 
     [Test]
     public void Equal_states_may_write_different_bytes(
-        [Values(Format.Json, Format.Lines, Format.GZip, Format.Brotli, Format.Nonce)] Format format) =>
+        [Values(Format.Json, Format.Lines, Format.GZip, Format.Brotli)] Format format) =>
         Assert.That(() => RunAsync(3, _ => new Store(format: format), CatchUpAsync), Throws.Nothing);
 
-    [TestCase(Fault.None, false)]
-    [TestCase(Fault.RandomState, true)]
-    public void A_description_takes_the_place_of_snapshots(Fault fault, bool fails) => Assert.That(
-        () => RunAsync(3, _ => new Store(fault, Format.Checksum), static cluster =>
+    [Test]
+    public void Snapshots_that_cannot_be_compared_fail_the_test_and_name_Describe(
+        [Values(Fault.None, Fault.RandomState)] Fault fault, [Values] bool isPersistent) => Assert.That(
+        () => RunAsync(3, _ => NewStore(fault, Format.Nonce, isPersistent), CatchUpAsync),
+        Throws.InvalidOperationException.With.Message.Contains("cannot be compared").And.Message.Contains("Describe"));
+
+    [Test]
+    public void A_description_that_changes_by_itself_fails_the_test() => Assert.That(
+        () => RunAsync(3, static _ => new Store(), static cluster =>
+        {
+            cluster.Describe = static _ => $"{Guid.NewGuid()}";
+            return CatchUpAsync(cluster);
+        }),
+        Throws.InvalidOperationException.With.Message.Contains("Describe returned two different texts"));
+
+    [TestCase(Fault.None, Format.Checksum, false, false)]
+    [TestCase(Fault.None, Format.Nonce, false, false)]
+    [TestCase(Fault.None, Format.Nonce, true, false)]
+    [TestCase(Fault.RandomState, Format.Checksum, false, true)]
+    [TestCase(Fault.RandomState, Format.Nonce, false, true)]
+    public void A_description_takes_the_place_of_snapshots(
+        Fault fault, Format format, bool isPersistent, bool fails) => Assert.That(
+        () => RunAsync(3, _ => NewStore(fault, format, isPersistent), static cluster =>
         {
             cluster.Describe = static store => string.Join(',', store.Values.OrderBy(static pair => pair.Key));
             return CatchUpAsync(cluster);
@@ -186,6 +205,9 @@ internal sealed class ReplicaCheckTests
             }),
             Throws.Nothing);
     }
+
+    private static Store NewStore(Fault fault, Format format, bool isPersistent) =>
+        isPersistent ? new PersistentStore(fault, format) : new Store(fault, format);
 
     private static async Task RunAsync(int nodes, Func<int, Store> create, Func<TestCluster<Store>, Task>? end = null)
     {
@@ -310,5 +332,6 @@ internal sealed class ReplicaCheckTests
         };
     }
 
-    private sealed class PersistentStore(Fault fault = Fault.None) : Store(fault), IPersistentStateMachine;
+    private sealed class PersistentStore(Fault fault = Fault.None, Format format = Format.Json)
+        : Store(fault, format), IPersistentStateMachine;
 }

@@ -51,6 +51,12 @@ internal sealed class ReplicaCheck<TState>(Replica<TState>[] replicas, SpareRepl
             await ContinueAsync(middle, expected[middle], expected[last]).ConfigureAwait(false);
     }
 
+    private static string CannotCompare(CapturedState state) => state.Description is null
+        ? "The replicas cannot be compared: a state that has not changed wrote two different snapshots, for example "
+            + "with a time in them. Set Describe of the cluster to return a text that is equal for equal states."
+        : "The replicas cannot be compared: Describe returned two different texts for a state that has not changed. "
+            + "It must return a text that is equal for equal states.";
+
     private async Task<Replica<TState>> EmptyAsync(string name)
     {
         var replica = await spares.EmptyAsync(name).ConfigureAwait(false);
@@ -141,8 +147,9 @@ internal sealed class ReplicaCheck<TState>(Replica<TState>[] replicas, SpareRepl
 
         // Snapshots say nothing if they differ for a state that has not changed, as with a time or a nonce in them.
         var (resting, before) = _resting ?? (replica, actual);
-        if (!(await resting.CaptureAsync().ConfigureAwait(false)).IsLike(before))
-            return;
+        var again = await resting.CaptureAsync().ConfigureAwait(false);
+        if (!again.IsLike(before))
+            throw new InvalidOperationException(CannotCompare(again) + before.Contrast(again));
 
         throw new InvalidOperationException(fault + expected.Contrast(actual) + (actual.Description is null
             ? "\nIf equal states write snapshots that differ in more than their order, set Describe of the cluster."

@@ -67,7 +67,8 @@ public sealed class TestCluster<TState> : IAsyncDisposable
 
     /// <summary>
     /// Returns a text that is equal for equal states, which the checks then compare. Null, the default: they compare
-    /// snapshots, and ignore the order of their content. Called while no node uses the state machine.
+    /// snapshots, and ignore the order of their content. You must set it if snapshots have a time or a nonce. Called
+    /// while no node uses the state machine.
     /// </summary>
     public Func<TState, string>? Describe { get; set; }
 
@@ -125,7 +126,8 @@ public sealed class TestCluster<TState> : IAsyncDisposable
     /// Stops all nodes, and throws the exception of a node that has failed, so that no test misses it. Then applies all
     /// commands to a new state machine, compares the nodes with it, and restores snapshots.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The replicas differ, or a snapshot is not restored.</exception>
+    /// <exception cref="InvalidOperationException">The replicas differ, a snapshot is not restored, or the replicas
+    /// cannot be compared without <see cref="Describe"/>.</exception>
     public async ValueTask DisposeAsync()
     {
         bool[] wasRunning = [.. Nodes.Select(static node => node.IsRunning)];
