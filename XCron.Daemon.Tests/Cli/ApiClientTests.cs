@@ -25,11 +25,13 @@ internal sealed class ApiClientTests
     private const string FirstLine = "{\"format\":\"xcron-backup\",\"version\":1}\n";
     private const string LastLine = "{\"end\":true,\"tasks\":0}\n";
 
+    private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
     private static readonly Terminal Silent = new(Stream.Null, Stream.Null, Stream.Null, TimeProvider.System);
 
     private readonly ConcurrentQueue<string> _asked = [];
     private WebApplication _server = null!;
     private volatile bool _hasBegun;
+    private volatile bool _isAskedWho;
 
     [OneTimeSetUp]
     public async Task StartAsync()
@@ -46,7 +48,7 @@ internal sealed class ApiClientTests
     public void Forget()
     {
         _asked.Clear();
-        _hasBegun = false;
+        _hasBegun = _isAskedWho = false;
     }
 
     [OneTimeTearDown]
@@ -95,7 +97,7 @@ internal sealed class ApiClientTests
     public async Task A_run_with_a_body_goes_to_no_second_node_and_to_no_older_one(
         string node, int exit, string error, int calls)
     {
-        var shell = new FakeShell($"{AddressOf(node)}/{node},{AddressOf("well")}/well");
+        var shell = new FakeShell($"{AddressOf(node)}/{node},{AddressOf("well")}/well") { Time = new ManualClock(0) };
 
         var outcome = await shell.RunAsync("run", "7", "--body", "{}");
 
@@ -141,9 +143,50 @@ internal sealed class ApiClientTests
     }
 
     [Test]
+    public async Task A_change_passes_over_a_silent_node_after_a_second()
+    {
+        var clock = new ManualClock(0);
+        using var api = new ApiClient(SettingsOf("frozen", "well"), Silent, clock, CancellationToken.None);
+        var call = api.SendAsync<RawJson>(ApiRequest.Post("runTask", new JsonObject(), isRepeatable: false));
+        await clock.TimerWithinAsync(1000).WaitAsync(Limit);
+
+        clock.Advance(1000);
+
+        await call.WaitAsync(Limit);
+        Assert.That((_asked.Single(), api.Node), Is.EqualTo(("well", $"{AddressOf("well")}/well")));
+    }
+
+    [TestCase("slow")]
+    [TestCase("slow", "down")]
+    [TestCase("down", "slow")]
+    public async Task A_node_that_is_too_slow_to_say_who_it_is_still_gets_the_call(params string[] nodes)
+    {
+        var clock = new ManualClock(0);
+        using var api = new ApiClient(SettingsOf(nodes), Silent, clock, CancellationToken.None);
+        var call = api.SendAsync<RawJson>(
+            ApiRequest.Post("runTask", new JsonObject(), isRepeatable: false) with { Timeout = TimeSpan.FromDays(1) });
+
+        await Eventually.HoldsAsync(
+            () =>
+            {
+                if (_isAskedWho)
+                {
+                    _isAskedWho = false;
+                    clock.Advance(2000);
+                }
+
+                return Task.FromResult(call.IsCompleted);
+            },
+            () => "the call still waits");
+
+        await call;
+        Assert.That(_asked.Single(), Is.EqualTo("slow"));
+    }
+
+    [Test]
     public void A_node_that_never_responds_is_given_up()
     {
-        using var api = Connect("frozen");
+        using var api = new ApiClient(SettingsOf("frozen"), Silent, TimeProvider.System, CancellationToken.None);
         var request = ApiRequest.Get("stats") with { Timeout = TimeSpan.FromMilliseconds(100) };
 
         var error = Assert.CatchAsync<CommandException>(() => api.SendAsync<RawJson>(request));
@@ -261,8 +304,9 @@ internal sealed class ApiClientTests
     private Task UntilAskedAsync() =>
         Eventually.HoldsAsync(() => Task.FromResult(!_asked.IsEmpty), () => "no request has come");
 
+    /// <summary>The clock stands still, so a busy machine does not change the order of the nodes.</summary>
     private ApiClient Connect(params string[] nodes) =>
-        new(SettingsOf(nodes), Silent, TimeProvider.System, CancellationToken.None);
+        new(SettingsOf(nodes), Silent, new ManualClock(0), CancellationToken.None);
 
     private ConnectionSettings SettingsOf(params string[] nodes) =>
         new([.. nodes.Select(node => $"{AddressOf(node)}/{node}")], null);
@@ -292,7 +336,10 @@ internal sealed class ApiClientTests
             _asked.Enqueue(login);
         if (path[^1] != "whoami")
             _hasBegun = true;
-        var isFrozen = path[1] == "frozen" || (_hasBegun && path[1] is "deaf" or "halting");
+        if (path is [_, "slow", .., "whoami"])
+            _isAskedWho = true;
+        var isFrozen = path is [_, "frozen", ..] or [_, "slow", .., "whoami"]
+            || (_hasBegun && path[1] is "deaf" or "halting");
         if ((!isFrozen && path[^1] != "whoami") || path[^1] == "import")
             _asked.Enqueue(path[1]);
         switch (path[^1] != "whoami" ? path[1] : isFrozen ? "frozen" : "well")
@@ -303,7 +350,7 @@ internal sealed class ApiClientTests
                 if (isFrozen)
                     goto case "frozen";
                 break;
-            case "well" or "west":
+            case "well" or "west" or "slow":
                 await ResponseWriter.DataAsync(context, id, new ReportResponse { Stop = false });
                 break;
             case "leaderless" or "east":

@@ -17,7 +17,7 @@ internal sealed class ApiClient(
     private readonly HttpClient[] _clients = [.. settings.Nodes.Select(node => NodeConnection.Open(node, settings))];
     private int _current;
 
-    private ClusterCheck Clusters => field ??= new ClusterCheck(settings.Nodes, _clients, time);
+    private NodeChoice Choice => field ??= new NodeChoice(settings.Nodes, _clients, time);
 
     /// <summary>The URL of the node that responded last.</summary>
     public string Node => settings.Nodes[_current];
@@ -68,11 +68,13 @@ internal sealed class ApiClient(
 
         // Whether a node that has failed may have made the change.
         var isInDoubt = false;
-        for (var (first, tried) = (_current, 0); tried < _clients.Length; tried++)
+        List<int> untried = [.. Enumerable.Range(_current, NodeCount).Select(index => index % NodeCount)];
+        while (untried.Count > 0)
         {
-            var index = (first + tried) % _clients.Length;
+            var index = await Choice.ChooseAsync(untried, interrupt);
+            untried.Remove(index);
             var node = settings.Nodes[index];
-            if (await Clusters.FindConflictAsync(index, interrupt) is [_, ..] clusters)
+            if (Choice.Conflict is [_, ..] clusters)
             {
                 failures.AddRange([.. clusters, "Name only the nodes of one cluster."]);
                 if (isInDoubt)
