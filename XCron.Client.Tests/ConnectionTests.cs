@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -33,6 +35,22 @@ internal sealed class ConnectionTests
     {
         await using var node = await StartAsync();
         await using var provider = ServicesFor($"https://{new Uri(node.Urls.Single()).Authority}", node.Urls.Single());
+
+        await RunAsync(provider);
+
+        Assert.That(_requests, Is.EqualTo(1));
+    }
+
+    [Test]
+    [Platform("Linux", Reason = "it drops the first packet of a connection if the backlog is full")]
+    public async Task An_address_that_swallows_packets_leads_to_the_next_server()
+    {
+        using var silent = new TcpListener(IPAddress.Loopback, 0);
+        silent.Start(backlog: 0);
+        using var filler = new TcpClient();
+        await filler.ConnectAsync((IPEndPoint)silent.LocalEndpoint);
+        await using var node = await StartAsync();
+        await using var provider = ServicesFor($"http://{silent.LocalEndpoint}", node.Urls.Single());
 
         await RunAsync(provider);
 

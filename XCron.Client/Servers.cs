@@ -24,6 +24,9 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
     /// <summary>The wait after each server was tried once. The last attempt gets at least this much time.</summary>
     private static readonly TimeSpan Pause = TimeSpan.FromSeconds(0.5);
 
+    /// <summary>How long a server has to accept the connection while a call has others that it has not tried.</summary>
+    private static readonly TimeSpan HeadStart = TimeSpan.FromSeconds(1);
+
     private static readonly JsonWriterOptions Writing = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <summary>The last server that responded. Concurrent calls can overwrite it, which is harmless.</summary>
@@ -114,7 +117,7 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
     {
         try
         {
-            return await SendAsync(server, "reportRun", BytesOf(report), atMost, cancellationToken);
+            return await SendAsync(server, "reportRun", BytesOf(report), atMost, mayMoveOn: false, cancellationToken);
         }
         catch (XCronException refusal) when (refusal.Code is BadRequest or TooLarge)
         {
@@ -122,7 +125,7 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             var plain = report.DeepClone().AsObject();
             plain.Remove("worker");
             plain.Remove("log");
-            return await SendAsync(server, "reportRun", BytesOf(plain), atMost, cancellationToken);
+            return await SendAsync(server, "reportRun", BytesOf(plain), atMost, mayMoveOn: false, cancellationToken);
         }
     }
 
@@ -140,9 +143,10 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             var left = options.Timeout - time.GetElapsedTime(start);
             var limit = AttemptLimit * (((attempt - 1) / options.Servers.Length) + 1);
             var atMost = TimeSpan.FromTicks(Math.Clamp(left.Ticks, 0, limit.Ticks));
+            var mayMoveOn = attempt < options.Servers.Length && left > HeadStart + (3 * Pause);
             try
             {
-                return await SendAsync(server, call, body, atMost, cancellationToken);
+                return await SendAsync(server, call, body, atMost, mayMoveOn, cancellationToken);
             }
             catch (XCronException failure) when (failure.IsPassing)
             {
@@ -159,7 +163,7 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
     }
 
     private async Task<JsonElement> SendAsync(
-        int server, string call, byte[]? body, TimeSpan atMost, CancellationToken cancellationToken)
+        int server, string call, byte[]? body, TimeSpan atMost, bool mayMoveOn, CancellationToken cancellationToken)
     {
         var url = new Uri($"{options.Servers[server].TrimEnd('/')}/xcron/{call}");
         using var limit = new CancellationTokenSource(atMost, time);
@@ -167,6 +171,8 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
         using var request = new HttpRequestMessage(body is null ? HttpMethod.Get : HttpMethod.Post, url);
         if (body is not null)
             request.Content = new ByteArrayContent(body) { Headers = { ContentType = new("application/json") } };
+        if (mayMoveOn)
+            request.Options.Set(ConnectLimit.Option, HeadStart);
         if (options.ApiKey is { } key)
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", key);
         try

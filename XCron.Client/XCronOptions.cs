@@ -97,8 +97,11 @@ public static class XCronServices
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, FailureAnswers>());
         services.TryAddSingleton<Declaration>();
         services.AddHostedService(static provider => provider.GetRequiredService<Declaration>());
-        services.PostConfigure<HttpClientFactoryOptions>(
-            nameof(XCronClient), static http => http.HttpMessageHandlerBuilderActions.Add(RemoveResilience));
+        services.PostConfigure<HttpClientFactoryOptions>(nameof(XCronClient), static http =>
+        {
+            http.HttpMessageHandlerBuilderActions.Add(RemoveResilience);
+            http.HttpMessageHandlerBuilderActions.Add(ConnectLimit.Install);
+        });
         return services.AddHttpClient(nameof(XCronClient));
     }
 

@@ -25,13 +25,15 @@ final class Exchange {
 
     private final String url;
     private final Duration limit;
+    private final Duration connectLimit;
 
     // The watchdog writes it, and the caller reads it.
     private volatile boolean late;
 
-    Exchange(String url, Duration limit) {
+    Exchange(String url, Duration limit, Duration connectLimit) {
         this.url = url;
         this.limit = limit;
+        this.connectLimit = connectLimit;
     }
 
     /** Returns the data of the response. A null body makes a GET. */
@@ -97,9 +99,8 @@ final class Exchange {
     private HttpURLConnection connect(XCronOptions options, byte[] body) {
         try {
             HttpURLConnection connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
-            int millis = (int) Math.max(1, limit.toMillis());
-            connection.setConnectTimeout(millis);
-            connection.setReadTimeout(millis);
+            connection.setConnectTimeout((int) Math.max(1, connectLimit.toMillis()));
+            connection.setReadTimeout((int) Math.max(1, limit.toMillis()));
             connection.setInstanceFollowRedirects(false);
             connection.setRequestProperty("Accept", "application/json");
             if (options.apiKey != null) {

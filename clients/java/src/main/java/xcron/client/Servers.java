@@ -21,6 +21,9 @@ final class Servers {
     /** The wait after each server was tried once. The last attempt gets at least this much time. */
     private static final Duration PAUSE = Duration.ofMillis(500);
 
+    /** How long a server has to accept the connection while a call has others that it has not tried. */
+    private static final Duration HEAD_START = Duration.ofSeconds(1);
+
     final ForeignJobs jobs = new ForeignJobs(this);
 
     private final XCronOptions options;
@@ -66,7 +69,7 @@ final class Servers {
         int server = current;
         for (int attempt = 1;; attempt++) {
             try {
-                JsonNode stop = send(server, "reportRun", body, attemptLimit).path("stop");
+                JsonNode stop = send(server, "reportRun", body, attemptLimit, false).path("stop");
                 if (!stop.isBoolean()) {
                     String message = options.servers.get(server) + " responded without a verdict of xcron";
                     throw new XCronException(message, 0, null);
@@ -108,8 +111,10 @@ final class Servers {
             int server = current;
             Duration left = options.timeout.minusNanos(System.nanoTime() - start);
             Duration limit = ATTEMPT_LIMIT.multipliedBy((attempt - 1) / options.servers.size() + 1);
+            boolean mayMoveOn =
+                attempt < options.servers.size() && left.compareTo(HEAD_START.plus(PAUSE.multipliedBy(3))) > 0;
             try {
-                return send(server, call, body, left.compareTo(limit) < 0 ? left : limit);
+                return send(server, call, body, left.compareTo(limit) < 0 ? left : limit, mayMoveOn);
             } catch (XCronException latest) {
                 if (latest.retry() == XCronException.Retry.USELESS) {
                     throw latest;
@@ -135,7 +140,8 @@ final class Servers {
         }
     }
 
-    private JsonNode send(int server, String call, byte[] body, Duration limit) {
-        return new Exchange(options.servers.get(server) + "/xcron/" + call, limit).send(options, body);
+    private JsonNode send(int server, String call, byte[] body, Duration limit, boolean mayMoveOn) {
+        String url = options.servers.get(server) + "/xcron/" + call;
+        return new Exchange(url, limit, mayMoveOn ? HEAD_START : limit).send(options, body);
     }
 }

@@ -115,6 +115,21 @@ public class WithoutServerTest {
     }
 
     @Test
+    public void onlyTheLastServerGetsMoreThanASecondToAcceptTheConnection() throws Exception {
+        StringBuilder limits = new StringBuilder();
+        try (PlayedServer node = new PlayedServer(request -> "{\"code\":0,\"data\":{\"run_id\":\"7-1\"}}")) {
+            XCronClient client = XCronClient.create(
+                XCronOptions.servers("http://127.0.0.1:" + Nodes.freePort(), node.url())
+                    .connectionCustomizer(connection -> limits.append(connection.getConnectTimeout()).append(' '))
+                    .build());
+
+            client.run("a");
+
+            assertEquals("1000 5000 ", limits.toString());
+        }
+    }
+
+    @Test
     public void aPageOfAProxyLeadsToTheNextServer() throws Exception {
         try (PlayedServer proxy = new PlayedServer(request -> "{\"code\":0,\"message\":\"ok\"}");
             PlayedServer node = new PlayedServer(request -> "{\"code\":0,\"data\":{\"task_id\":\"7\"}}")) {
