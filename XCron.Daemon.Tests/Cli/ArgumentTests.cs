@@ -74,6 +74,7 @@ internal sealed class ArgumentTests
 
     [TestCase("a, b:81,https://c/xcron/", null, "http://a:8000 http://b:81 https://c/xcron")]
     [TestCase("[::1],a:80,http://b", null, "http://[::1]:8000 http://a http://b")]
+    [TestCase("[fd00::80],[fd00:8000::1]:80", null, "http://[fd00::80]:8000 http://[fd00:8000::1]")]
     [TestCase(null, null, "http://127.0.0.1:8000")]
     [TestCase("", "8001", "http://127.0.0.1:8001")]
     [TestCase(null, "tcp://10.0.0.1:8000", "http://127.0.0.1:8000")]

@@ -132,10 +132,12 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
         if (!Uri.TryCreate(hasScheme ? text : $"http://{text}", UriKind.Absolute, out var url)
             || url is not { Scheme: "http" or "https", Query: "", Fragment: "" })
         {
-            throw CommandException.Usage($"{source} has \"{text}\"; must be a URL such as http://10.0.0.1:8000");
+            throw CommandException.Usage(
+                $"{source} has \"{text}\"; must be a URL such as http://10.0.0.1:8000 or http://[fd00::1]:8000");
         }
 
-        if (!hasScheme && url.IsDefaultPort && !text.Contains(":80", StringComparison.Ordinal))
+        // The colons of an IPv6 address are not that of a port.
+        if (!hasScheme && url.IsDefaultPort && !text.Split(']')[^1].Contains(":80", StringComparison.Ordinal))
             url = new UriBuilder(url) { Port = DefaultPort }.Uri;
         return url.AbsoluteUri.TrimEnd('/');
     }

@@ -7,7 +7,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Hosting;
 
 /// <summary>The library's node, as the other parts of the daemon see it. A simulation has its own.</summary>
-internal sealed class RaftAccess(ClusterNode cluster) : ILocalNode, IPeerDialer
+internal sealed class RaftAccess(ClusterNode cluster, BindCheck bind) : ILocalNode, IPeerDialer
 {
     public event Action? Changed;
 
@@ -20,7 +20,7 @@ internal sealed class RaftAccess(ClusterNode cluster) : ILocalNode, IPeerDialer
 
     public bool IsDiskFull => Status?.Disk is DiskHealth.Low or DiskHealth.Scarce or DiskHealth.Full;
 
-    public string? WhyNotReady => cluster.WhyNotReady;
+    public string? WhyNotReady => bind.Explain(cluster.WhyNotReady);
 
     public string? WhyUndecided => cluster.WhyUndecided;
 

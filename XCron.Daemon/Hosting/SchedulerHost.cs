@@ -1,4 +1,6 @@
+using System.Net;
 using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing.Station;
 using XCron.Daemon.Node.Tls;
@@ -16,6 +18,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
 
     private readonly XCronOptions _options;
     private readonly ILogger _logger;
+    private readonly BindCheck _bind;
     private readonly RaftAccess _raft;
     private readonly MachineSampler _machine;
     private readonly RateSampler _rates;
@@ -23,6 +26,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
     private readonly FiringMeters _firingMeters;
     private readonly CancellationTokenSource _stopping = new();
     private Task[] _loops = [];
+    private Task _checkingBind = Task.CompletedTask;
 
     public SchedulerHost(XCronOptions options, ILoggerFactory loggers, TlsStation tls)
     {
@@ -30,7 +34,8 @@ internal sealed class SchedulerHost : IAsyncDisposable
         (_options, _logger) = (options, loggers.CreateLogger(DaemonTrace.Category));
         var peer = PartOptions.Peer(options);
         Cluster = ClusterNode.Open(PartOptions.Node(options, tls, peer.Secrets), loggers);
-        _raft = new RaftAccess(Cluster);
+        _bind = new BindCheck(options.Get(Settings.Bind), options.Self, options.MachineAddresses);
+        _raft = new RaftAccess(Cluster, _bind);
         _machine = new MachineSampler(new MachineReader(options.RaftDir), clock, SampleInterval, _logger);
         _rates = new RateSampler(
             () => Scheduler!.State.Counters, () => Scheduler!.Readiness.ReasonNotReady() is null, clock, _logger);
@@ -79,6 +84,15 @@ internal sealed class SchedulerHost : IAsyncDisposable
     {
         _machine.Start();
         _rates.Start();
+
+        // A single node on the loopback is meant to be out of reach.
+        if (_options.IsMeantForMany || !IPAddress.IsLoopback(_options.Get(Settings.Bind)))
+        {
+            var (clock, stopping) = (TimeProvider.System, _stopping.Token);
+            var names = new NameLookups(Dns.GetHostAddresses, clock, _logger);
+            _checkingBind = _bind.RunAsync(names, () => Cluster.WhyNotReady is null, clock, _logger, stopping);
+        }
+
         await Cluster.StartAsync(Scheduler.State, Scheduler.Rules, cancellationToken);
         Scheduler.Measure(_metrics, Cluster.Node!, _firingMeters, _machine);
         Scheduler.Firing.StartTiming();
@@ -119,6 +133,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await _stopping.CancelAsync();
+        await _checkingBind.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await Scheduler.DisposeAsync();
         await Cluster.DisposeAsync();
         await _machine.DisposeAsync();

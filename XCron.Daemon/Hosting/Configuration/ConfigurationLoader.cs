@@ -158,6 +158,7 @@ internal static class ConfigurationLoader
         IReadOnlyList<string> secrets) => new(values)
     {
         MachineName = environment.HostName,
+        MachineAddresses = environment.Addresses,
         RaftDir = Path.GetFullPath(values.Get(Settings.RaftDir), environment.WorkingDirectory),
         DefaultTimezone = zone,
         MaxHttpConnections = environment.Descriptors.Clients(

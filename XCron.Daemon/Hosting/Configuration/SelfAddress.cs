@@ -51,6 +51,9 @@ internal abstract record SelfAddress
         };
     }
 
+    /// <summary>Whether other machines can use this address of a machine.</summary>
+    public static bool IsOutward(IPAddress address) => !IPAddress.IsLoopback(address) && !IsLinkLocal(address);
+
     private static bool IsOwn(HostPort host, IReadOnlyList<IPAddress> ownAddresses, string hostName)
     {
         if (host.TryGetAddress(out var address))
@@ -66,7 +69,7 @@ internal abstract record SelfAddress
 
     private static string Outward(IReadOnlyList<IPAddress> ownAddresses) =>
         ownAddresses
-            .Where(address => !IPAddress.IsLoopback(address) && !IsLinkLocal(address))
+            .Where(IsOutward)
             .OrderBy(address => address.AddressFamily == AddressFamily.InterNetwork ? 0 : 1)
             .Append(IPAddress.Loopback)
             .First()

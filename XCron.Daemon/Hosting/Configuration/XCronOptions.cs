@@ -1,3 +1,4 @@
+using System.Net;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Stores;
 using XCron.Daemon.Basics.Schedules;
@@ -26,6 +27,9 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
 
     /// <summary>The host name of this machine.</summary>
     public string MachineName { get; init; } = "";
+
+    /// <summary>The addresses that this machine had at the start.</summary>
+    public IReadOnlyList<IPAddress> MachineAddresses { get; init; } = [];
 
     /// <summary>Each [[callback.credentials]]. Loading has checked their files.</summary>
     public IReadOnlyList<ServiceCredentials> Credentials { get; init; } = [];

@@ -149,6 +149,9 @@ internal static partial class DaemonTrace
     [LoggerMessage(214, LogLevel.Error, "The configuration could not be reloaded because of a bug in xcron")]
     public static partial void ReloadFailed(this ILogger logger, Exception defect);
 
+    [LoggerMessage(215, LogLevel.Warning, "Check the setting bind: {Fault}")]
+    public static partial void NotListeningAtSelf(this ILogger logger, string fault);
+
     [LoggerMessage(180, LogLevel.Information, "Wrote the backup {Name} to {Store} in {Seconds:0.0} s")]
     public static partial void BackupWritten(this ILogger logger, string name, string store, double seconds);
 

@@ -96,6 +96,7 @@ serviceAccount:
   annotations: {}
 
 # Any other setting, as a variable of the environment, such as XCRON_DEFAULT_TIMEZONE: Asia/Shanghai.
+# Pods whose first address is IPv6 need XCRON_BIND: "::".
 settings: {}
 
 # Default: 20 s more than XCRON_DRAIN_TIMEOUT in settings, so 90. Set it if drain_timeout is in your xcron.toml.
