@@ -37,7 +37,6 @@ internal static class MeterWiring
         metrics.ObserveGauge(
             "xcron.task.memory.limit", "By", "Memory that tasks may use: the lowest limit in the cluster.",
             () => memory.LimitBytes);
-        metrics.ObserveRuns(() => RunsByStatus(tasks.Counters));
         metrics.ObserveQueue("proposals", () => node.Status.PendingProposals);
         metrics.ObserveQueue("armed", () => firing.Figures.Armed);
         metrics.ObserveQueue("overdue", () => firing.Figures.Overdue);
@@ -53,15 +52,26 @@ internal static class MeterWiring
         metrics.ObserveByTag(
             "xcron.run.running", "{run}", "Callbacks of a queue that are in progress.", "queue",
             () => tasks.Queues.All.Select(static queue => (queue.Name, queue.Running)));
-        metrics.ObserveTotal("xcron.retries", "{attempt}", "Attempts repeated.", () => tasks.Counters.Retries);
-        metrics.ObserveTotal(
-            "xcron.reclaims", "{attempt}", "Attempts taken over from a lost node.", () => tasks.Counters.Reclaims);
         metrics.ObserveTotal(
             "xcron.claims.refused", "{claim}", "Claims that could not be written to the log and are tried again.",
             () => meters.ClaimsRefused);
         metrics.ObserveTotal(
             "xcron.results.refused", "{result}", "Results that could not be written to the log and are tried again.",
             () => meters.ResultsRefused);
+    }
+
+    /// <summary>
+    /// Adds the counters of the whole cluster. A node that is behind leaves them out. Otherwise they would fall at its
+    /// start and rise while it catches up, and monitoring would take old events for new ones.
+    /// </summary>
+    /// <param name="metrics">Gets the counters.</param>
+    /// <param name="current">Returns null while this node is behind.</param>
+    public static void Observe(DaemonMetrics metrics, Func<StateCounters?> current)
+    {
+        metrics.ObserveRuns(() => current() is { } counters ? RunsByStatus(counters) : []);
+        metrics.ObserveTotal("xcron.retries", "{attempt}", "Attempts repeated.", () => current()?.Retries);
+        metrics.ObserveTotal(
+            "xcron.reclaims", "{attempt}", "Attempts taken over from a lost node.", () => current()?.Reclaims);
     }
 
     public static void Observe(DaemonMetrics metrics, ITaskReader tasks, AlertStation alerts)

@@ -72,6 +72,14 @@ internal sealed class SchedulerHost : IAsyncDisposable
     public bool MayLeave => Cluster.Leaving.IsCompleted && Scheduler.State.IsEmpty
         && _raft.Membership.Members.Length == 1;
 
+    /// <summary>
+    /// A single node always counts as up to date. Its session is in the state only after the replay of its log, and its
+    /// cluster may be one that it has formed after the loss of its disk.
+    /// </summary>
+    private bool IsStateCurrent => Scheduler.Readiness.IsUpToDate
+        && Scheduler.State.Ownership.Find(Scheduler.Session.Node)?.Session == Scheduler.Session
+        && Cluster is { WhyUndecided: null, WhySecondCluster: null };
+
     /// <summary>Adds metrics for the limits and the configuration of this process.</summary>
     public void Observe(IEnumerable<ConnectionLimit> limits, Reloader reloader)
     {
@@ -95,6 +103,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
 
         await Cluster.StartAsync(Scheduler.State, Scheduler.Rules, cancellationToken);
         Scheduler.Measure(_metrics, Cluster.Node!, _firingMeters, _machine);
+        MeterWiring.Observe(_metrics, () => IsStateCurrent ? Scheduler.State.Counters : null);
         Scheduler.Firing.StartTiming();
         var access = Scheduler.ApiParts.State;
         var zones = new ZoneUpdates(Scheduler.State, access.Replica, access.Time, _logger);

@@ -1,5 +1,6 @@
 # Prometheus alert rules for xcron. Prometheus scrapes every node's monitor_port under the job name "xcron".
 # Counters such as xcron_runs_total are the same on every node, so use max and not sum.
+# A node leaves them out while it is behind, so a restart or a new disk adds nothing to an increase.
 # A node that is cut off has stale figures, so rules about runs leave it out.
 # Several clusters can share the job. xcron_cluster_member tells them apart, so that a healthy one hides no other.
 groups:

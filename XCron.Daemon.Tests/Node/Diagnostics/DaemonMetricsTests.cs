@@ -9,6 +9,7 @@ using OpenTelemetry.Exporter;
 using XCron.Daemon.Hosting;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Node.Diagnostics;
@@ -78,6 +79,28 @@ internal sealed class DaemonMetricsTests
         async Task<IEnumerable<string>> LinesAsync() => (await exporter.ScrapeAsync()).Split('\n')
             .Where(static line => line.StartsWith("xcron_task_", StringComparison.Ordinal))
             .Select(static line => line["xcron_task_".Length..]).Order(StringComparer.Ordinal);
+    }
+
+    [Test]
+    public async Task The_counters_of_the_cluster_are_left_out_while_the_node_is_behind()
+    {
+        using var metrics = new DaemonMetrics();
+        await using var exporter = new Exporter();
+        StateCounters? counters = new StateCounters { RunsFailed = 10, Retries = 3, Reclaims = 2 };
+        MeterWiring.Observe(metrics, () => counters);
+
+        var before = await exporter.ScrapeAsync();
+        counters = null;
+        var behind = await exporter.ScrapeAsync();
+        counters = new StateCounters { RunsFailed = 11 };
+        var after = await exporter.ScrapeAsync();
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(before, Does.Contain("xcron_retries_total 3").And.Contain("xcron_reclaims_total 2"));
+            Assert.That(behind, Does.Not.Match("(?m)^xcron_(runs|retries|reclaims)_total"));
+            Assert.That(after, Does.Contain("xcron_runs_total{status=\"failed\"} 11"));
+        }
     }
 
     [Test]

@@ -112,9 +112,9 @@ internal sealed class DaemonMetrics : IDisposable
         _meter.CreateObservableGauge(
             name, () => counts().Select(each => Tagged(each.Count, tag, each.Value)), unit, description);
 
-    /// <summary>Adds a counter, whose value never decreases while the process runs.</summary>
-    public void ObserveTotal(string name, string unit, string description, Func<long> value) =>
-        _meter.CreateObservableCounter(name, value, unit, description);
+    /// <summary>Adds a counter, whose value never decreases while the process runs. Null values are left out.</summary>
+    public void ObserveTotal(string name, string unit, string description, Func<long?> value) =>
+        _meter.CreateObservableCounter(name, () => MeasurementsOf(value()), unit, description);
 
     /// <summary>Adds a counter with one value for each of a few fixed names.</summary>
     public void ObserveTotal(
@@ -134,11 +134,7 @@ internal sealed class DaemonMetrics : IDisposable
             new InstrumentAdvice<double> { HistogramBucketBoundaries = boundaries });
 
     private void Observe(string name, string unit, string description, Func<double?> value) =>
-        _meter.CreateObservableGauge(
-            name,
-            () => value() is { } known ? [new Measurement<double>(known)] : Enumerable.Empty<Measurement<double>>(),
-            unit,
-            description);
+        _meter.CreateObservableGauge(name, () => MeasurementsOf(value()), unit, description);
 
     private IEnumerable<Measurement<long>> ObserveQueues()
     {
@@ -147,6 +143,9 @@ internal sealed class DaemonMetrics : IDisposable
             queues = _queues;
         return queues.Select(queue => Tagged(queue.Depth(), "queue", queue.Name));
     }
+
+    private static IEnumerable<Measurement<T>> MeasurementsOf<T>(T? value)
+        where T : struct => value is { } known ? [new Measurement<T>(known)] : [];
 
     private static Measurement<long> Tagged(long value, string tag, string tagValue) =>
         new(value, new KeyValuePair<string, object?>(tag, tagValue));
