@@ -65,10 +65,10 @@ internal sealed class DaemonGroup : IAsyncDisposable
     }
 
     /// <summary>One at a new address, with a copy of a directory and the old peer_hosts; not started.</summary>
-    public DaemonProcess AddCopyOf(string directory)
+    public DaemonProcess AddCopyOf(string directory, string? self = null)
     {
         var (ports, hosts) = (Ports.Free(), string.Join(",", _daemons.Take(3).Select(static one => one.Address)));
-        var copy = AddAt(ports, "--peer.peer_hosts", hosts, "--peer.self", $"127.0.0.1:{ports.Peer}");
+        var copy = AddAt(ports, "--peer.peer_hosts", hosts, "--peer.self", self ?? $"127.0.0.1:{ports.Peer}");
         ReplaceFiles(copy.Directory, directory);
         return copy;
     }

@@ -136,6 +136,42 @@ internal sealed class SeatTests : DaemonFixture
         await drill.WaitUntilReadyAsync();
         await drill.AssertHasTasksAsync(ids);
         Assert.That(await b.HasTaskAsync(ids[0]), Is.False);
+
+        await b.UntilStatusSaysAsync($"{a.Address} may hold changes");
+        await a.KillAsync();
+        Assert.That(await b.UntilStatusSaysAsync("Keep its machine"), Does.Not.Contain("remove it"));
+    }
+
+    [Test]
+    public async Task The_old_volume_of_a_replaced_node_says_how_to_rejoin()
+    {
+        var (a, _, c) = await StartThreeAsync();
+        var (old, id) = (await SaveAsync(c), await IdOfAsync(a, c));
+        await c.KillAsync();
+        DaemonGroup.ReplaceFiles(c.Directory, from: null);
+        c.Start();
+        await a.UntilMembersAsync(members => members.All(one => one.Id != id && one.IsVoter) && members.Length == 3);
+        await c.KillAsync();
+
+        DaemonGroup.ReplaceFiles(c.Directory, old);
+        c.Start();
+
+        var said = await c.UntilStatusSaysAsync("1 problem", "removed or replaced", "recover --rejoin");
+        Assert.That(said, Does.Not.Contain("No task runs"));
+    }
+
+    [Test]
+    public async Task Status_names_a_clone()
+    {
+        var (a, _, original) = await StartThreeAsync();
+        await original.StopAsync(Eventually.Limit);
+        var clone = Daemons.AddCopyOf(original.Directory, self: original.Address);
+
+        clone.Start();
+
+        await a.UntilStatusSaysAsync($"claims to be node {original.Address}", "can lose 0");
+        var said = await clone.UntilStatusSaysAsync("If this machine is a clone");
+        Assert.That(said, Does.Not.Contain("No task runs"));
     }
 
     private static async Task<string[]> CreateAsync(DaemonProcess daemon)

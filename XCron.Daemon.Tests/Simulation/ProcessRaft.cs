@@ -26,6 +26,10 @@ internal sealed class ProcessRaft(NodeId self, ProcessClock clock, SimulatedTime
 
     public string? WhySecondCluster => Members.WhySecondCluster;
 
+    public Exclusion Exclusion => Members.Exclusion;
+
+    public IReadOnlyList<SeatClaim> Claims => Members.Claims.Lasting;
+
     RaftStatus? ILocalNode.Status => IsAttached ? Status : null;
 
     public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command) =>

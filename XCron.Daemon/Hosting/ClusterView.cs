@@ -93,6 +93,8 @@ internal sealed class ClusterView(
             OddSettings = { poll.FindOddSettings() ?? [] },
             IsDiskFull = raft.IsDiskFull,
             FailingWrites = OwnWrites(),
+            HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
+            Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
             Certificates = { Certificates().ToDictionary() },
             Backups = backups() is not { } own ? null : new BackupCondition
             {
@@ -117,6 +119,8 @@ internal sealed class ClusterView(
         return Show(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
     }
 
+    private static ulong IdOf(SeatClaim claim) => claim.Member.Id.Value;
+
     /// <summary>A node that catches up hears old renewals, but it also reads the end of their session.</summary>
     private bool Renews(NodeId id) => !liveness.IsSilent(id) && tasks.Ownership.Find(id) is not null;
 
@@ -124,6 +128,9 @@ internal sealed class ClusterView(
     {
         if (member.Id == raft.Self)
             return new(member.Id, member.Address, IsUp: true);
+
+        if (poll.Answers.Any(answer => answer.Id == member.Id && answer.Reply.Condition is { HoldsLostChanges: true }))
+            return new(member.Id, member.Address, IsUp: false) { IsReached = true, HoldsLostChanges = true };
 
         var isReached = IsReached(member.Id, poll.Answers);
         if (liveness.Find(member.Id) is not { Session.LastRenewal: var renewal } heard)
@@ -156,7 +163,11 @@ internal sealed class ClusterView(
         Version = tasks.Version,
         Members = [],
         NotStarted = readiness.ReasonNotReady() is { } why ? (options.Self, why) : null,
+        LeftOut = LeftOut(),
     };
+
+    private (string Host, string Why)? LeftOut() =>
+        raft.Exclusion != Exclusion.None && raft.WhyNotReady is { } why ? (options.Self, why) : null;
 
     private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)
     {
@@ -181,6 +192,7 @@ internal sealed class ClusterView(
             Term = status.Term.Value,
             Version = tasks.Version,
             Members = members,
+            LeftOut = LeftOut(),
             IsUpToDate = readiness.IsUpToDate,
             BrokenLinks = [.. broken],
             IsMemoryFull = IsMemoryFull(),
@@ -237,6 +249,8 @@ internal sealed class ClusterView(
             IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,
             Certificates = condition?.Certificates ?? [],
+            ClaimedFrom = answers.Values.Select(any => any.Reply.Condition?.Claims.GetValueOrDefault(member.Id.Value))
+                .OfType<string>().Min(StringComparer.Ordinal),
 
             // The answer can be older than the state.
             Lost = condition?.Backups?.Lost is { } lost && !tasks.Start.IsRestored

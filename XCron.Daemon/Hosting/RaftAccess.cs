@@ -26,6 +26,10 @@ internal sealed class RaftAccess(ClusterNode cluster, BindCheck bind) : ILocalNo
 
     public string? WhySecondCluster => cluster.WhySecondCluster;
 
+    public Exclusion Exclusion => cluster.Exclusion;
+
+    public IReadOnlyList<SeatClaim> Claims => cluster.Claims;
+
     public bool IsLeader => cluster.Node?.Leadership.Role == RaftRole.Leader;
 
     public Membership Membership => Node.Status.Membership;

@@ -227,6 +227,31 @@ internal sealed class NodeWatchTests
         Assert.That(await station.TestAsync(station.Addresses[0], CancellationToken.None), Is.Not.Null);
     }
 
+    [Test]
+    public async Task A_node_with_lost_changes_gets_its_own_alert_which_outlasts_its_stop([Values] bool wasDown)
+    {
+        var down = new MemberHealth(new NodeId(2), "b:1", IsUp: false);
+        if (wasDown)
+        {
+            _members[1] = down;
+            await TurnAsync();
+            _clock.Advance((long)NodeWatch.GoneAfter.TotalMilliseconds);
+            Assert.That(await TurnAsync(), Is.EqualTo(["member_gone b:1: "]));
+        }
+
+        var newsBefore = _log.Tasks.Alerts.News;
+        _members[1] = down with { IsReached = true, HoldsLostChanges = true };
+        await TurnAsync();
+        string[] expected = ["member_gone b:1: it may hold changes that the cluster has lost"];
+        Assert.That(await TurnAsync(), Is.EqualTo(expected));
+
+        _members[1] = down;
+        await TurnAsync();
+        _clock.Advance(60_000);
+        Assert.That(await TurnAsync(), Is.EqualTo(expected));
+        Assert.That(_log.Tasks.Alerts.News - newsBefore, Is.EqualTo(1));
+    }
+
     /// <summary>What goes on after a look.</summary>
     private async Task<string[]> TurnAsync(long overdueMs = 0)
     {

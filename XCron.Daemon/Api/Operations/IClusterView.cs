@@ -31,6 +31,9 @@ internal sealed record ClusterFigures
     /// <summary>While the node that was asked has not started its log: its address, and what it waits for.</summary>
     public (string Host, string Why)? NotStarted { get; init; }
 
+    /// <summary>If the node that was asked takes no part in the cluster: its address, and what to do.</summary>
+    public (string Host, string Why)? LeftOut { get; init; }
+
     /// <summary>The node that was asked.</summary>
     public required NodeId Self { get; init; }
 
@@ -110,6 +113,9 @@ internal sealed record MemberFigures
 
     /// <summary>Who answers at its address, if that is another node.</summary>
     public string? Stranger { get; init; }
+
+    /// <summary>The IP address of another process that claims to be this member, or null.</summary>
+    public string? ClaimedFrom { get; init; }
 
     /// <inheritdoc cref="ClusterNode.WhySecondCluster"/>
     public string? SecondCluster { get; init; }

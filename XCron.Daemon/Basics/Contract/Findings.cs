@@ -14,6 +14,9 @@ internal static class Findings
     /// <summary>The detail of member_gone for a node that is silent, but not down.</summary>
     public const string NotDown = "other nodes reach it, at least at times";
 
+    /// <summary>The detail of member_gone and node_down for a node that nobody should remove yet.</summary>
+    public const string HoldsLostChanges = "it may hold changes that the cluster has lost";
+
     private const decimal MaxClockOffsetSeconds = 1;
 
     public static IEnumerable<Finding> OfNodes(ClusterResponse? cluster)
@@ -65,8 +68,13 @@ internal static class Findings
     /// <summary>Each incident is a problem of its own, unless one of the others stands for it.</summary>
     public static Finding[] Join(IEnumerable<Finding> ofNodes, IEnumerable<Finding> incidents, Finding[] ofTasks)
     {
-        Finding[] nodes = [.. ofNodes];
-        return [.. nodes, .. incidents.Where(incident => !IsShown(incident)), .. ofTasks];
+        Finding[] open = [.. incidents];
+        Finding[] nodes = [.. ofNodes.Select(node => HoldsLost(node) ? node with { Detail = HoldsLostChanges } : node)];
+        return [.. nodes, .. open.Where(incident => !IsShown(incident)), .. ofTasks];
+
+        // Once such a node is stopped, only its incident remembers what it holds.
+        bool HoldsLost(Finding node) => node.Kind == FindingKinds.NodeDown && Array.Exists(
+            open, one => one is { Kind: FindingKinds.MemberGone, Detail: HoldsLostChanges } && one.Name == node.Name);
 
         bool IsShown(Finding incident) => incident.Kind switch
         {

@@ -139,11 +139,14 @@ internal static class FindingKinds
     /// <summary>With name and since.</summary>
     public const string NodeDown = "node_down";
 
-    /// <summary>With name, and the cause as detail.</summary>
+    /// <summary>With name, and the cause as detail. A key with a prefix gets neither.</summary>
     public const string NodeNotReady = "node_not_ready";
 
     /// <summary>With the member's address as name, and who answers there as detail.</summary>
     public const string Stranger = "stranger";
+
+    /// <summary>With the member's address as name, and the IP address of the other process as detail.</summary>
+    public const string NodeCloned = "node_cloned";
 
     /// <summary>With name, and what to do as detail.</summary>
     public const string SecondCluster = "second_cluster";

@@ -35,6 +35,17 @@ internal static class FindingMessages
         var (name, detail) = (found.Name, DetailOf(found));
         return found.Kind switch
         {
+            FindingKinds.NodeDown or FindingKinds.MemberGone when found.Detail == Findings.HoldsLostChanges => Say(
+                    $"Node {name} may hold changes that the cluster has lost", $"节点 {name} 可能保存着集群已丢失的变更",
+                    new(
+                        "Another node has probably gone back in time. This one takes no part, and keeps its files.",
+                        "很可能有另一个节点被回滚到了过去的状态。该节点已不再参与集群，并保留着自己的文件。"))
+                .Advise(
+                    NextActions.FixNode,
+                    "Keep its machine and its raft_dir: they may have the only copy. Save the changes as \"A node "
+                        + "went back in time\" in docs/operate/recovery.md says.",
+                    "请保留这台机器和它的 raft_dir，那里可能是唯一的副本。请按 docs/operate/recovery.md 中“A node went back in "
+                        + "time”一节保存这些变更。"),
             FindingKinds.MemberGone when found.Detail == Findings.NotDown => Say(
                     $"Node {name} has been silent", $"节点 {name} 长时间静默",
                     new(
@@ -48,12 +59,25 @@ internal static class FindingMessages
                 Say($"Node {name} is down", $"节点 {name} 已失联").Advise(
                     NextActions.FixNode, "Start it, or remove it if its machine is lost.", "请启动它；如果机器已丢失，请移除该节点。",
                     "xcron node list"),
+            FindingKinds.NodeNotReady when name is null =>
+                Say("This node takes no part in the cluster", "该节点没有参与集群").Advise(
+                    NextActions.AskOwner, "Use another node, and tell the operator of xcron.",
+                    "请改用其他节点，并告知 xcron 的管理员。"),
             FindingKinds.NodeNotReady => Say($"Node {name} is not ready", $"节点 {name} 未就绪", detail)
                 .Advise(NextActions.FixNode, "Its log says more.", "详情见该节点的日志。"),
             FindingKinds.Stranger => Say(
                     $"Another node answers at {name}", $"在 {name} 应答的是另一个节点",
                     new($"It is {found.Detail}, and counts for nothing.", $"它是 {found.Detail}，不算集群成员。"))
                 .Advise(NextActions.FixNode, "Its log says what it needs.", "该节点的日志说明了它需要什么。"),
+            FindingKinds.NodeCloned => Say(
+                    $"A process at {found.Detail} claims to be node {name}", $"{found.Detail} 上的进程自称是节点 {name}",
+                    new(
+                        "It does not answer at the node's address, so it counts for nothing.",
+                        "它没有在该节点的地址上应答，因此不算集群成员。"))
+                .Advise(
+                    NextActions.FixNode,
+                    "If its machine is a clone, stop xcron there. If it is the real node, open its peer port.",
+                    "如果那台机器是克隆出来的，请停止其上的 xcron；如果它就是该节点，请开放它的节点间通信端口。"),
             FindingKinds.SecondCluster => Say("There are two clusters", "存在两个集群").Advise(
                 NextActions.FixNode, $"Node {name} says: {found.Detail}.", $"节点 {name} 的说明：{found.Detail}。"),
             FindingKinds.JoinMissing =>
@@ -103,7 +127,10 @@ internal static class FindingMessages
         return found.Kind switch
         {
             FindingKinds.NoLeader => Say(
-                "The cluster has no leader or no majority", "集群没有领导者，或在线的节点未过半数", new("No task runs.", "任何任务都不会执行。"))
+                    "The cluster has no leader or no majority", "集群没有领导者，或在线的节点未过半数",
+                    new(
+                        "No task runs, unless only this node is cut off from the others.",
+                        "任何任务都不会执行，除非只是该节点与其他节点断开了。"))
                 .Advise(NextActions.FixNode, "Start the missing nodes.", "请启动缺失的节点。"),
             FindingKinds.AlertsUndeliverable =>
                 Say(

@@ -149,6 +149,9 @@ internal sealed class NodeWatch(
             return new(IncidentKind.MemberGone, Begins: false, isBack, "");
         }
 
+        if (member.HoldsLostChanges)
+            return new(IncidentKind.MemberGone, Begins: true, Ends: false, Findings.HoldsLostChanges);
+
         // The log shows the silence from before this process started.
         silence.NoteSilent(now - member.SilentFor, watchedSince, now);
         var isGone = silence.InWindow(now) >= GoneAfter
@@ -170,7 +173,16 @@ internal sealed class NodeWatch(
 
     private async Task SayAsync(Dictionary<(ulong, IncidentKind), string> open, MemberHealth node, Reading reading)
     {
-        var isNews = open.TryGetValue((node.Id.Value, reading.Kind), out var reported)
+        // The earlier alert may have advised to remove the node. After its quiet end, the next turn reports anew.
+        var isOpen = open.TryGetValue((node.Id.Value, reading.Kind), out var reported);
+        if (isOpen && reading.Detail == Findings.HoldsLostChanges && reported != reading.Detail
+            && tasks.Version.Has(Rule.FindingsAsIncidents))
+        {
+            await ProposeAsync(new() { Kind = reading.Kind, NodeId = node.Id.Value, Over = true, IsQuiet = true });
+            return;
+        }
+
+        var isNews = isOpen
             ? figures.IsUpToDate() && (reading.Ends || (reading.Kind.FollowsDetail() && reading.Detail != reported))
             : reading.Begins;
         if (!isNews)
@@ -242,4 +254,7 @@ internal sealed record MemberHealth(NodeId Id, string Host, bool IsUp, DateTimeO
 
     /// <summary>Whether some node can call it. Then it is not down, even if it is silent.</summary>
     public bool IsReached { get; init; }
+
+    /// <summary>Whether it says that it may have the only copy of some changes.</summary>
+    public bool HoldsLostChanges { get; init; }
 }

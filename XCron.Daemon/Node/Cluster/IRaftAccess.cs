@@ -43,6 +43,12 @@ internal interface ILocalNode : IRaftAccess
     /// <inheritdoc cref="ClusterNode.WhySecondCluster"/>
     string? WhySecondCluster { get; }
 
+    /// <inheritdoc cref="ClusterNode.Exclusion"/>
+    Exclusion Exclusion { get; }
+
+    /// <inheritdoc cref="ClusterNode.Claims"/>
+    IReadOnlyList<SeatClaim> Claims { get; }
+
     /// <param name="action">The change.</param>
     /// <param name="host">The member concerned, as "host:port" of its peer port.</param>
     /// <param name="cancellationToken">Abandons the wait, not the change.</param>

@@ -41,7 +41,7 @@ internal static class StoredFindings
         {
             FindingKinds.Outage => $"{found.Kind} {found.Until?.UnixMs}",
             FindingKinds.CertificateExpiring => $"{found.Kind} {found.Name} {found.Detail}",
-            FindingKinds.DataLost => $"{found.Kind} {found.Name}",
+            FindingKinds.DataLost or FindingKinds.NodeCloned => $"{found.Kind} {found.Name}",
             FindingKinds.BackfillStopped => $"{found.Kind} {found.Backfill!.TaskId}",
             _ => found.Kind,
         };

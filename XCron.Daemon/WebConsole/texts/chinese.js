@@ -336,6 +336,7 @@ export const chinese = {
       ahead_of_clock: '有任务超前于时钟',
       certificate_expiring: '证书即将过期',
       writes_refused: '无法创建任务',
+      node_cloned: '可能被克隆',
       writes_failing: '写入持续失败',
       outage: 'xcron 曾经中断服务',
     },

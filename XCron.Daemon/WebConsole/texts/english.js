@@ -346,6 +346,7 @@ export const english = {
       ahead_of_clock: 'Tasks have run ahead of the clock',
       certificate_expiring: 'certificate expires',
       writes_refused: 'New tasks are refused',
+      node_cloned: 'may have a clone',
       writes_failing: 'Writes are failing',
       outage: 'xcron had an outage',
     },

@@ -51,6 +51,20 @@ internal sealed class ClusterFindingsTests
             Is.EqualTo(new Finding { Kind = FindingKinds.DataLost }));
     }
 
+    [Test]
+    public void Each_clone_has_its_own_alert_and_no_team_learns_of_it()
+    {
+        var cluster = ClusterOf(static member => member with { ClaimedFrom = member.Host == "1" ? null : "10.0.0.9" });
+        Assert.That(NamePrefix.TryParse("pay/", out var team));
+
+        Finding[] found = [.. ClusterFindings.OfClones(cluster)];
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(found.Select(static one => $"{one.Name} {one.Detail}"), Is.EqualTo(["2 10.0.0.9", "3 10.0.0.9"]));
+        Assert.That(found.Select(StoredFindings.SubjectOf), Is.Unique);
+        Assert.That(found.Select(one => one.ForTeam(team!)), Is.All.Null);
+    }
+
     private static ClusterFigures ClusterOf(Func<MemberFigures, MemberFigures> change) => new()
     {
         Self = new(1),

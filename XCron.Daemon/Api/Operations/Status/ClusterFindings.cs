@@ -31,6 +31,11 @@ internal static class ClusterFindings
             yield return new() { Kind = FindingKinds.WritesRefused, Detail = Findings.OfMemory };
     }
 
+    public static IEnumerable<Finding> OfClones(ClusterFigures cluster) =>
+        from member in cluster.Members
+        where member.ClaimedFrom is not null
+        select new Finding { Kind = FindingKinds.NodeCloned, Name = member.Host, Detail = member.ClaimedFrom };
+
     /// <summary>One problem for all nodes whose writes fail. It names the node if the others can write.</summary>
     public static IEnumerable<Finding> OfWrites(IEnumerable<MemberFigures> members)
     {

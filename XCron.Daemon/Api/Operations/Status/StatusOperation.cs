@@ -76,6 +76,13 @@ internal sealed class StatusOperation(
     /// <summary>Never empty. A stale node says only what it has from the other nodes themselves.</summary>
     private Finding[] FindWithoutState(ClusterFigures cluster)
     {
+        // The cluster may work well without this node, which knows nothing about that.
+        if (cluster.LeftOut is var (left, advice))
+        {
+            var own = new Finding { Kind = FindingKinds.NodeNotReady };
+            return [state.Guard is null ? own with { Name = left, Detail = advice } : own];
+        }
+
         Finding[] nodes = cluster.NotStarted is var (self, why) && state.Guard is null
             ? [new() { Kind = FindingKinds.NodeNotReady, Name = self, Detail = why }]
             : [.. OfNodes(cluster)];
@@ -92,13 +99,14 @@ internal sealed class StatusOperation(
         _tasks.FindProblems([.. holdups])));
 
     /// <summary>node_down stands for the incident of a silent node, unless somebody reaches that node.</summary>
-    private static Finding ProblemOf(Incident incident) => incident.Kind == IncidentKind.MemberGone
+    private static Finding ProblemOf(Incident incident) => incident is { Kind: IncidentKind.MemberGone, Detail: "" }
         ? incident.ToFinding() with { Detail = Findings.NotDown }
         : incident.ToFinding();
 
     private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster, IEnumerable<MemberFigures> writers)
     {
         var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfWrites(writers))
+            .Concat(ClusterFindings.OfClones(cluster))
             .Concat(ClusterFindings.OfCertificates(cluster, state.NowMs)[true]);
         return state.Guard is { Prefix: var team } ? all.Select(found => found.ForTeam(team)).OfType<Finding>() : all;
     }
