@@ -145,9 +145,9 @@ internal sealed class ClusterView(
         };
     }
 
-    /// <summary>Whether it has answered this node or one that has answered, or sends heartbeats as leader.</summary>
-    private bool IsReached(NodeId id, IEnumerable<PeerAnswer> answers) =>
-        id == raft.Status?.Leader || answers.Any(answer => answer.Id == id || LinkOf(answer, id) is "");
+    /// <summary>Whether it has answered this node, or another node that has answered.</summary>
+    private static bool IsReached(NodeId id, IEnumerable<PeerAnswer> answers) =>
+        answers.Any(answer => answer.Id == id || LinkOf(answer, id) is "");
 
     /// <summary>
     /// Offsets count from the time of the cluster, which is this node's unless the others overrule it.

@@ -36,7 +36,7 @@ internal static class ClusterFindings
         where member.ClaimedFrom is not null
         select new Finding { Kind = FindingKinds.NodeCloned, Name = member.Host, Detail = member.ClaimedFrom };
 
-    /// <summary>One problem for all nodes whose writes fail. It names the node if the others can write.</summary>
+    /// <summary>One problem for all nodes whose writes fail. It has a name if that is only one node.</summary>
     public static IEnumerable<Finding> OfWrites(IEnumerable<MemberFigures> members)
     {
         MemberFigures[] failing = [.. members.Where(static member => member.WritesFailSinceMs is not null)];
