@@ -61,6 +61,36 @@ internal sealed class SlowDiskTests : DaemonFixture
         }
     }
 
+    [TestCase(1)]
+    [TestCase(3)]
+    public async Task Flushes_that_outlast_the_request_timeout_are_a_problem_on_every_node(int nodes)
+    {
+        await StartAsync(nodes);
+        foreach (var disk in _disks)
+            disk.Set(3500);
+        var create = $$"""{"callback":{"url":"{{Receiver.Url}}"},"type":2,"format":"+1h"}""";
+        for (var i = 0; i < 5; i++)
+        {
+            var answer = await Daemons[0].PostAsync("/xcron/createTask", create);
+            Assert.That(answer.GetProperty("code").GetInt32(), Is.EqualTo(1050));
+        }
+
+        await AllSayAsync(static status => status.Contains("writes_failing", StringComparison.Ordinal));
+        foreach (var disk in _disks)
+            disk.Set(0);
+        await AllSayAsync(static status => status.Contains("\"ok\":true", StringComparison.Ordinal));
+    }
+
+    private async Task AllSayAsync(Func<string, bool> holds)
+    {
+        foreach (var daemon in Daemons.All)
+        {
+            var status = "";
+            await Eventually.HoldsAsync(
+                async () => holds(status = (await daemon.GetAsync("/xcron/status")).GetRawText()), () => status);
+        }
+    }
+
     private async Task StartAsync(int nodes)
     {
         if (nodes == 3)

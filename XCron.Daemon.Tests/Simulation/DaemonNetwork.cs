@@ -9,6 +9,13 @@ namespace XCron.Daemon.Tests.Simulation;
 /// </summary>
 internal sealed class DaemonNetwork(VirtualTime time, Random random)
 {
+    private const int MaxSmallBytes = 1400;
+
+    /// <summary>Until the pings of the transport have failed, and it has connected again.</summary>
+    private const long StallMs = 10_000;
+
+    private readonly HashSet<NodeId> _losingLarge = [];
+    private readonly Dictionary<(NodeId From, NodeId To), long> _stalledUntilMs = [];
     private readonly PriorityQueue<Action, (long DueMs, long Order)> _onItsWay = new();
     private readonly HashSet<(NodeId From, NodeId To)> _cut = [];
     private readonly HashSet<NodeId> _withoutLog = [];
@@ -27,6 +34,8 @@ internal sealed class DaemonNetwork(VirtualTime time, Random random)
 
     public void Cut(NodeId from, NodeId to) => _cut.Add((from, to));
 
+    public void Mend(NodeId from, NodeId to) => _cut.Remove((from, to));
+
     public bool IsCut(NodeId from, NodeId to) => _cut.Contains((from, to));
 
     /// <summary>What carries the log to a node does not get through to it; all else does.</summary>
@@ -35,8 +44,30 @@ internal sealed class DaemonNetwork(VirtualTime time, Random random)
     /// <summary>What carries the log to a node takes so much longer than all else.</summary>
     public void DelayLog(NodeId to, int ms) => _logDelayMs[to] = ms;
 
+    /// <summary>Large messages from and to a node vanish, as with a wrong MTU.</summary>
+    public void LoseLargeAt(NodeId node) => _losingLarge.Add(node);
+
+    public bool LosesLarge(NodeId from, NodeId to, int bytes) =>
+        bytes > MaxSmallBytes && (_losingLarge.Contains(from) || _losingLarge.Contains(to));
+
+    /// <summary>
+    /// Whether a request gets through the sender's connection for entries and proposals. As in TCP, one that is lost
+    /// for its size stalls all that follow. Heartbeats have another connection.
+    /// </summary>
+    public bool PassesLane(NodeId from, NodeId to, int bytes)
+    {
+        if (time.NowMs < _stalledUntilMs.GetValueOrDefault((from, to)))
+            return false;
+        if (!LosesLarge(from, to, bytes))
+            return true;
+        _stalledUntilMs[(from, to)] = time.NowMs + StallMs;
+        return false;
+    }
+
     public void MendAll()
     {
+        _losingLarge.Clear();
+        _stalledUntilMs.Clear();
         _logDelayMs.Clear();
         _cut.Clear();
         _withoutLog.Clear();

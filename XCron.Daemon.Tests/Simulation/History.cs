@@ -205,6 +205,9 @@ internal sealed record ClientOperation
 
     public required NodeId Node { get; init; }
 
+    /// <summary>The process that was asked. A client notices a new one, because its connection breaks.</summary>
+    public OwnerSession Process { get; init; }
+
     /// <summary>The wall clock of the node that was asked.</summary>
     public required long NodeWallMs { get; init; }
 

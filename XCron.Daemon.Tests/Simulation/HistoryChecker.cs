@@ -54,6 +54,8 @@ internal sealed class HistoryChecker
         sets.Check();
         links.Check();
         new StateChecks(_history, quiet, Wrong).Check(_limitBytes);
+        var status = new StatusChecks(_history, Wrong);
+        status.Check();
         return new SimulationReport
         {
             Wrongs = _wrongs,
@@ -70,6 +72,7 @@ internal sealed class HistoryChecker
                 .ToDictionary(static calls => calls.Key, static calls => calls.Count()),
             Jobs = new Dictionary<string, int>(jobs.Counts) { ["followed"] = chains.Followed },
             Sets = sets.Counts.Concat(links.Counts).ToDictionary(),
+            Status = status.Counts,
             Lateness = dues.Lateness,
         };
     }

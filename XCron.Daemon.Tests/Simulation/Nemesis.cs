@@ -32,11 +32,12 @@ internal sealed class Nemesis
         (_plan, _world) = (plan, world);
         _members = new MemberFaults(plan, world);
         _unitMs = 1000L * plan.Stretch;
-        var all = Random.Next(6) == 0 ? GentleKinds : Enum.GetValues<FaultKind>();
+        var all = Random.Next(6) == 0 ? GentleKinds : [.. Enum.GetValues<FaultKind>().Except(GreyFaults.Kinds)];
         _kinds = [.. all.Where(kind => Random.Next(2) == 0 && !(plan.IsLong && ShortKinds.Contains(kind)))];
         if (_kinds.Length == 0)
             _kinds = [all[Random.Next(all.Length)]];
-        world.History.MayLoseOwners = Array.Exists(_kinds, static kind => !GentleKinds.Contains(kind));
+        world.History.MayLoseOwners =
+            plan.HasGreyFaults || Array.Exists(_kinds, static kind => !GentleKinds.Contains(kind));
     }
 
     public Dictionary<FaultKind, int> Counts { get; } = [];
@@ -54,7 +55,7 @@ internal sealed class Nemesis
         foreach (var machine in _world.Machines)
         {
             machine.PausedUntilMs = 0;
-            (machine.SlowDiskMs, machine.FlushMs) = (0, 0);
+            (machine.SlowDiskMs, machine.FlushMs, machine.LongFlushMs) = (0, 0, 0);
             machine.Disk.BytesUntilFull = null;
             machine.Clock.Drift(0);
             SetClock(machine, 0);
@@ -88,16 +89,33 @@ internal sealed class Nemesis
         if (_hasEnded)
             return;
 
-        var lengthMs = Random.NextInt64(2 * _unitMs, 40 * _unitMs);
+        var leftMs = _plan.StartMs + _plan.LengthMs - _world.Time.NowMs;
+        var isGrey = _plan.HasGreyFaults && Random.Next(3) > 0;
+        var lengthMs = isGrey
+            ? Math.Min(Random.NextInt64(70 * _unitMs, 130 * _unitMs), leftMs)
+            : Random.NextInt64(2 * _unitMs, 40 * _unitMs);
         _stormEndMs = _world.Time.NowMs + lengthMs;
         Note("storm", default, lengthMs);
         var everyMs = Random.NextInt64(_unitMs / 2, 10 * _unitMs);
-        Harm(everyMs);
+        if (isGrey)
+            HarmGrey(lengthMs);
+
+        // Other faults make status red by themselves, so most grey storms have none.
+        if (!isGrey || Random.Next(3) == 0)
+            Harm(everyMs);
         _world.Agenda.After(lengthMs, HealAll);
         var quietMs = _plan.IsLong
             ? Random.NextInt64(_plan.LengthMs / 20, _plan.LengthMs / 3)
             : Random.NextInt64(25 * _unitMs, 80 * _unitMs);
         _world.Agenda.After(lengthMs + quietMs, BeginStorm);
+    }
+
+    private void HarmGrey(long lengthMs)
+    {
+        var (kind, victim) = (GreyFaults.Kinds[Random.Next(GreyFaults.Kinds.Length)], Victim());
+        Note(kind.ToString(), victim.Id, lengthMs);
+        Counts[kind] = Counts.GetValueOrDefault(kind) + 1;
+        new GreyFaults(_world).Begin(kind, victim, lengthMs);
     }
 
     private void Harm(long everyMs)
@@ -106,7 +124,7 @@ internal sealed class Nemesis
             return;
 
         var kind = _kinds[Random.Next(_kinds.Length)];
-        var victim = Random.Next(2) == 0 && Leader() is { } leader ? leader : Any();
+        var victim = Victim();
         Note(kind.ToString(), victim.Id, 0);
         if (Do(kind, victim))
             Counts[kind] = Counts.GetValueOrDefault(kind) + 1;
@@ -265,6 +283,8 @@ internal sealed class Nemesis
             _world.Network.Cut(victim.Id, other.Id);
     }
 
+    private SimulatedMachine Victim() => Random.Next(2) == 0 && Leader() is { } leader ? leader : Any();
+
     private SimulatedMachine Any() => _world.Machines[Random.Next(_world.Machines.Count)];
 
     private SimulatedMachine? Leader() =>
@@ -293,4 +313,9 @@ internal enum FaultKind
     Join,
     Leave,
     Rot,
+    LargeLossAtOne,
+    LargeLossOnAll,
+    LongFlushesOfOne,
+    LongFlushesOfAll,
+    CutInPieces,
 }

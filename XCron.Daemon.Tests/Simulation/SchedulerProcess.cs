@@ -55,6 +55,7 @@ internal sealed class SchedulerProcess : IDisposable
         _transport = new DaemonTransport(
             machine.Id, machine.Address, world.Network, id => (DaemonTransport?)world.NodeOf(id)?.Parts.Transport);
         Node = BuildNode(random);
+        LongFlushes.Attach(Node.Parts.Writer, machine, world);
         Raft.Attach(Node);
         _stations = new ProcessStations(Node, machine.Clock, () => machine.DiskLatencyMs, world.Time, random);
         Context.Do(() => _loops.AddRange(Raft.Members.Start(Raft, CancellationToken.None)));

@@ -38,6 +38,17 @@ internal sealed class SchedulerSimulationTests
             Assert.That(total.Sets.Keys, Is.SupersetOf(["applied", "bulk changes", "imports refused", "orphans"]));
     }
 
+    [Test]
+    [Category("Slow")]
+    public void Seeds_with_grey_faults_ask_for_the_status_while_creates_fail()
+    {
+        int[] seeds = [13, 19, 25];
+
+        Assert.That(
+            seeds.SelectMany(static seed => Run(WorkloadKind.General, seed, seeds: 1).Status.Keys).ToArray(),
+            Does.Contain(StatusChecks.OfCreates));
+    }
+
     [TestCase(1, 1)]
     [TestCase(2, 4, Category = "Slow")]
     public void Every_due_time_has_succeeded_was_dismissed_or_is_outstanding(int firstSeed, int seeds)

@@ -112,6 +112,7 @@ internal sealed class SimulatedClient(SimulationWorld world)
             Via = via,
             Story = story,
             Node = machine.Id,
+            Process = machine.Process!.Session,
             NodeWallMs = machine.Clock.WallMs,
             Body = body,
             Note = call is "retryRun" or "runFailed" ? $"request-{world.History.Operations.Count}" : "",

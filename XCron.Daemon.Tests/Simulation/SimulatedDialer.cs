@@ -41,8 +41,16 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
     public Task<StatusReply> StatusAsync(string address, StatusRequest request, CancellationToken cancellationToken) =>
         world.MachineAt(address) is { IsRunning: true, Process: { } there, Id: var id }
             && !world.Network.IsCut(self, id) && !world.Network.IsCut(id, self)
-            ? there.Scheduler.Cluster.Status(request, null!)
+            ? StatusAsync(there, request)
             : Task.FromException<StatusReply>(Unreachable(address));
+
+    private static async Task<StatusReply> StatusAsync(SchedulerProcess there, StatusRequest request)
+    {
+        var reply = await there.Scheduler.Cluster.Status(request, null!);
+        if (there.Machine.HidesCondition)
+            reply.Condition = null;
+        return reply;
+    }
 
     private Task<IdentifyReply> IdentifyAsync(SchedulerProcess there)
     {

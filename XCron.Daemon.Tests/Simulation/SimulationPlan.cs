@@ -41,6 +41,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether clients also apply sets, change tasks in bulk and import chains.</summary>
     public bool HasSets { get; init; }
 
+    /// <summary>Whether some storms are long, and have one of the <see cref="GreyFaults"/>.</summary>
+    public bool HasGreyFaults { get; init; }
+
     /// <summary>Whether <see cref="DebtWorkload"/> replaces all other clients.</summary>
     public bool IsWatched { get; init; }
 
@@ -62,6 +65,7 @@ internal sealed record SimulationPlan
         var isLong = seed % 3 == 0;
         var nodes = random.Next(10) switch { < 2 => 1, < 8 => 3, _ => 5 };
         var plan = isLong ? DrawLong(seed, random, Math.Min(nodes, 3)) : DrawDense(seed, random, nodes);
+        plan = plan with { HasGreyFaults = seed % 3 == 1 };
         return seed % 2 == 0 ? plan.WithSets() : plan;
     }
 
@@ -93,6 +97,7 @@ internal sealed record SimulationPlan
     {
         IsWatched = true,
         HasSets = false,
+        HasGreyFaults = false,
         UpgradeMs = (Seed % 4) switch { 0 => LengthMs / 3, 2 => LengthMs / 2, _ => 0 },
         OldRelease = Seed % 4 == 0 ? ClusterVersion.V03 : ClusterVersion.V04,
         Nodes = Seed % 2 == 0 ? Math.Max(Nodes, 3) : Nodes,

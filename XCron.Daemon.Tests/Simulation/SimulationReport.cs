@@ -43,6 +43,9 @@ internal sealed record SimulationReport
     /// <summary>How often what happened to the due times of watched tasks.</summary>
     public IReadOnlyDictionary<string, int> Debts { get; init; } = new Dictionary<string, int>();
 
+    /// <summary>How often status answered while it must not be all right, by the reason.</summary>
+    public IReadOnlyDictionary<string, int> Status { get; init; } = new Dictionary<string, int>();
+
     /// <summary>Of first attempts in quiet times, in ms.</summary>
     public IReadOnlyList<long> Lateness { get; init; } = [];
 
@@ -68,6 +71,7 @@ internal sealed record SimulationReport
         Jobs = Sum(Jobs, other.Jobs),
         Sets = Sum(Sets, other.Sets),
         Debts = Sum(Debts, other.Debts),
+        Status = Sum(Status, other.Status),
         Outcomes = Sum(Outcomes, other.Outcomes),
         Faults = Sum(Faults, other.Faults),
     };
@@ -84,7 +88,7 @@ internal sealed record SimulationReport
             + $"given up {GivenUp}; "
             + $"lateness in quiet p50 {At(0.5)} p99 {At(0.99)} max {At(1)} ms; operations {Operations}, "
             + $"in doubt {InDoubt}: {Shown(Calls)}; jobs: {Shown(Jobs)}; sets: {Shown(Sets)}; "
-            + $"debts: {Shown(Debts)}; faults: {Shown(Faults)}; members: {Shown(Outcomes)}");
+            + $"debts: {Shown(Debts)}; status: {Shown(Status)}; faults: {Shown(Faults)}; members: {Shown(Outcomes)}");
     }
 
     private static string Shown<TKey>(IReadOnlyDictionary<TKey, int> counts) => string.Join(

@@ -31,6 +31,8 @@ internal sealed class Workload(SimulationPlan plan, SimulationWorld world, Nemes
             world.Agenda.After(Random.NextInt64(plan.LengthMs * 9 / 10), Meddle);
         if (plan.HasSets)
             BeginSets();
+        if (plan.HasGreyFaults)
+            new StatusWorkload(world, _client).Begin(plan.LengthMs, hasLargeCreates: Random.Next(3) > 0);
     }
 
     private void BeginSets()

@@ -73,7 +73,7 @@ internal sealed class MessagePageTests
 
     private static readonly Finding[] All =
     [
-        Of("no_leader"), Of("node_down"), Of("member_gone"),
+        Of("no_leader"), Of("node_down"), Of("member_gone"), Of("member_gone", Findings.NotDown),
         Of("node_not_ready", "the disk hangs: writes to the log do not finish"),
         Of("stranger", "node 5c1e of another cluster"),
         Of("second_cluster", "stop this node, and empty its data directory"),
@@ -87,7 +87,8 @@ internal sealed class MessagePageTests
         Of("certificate_expiring", "tls.peer_cert") with { Expired = true },
         Of("alerts_undeliverable", "connection refused", "dingtalk+https://oapi.dingtalk.com/…"),
         Of("memory_nearly_full", "85 % of the limit, most of it for order/ (90 %)"), Of("writes_refused", "memory"),
-        Of("writes_refused", "disk"),
+        Of("writes_refused", "disk"), Of("writes_failing"), Of("writes_failing", name: null),
+        Of("outage", "writes_failing"),
         Of("data_lost", "/backups/xcron-5f2c81d0-1-00000042-20270103T170000Z.jsonl.gz", "5f2c81d0"),
         Of("data_lost", name: null),
         Of("outage"), Of("calendar_ending", "2026-12-31", "cn"), Of("queue_paused", name: "bank"),
