@@ -8,7 +8,7 @@
 set -euo pipefail
 
 rows=(service_drop service_reject service_dns service_ca chat join timezone disk leader_drop leader_reject
-  leader_one_follower leader_of_five followers two_addresses tls)
+  leader_one_follower leader_of_five followers star pieces large_packets two_addresses tls)
 key=the-key-of-the-sick-nodes-script
 
 # ---- Checks
@@ -306,6 +306,51 @@ row_followers() {
   heal 2
   heal 3
   within 30 'can_lose is 1' holds 1 cluster '.can_lose == 1'
+}
+
+row_star() {
+  cluster 5
+  within 20 'can_lose is 2' holds 2 cluster '.can_lose == 2'
+  for n in 2 3 4 5; do firewall $n incoming ip saddr 10.0.0.2-10.0.0.5 ip saddr != "10.0.0.$n" drop; done
+  for n in $nodes; do within 20 "node $n says can_lose 0" holds "$n" cluster '.can_lose == 0'; done
+  check 'no node is down' stays 5 holds 2 cluster 'all(.members[]; .up)'
+}
+
+row_pieces() {
+  cluster 3
+  for _ in $(seq 5); do
+    firewall 3 incoming ip saddr 10.0.0.1-10.0.0.2 drop
+    firewall 3 outgoing ip daddr 10.0.0.1-10.0.0.2 drop
+    sleep 17
+    heal 3
+    sleep 4
+  done
+  check 'an alert names the node' grep -E "member_gone.*$(peer 3)" requests.log
+  check 'and is the only one' test "$(grep -c /chat requests.log)" = 1
+  within 100 'the node is back' grep 'is back' requests.log
+}
+
+row_large_packets() {
+  cluster 3
+  task '@every 2s' http://service.test/task
+  for n in $nodes; do firewall "$n" incoming ip saddr 10.0.0.1-10.0.0.3 meta length gt 1400 drop; done
+  local end=$((SECONDS + 80)) text
+  text=$(printf 'x%.0s' $(seq 2000))
+  for n in $nodes; do
+    while ((SECONDS < end)); do
+      api "$n" createTask "{\"type\": 2, \"format\": \"+1h\",
+        \"callback\": {\"url\": \"http://service.test/\", \"body\": {\"text\": \"$text\"}}}" >> calls.log || true
+      sleep 1
+    done &
+  done
+  for n in $nodes; do
+    within 40 "node $n says that writes fail" holds "$n" status 'any(.problems[]; .kind == "writes_failing")'
+  done
+  sleep $((end - SECONDS))
+  for n in $nodes; do heal "$n"; done
+  within 60 'status is all right again' status 1
+  within 60 'an alert reports the outage' grep '"outage"' requests.log
+  check 'there is one outage' stays 30 holds 1 status '[.notices[] | select(.kind == "outage")] | length == 1'
 }
 
 row_two_addresses() {
