@@ -158,7 +158,7 @@ internal sealed partial class DocumentsTests
         var kinds = Enum.GetValues<IncidentKind>().Except([IncidentKind.Unspecified, IncidentKind.Finding])
             .Select(IncidentNames.Of)
             .Concat(["data_lost", "restore_unfinished", "ahead_of_clock"])
-            .Concat(["certificate_expiring", "writes_refused", "writes_failing", "outage"]);
+            .Concat(["certificate_expiring", "writes_refused", "writes_failing", "node_cloned", "outage"]);
         var rules = AlertRule().Matches(Read("deploy/monitoring/alerts.yaml"))
             .Select(static match => match.Groups["name"].Value).ToArray();
 

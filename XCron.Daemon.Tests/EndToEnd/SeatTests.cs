@@ -137,7 +137,7 @@ internal sealed class SeatTests : DaemonFixture
         await drill.AssertHasTasksAsync(ids);
         Assert.That(await b.HasTaskAsync(ids[0]), Is.False);
 
-        await b.UntilStatusSaysAsync($"{a.Address} may hold changes");
+        await b.UntilStatusSaysAsync($"{a.Address} may have changes");
         await a.KillAsync();
         Assert.That(await b.UntilStatusSaysAsync("Keep its machine"), Does.Not.Contain("remove it"));
     }

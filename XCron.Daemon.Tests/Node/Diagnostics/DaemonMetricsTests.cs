@@ -86,7 +86,7 @@ internal sealed class DaemonMetricsTests
     {
         using var metrics = new DaemonMetrics();
         await using var exporter = new Exporter();
-        StateCounters? counters = new StateCounters { RunsFailed = 10, Retries = 3, Reclaims = 2 };
+        var counters = new StateCounters { RunsFailed = 10, Retries = 3, Reclaims = 2 };
         MeterWiring.Observe(metrics, () => counters);
 
         var before = await exporter.ScrapeAsync();

@@ -36,7 +36,7 @@ internal static class FindingMessages
         return found.Kind switch
         {
             FindingKinds.NodeDown or FindingKinds.MemberGone when found.Detail == Findings.HoldsLostChanges => Say(
-                    $"Node {name} may hold changes that the cluster has lost", $"节点 {name} 可能保存着集群已丢失的变更",
+                    $"Node {name} may have changes that the cluster has lost", $"节点 {name} 可能保存着集群已丢失的变更",
                     new(
                         "Another node has probably gone back in time. This one takes no part, and keeps its files.",
                         "很可能有另一个节点被回滚到了过去的状态。该节点已不再参与集群，并保留着自己的文件。"))
