@@ -65,8 +65,11 @@ internal sealed class SeatCheck(
         var newer = running.SelectMany(KnownMembership.AddressesOf).Except(addresses);
         running = [.. running, .. await FindAsync(newer, stored.ClusterId, stopping)];
 
-        // Once the move is in a log, it is the original that has to go.
-        if (Array.Exists(running, HasThisAddress))
+        // Once the move is in a log, it is the original that has to go. That log may be at an address that only the
+        // configuration has.
+        var configured = identity.PeerHosts.Concat(options.Join).Except([identity.Address]);
+        if (Array.Exists(running, HasThisAddress) || (Array.Exists(running, node => node.NodeId == identity.Self.Value)
+            && Array.Exists(await FindAsync(configured, stored.ClusterId, stopping), HasThisAddress)))
             return null;
         foreach (var node in running)
             RefuseCopy(node, identity, _terms);

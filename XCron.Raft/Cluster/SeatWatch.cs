@@ -24,6 +24,9 @@ internal sealed class SeatWatch
     private volatile string? _copyAt;
     private volatile Member[] _silentVoters = [];
 
+    // Written by the search too: where another log has this node, if this directory has asked for that and gone back.
+    private volatile string? _askedAt;
+
     // Written by the search too: whether running nodes have answered it for a while, and since when they have.
     private volatile bool _reachesOthers;
     private long? _answeredSince;
@@ -63,7 +66,7 @@ internal sealed class SeatWatch
     /// <param name="refusal">Why the leader has refused the move, or null.</param>
     public string? WhyNotSeated(string? refusal)
     {
-        if (FormerAddress is not { } former)
+        if ((FormerAddress ?? (_raft.Leader == NodeId.None ? _askedAt : null)) is not { } former)
         {
             return _raft.Leader == NodeId.None && _copyAt is { } copy
                 ? $"a copy of this node's {_terms.Directory} has asked for its seat at {copy}. Start the copy. If it "
@@ -123,6 +126,7 @@ internal sealed class SeatWatch
             .Select(static node => KnownMembership.Of(node.Membership)).OfType<Membership>().ToArray();
         var addresses = Array.ConvertAll(lists, AddressIn);
         _copyAt = Array.Find(addresses, IsForeign);
+        _askedAt = addresses.Intersect(_seat.Notes.Asked).FirstOrDefault(address => address != Here);
 
         // The only node that can win an election may have a voter that this log does not have yet.
         _silentVoters =

@@ -55,7 +55,7 @@ internal sealed class SeatSimulation
         {
             throw new InvalidOperationException(
                 $"{failure.Message}\n{World.Plan}\n{string.Join('\n', World.Story)}\n"
-                + string.Join('\n', World.Machines),
+                + string.Join('\n', World.Machines.Concat(World.Clones)),
                 failure);
         }
     }
@@ -85,10 +85,14 @@ internal sealed class SeatSimulation
             SeatWitness.Require(visits < OperatorVisits, "the cluster does not come to rest");
             foreach (var machine in _faults.Ours)
                 Attend(machine);
+            StopNamedClones();
         }
 
         long[] acknowledged = [.. Clients.Acknowledged];
         World.GoOn(OperatorMs / 5);
+
+        // After a change of the leader, entries can meet a connection that an earlier fault still blocks.
+        World.GoOnUntil(() => Seated().All(one => acknowledged.All(one.Process!.State.Holds)), SeatTransport.BlockedMs);
         foreach (var machine in Seated())
         {
             var lost = acknowledged.Count(id => !machine.Process!.State.Holds(id));
@@ -157,6 +161,17 @@ internal sealed class SeatSimulation
         {
             World.Tell($"{ghost.Address} is removed");
             process.Run(() => process.Station.ChangeAsync(MemberRequest.Types.Action.Remove, ghost.Address, default));
+        }
+    }
+
+    /// <summary>A clone keeps a moved node from starting, because it looks like the original.</summary>
+    private void StopNamedClones()
+    {
+        var named = World.Machines.SelectMany(static machine => machine.Process?.Station.Claims.Lasting ?? []);
+        foreach (var clone in named.Select(claim => World.Resolve(claim.From)).Intersect(World.Clones).ToArray())
+        {
+            World.Tell($"{clone!.RealAddress} is stopped");
+            World.Scrap(clone);
         }
     }
 

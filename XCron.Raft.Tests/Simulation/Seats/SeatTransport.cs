@@ -12,10 +12,10 @@ namespace XCron.Raft.Tests.Simulation.Seats;
 /// </summary>
 internal sealed class SeatTransport(SeatProcess self, SeatWorld world) : IRaftTransport
 {
-    private const int MaxRedialMs = 400;
+    /// <summary>How long the pings on the lane for entries take to end a blocked connection.</summary>
+    public const int BlockedMs = 10_000;
 
-    // How long the pings on the lane for entries take to end a blocked connection.
-    private const int BlockedMs = 10_000;
+    private const int MaxRedialMs = 400;
 
     private readonly SortedDictionary<NodeId, Lane> _lanes = [];
 
