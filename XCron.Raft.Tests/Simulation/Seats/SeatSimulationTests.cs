@@ -7,11 +7,6 @@ internal sealed class SeatSimulationTests
     public void No_move_copy_clone_or_empty_disk_splits_a_cluster_or_loses_a_write() =>
         Assert.That(SeatsCommand.Simulate(from: 1, seeds: 20, threads: 1).Failures, Is.Empty);
 
-    [TestCase(842_149, TestName = "A_node_that_went_back_to_its_address_says_that_it_has_moved")]
-    [TestCase(842_324, TestName = "A_copy_finds_its_move_in_a_log_that_only_its_configuration_leads_to")]
-    public void A_rare_story_comes_to_rest(int seed) =>
-        Assert.That(SeatsCommand.Simulate(from: seed, seeds: 1, threads: 1).Failures, Is.Empty);
-
     [Test]
     [Category("Slow")]
     [Category("Release")]

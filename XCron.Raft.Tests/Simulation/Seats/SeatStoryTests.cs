@@ -161,6 +161,48 @@ internal sealed class SeatStoryTests
         Write(back);
     }
 
+    [Test]
+    public void A_node_that_went_back_while_its_move_is_in_another_log_says_what_it_waits_for()
+    {
+        var (a, b, original) = FormThree();
+        World.Scrap(original);
+        var moved = StartCopy(original.Disk);
+        Until(() => a.Process!.Raft!.Membership.Find(moved.Id)!.Address == moved.Address);
+        World.Scrap(moved);
+        b.Kill();
+        World.GoOn(PatienceMs);
+
+        var back = World.Build(original.Address);
+        (back.Disk, back.Peers) = (moved.Disk, original.Peers);
+        back.Start();
+        World.GoOn(PatienceMs);
+
+        Assert.That(back.Process!.WhyNotReady, Does.Contain($"waits for {b.Address}.").And.Contain("TrustMove"));
+    }
+
+    [Test]
+    public void A_copy_starts_beside_its_original_if_a_node_in_its_configuration_has_its_move()
+    {
+        var (a, b, original) = FormThree();
+        original.Kill();
+        var added = World.Build();
+        added.Join = [a.Address];
+        added.Start();
+        Until(() => World.Witness.Committed.Membership is { Outgoing.IsEmpty: true, Voters.Length: 4 });
+        var copy = StartCopy(original.Disk);
+        Until(() => added.Process!.Raft!.Membership.Find(copy.Id)!.Address == copy.Address);
+        Array.ForEach([a, b, copy], static one => one.Kill());
+        World.Cut(original, added, 2 * PatienceMs);
+        original.Start();
+        World.GoOn(3000);
+
+        (copy.Disk, copy.Peers, copy.Join) = (original.Disk.Fork(), [], [added.Address]);
+        copy.Kill();
+        copy.Start();
+
+        Until(() => copy.Process?.Raft is not null);
+    }
+
     [TestCase(false, false, ExpectedResult = false)]
     [TestCase(false, true, ExpectedResult = true)]
     [TestCase(true, true, ExpectedResult = false)]
