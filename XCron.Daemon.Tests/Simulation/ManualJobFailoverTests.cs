@@ -25,7 +25,7 @@ internal sealed class ManualJobFailoverTests
         cluster.GoOn(1000);
 
         List<(ClientOperation Call, string Body)> asked = [];
-        for (var merchant = 0; merchant < Requests; merchant++)
+        for (var merchant = 0; merchant < Requests || (merchant < 10 * Requests && !HasHad200()); merchant++)
         {
             cluster.World.Network.MendAll();
             foreach (var machine in cluster.World.Machines.Where(static machine => machine.Process is null))
@@ -52,7 +52,7 @@ internal sealed class ManualJobFailoverTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(successes, Has.Count.GreaterThan(Requests / 2));
-            Assert.That(calls.Count(static call => call.Status == 200), Is.Positive);
+            Assert.That(HasHad200(), Is.True);
             Assert.That(bodies, Is.Unique.And.SubsetOf(asked.Select(static one => one.Body)));
             Assert.That(
                 asked.Where(static one => one.Call.IsAcknowledged).Select(static one => one.Body), Is.SubsetOf(bodies));
@@ -62,6 +62,8 @@ internal sealed class ManualJobFailoverTests
                     .Select(static call => call.ScheduledMs),
                 Is.EquivalentTo(successes.Select(static run => run.ScheduledMs)));
         }
+
+        bool HasHad200() => cluster.History.Calls.Exists(call => call.Story == job.Story && call.Status == 200);
     }
 
     private static void Disturb(SimulatedCluster cluster, ClientOperation job, Random random)

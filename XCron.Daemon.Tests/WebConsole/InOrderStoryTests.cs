@@ -67,6 +67,7 @@ internal sealed class InOrderStoryTests
         await page.GoToAsync("/tasks/1");
 
         await RunAsync(-5, -5, again: false, "Send 1 run?");
+        await Expect(cells).ToContainTextAsync(["✓"]);
         await RunAsync(-3, -3, again: false, "Send 1 run?");
         await Expect(cells).ToContainTextAsync(["✓", "∅", "✓", "∅"]);
         Assert.That(await page.FindBarriersAsync(), Is.Empty);
