@@ -42,7 +42,7 @@ internal sealed class RareDebtTests
 
         await world.OnJobAsync("dismissRun", $"\"scheduled_time\": \"{At(20)}\"");
 
-        var time = new TaskAccount(world.Tasks.FindByName("job")!).At(Ms(20));
+        var time = TaskAccount.WithoutFailureLog(world.Tasks.FindByName("job")!).At(Ms(20));
         Assert.That(time.Standing, Is.EqualTo(Standing.Dismissed));
     }
 
@@ -60,7 +60,7 @@ internal sealed class RareDebtTests
 
         await world.OnJobAsync("updateTask", "\"only_latest\": true");
 
-        var unsettled = new TaskAccount(world.Tasks.FindByName("job")!).Unsettled;
+        var unsettled = TaskAccount.WithoutFailureLog(world.Tasks.FindByName("job")!).Unsettled;
         Assert.That(unsettled.Select(static time => time.ScheduledMs), Is.EqualTo([Ms(20)]));
     }
 
@@ -95,7 +95,7 @@ internal sealed class RareDebtTests
         await world.OnJobAsync("updateTask", "\"format\": \"0 3 * * *\"");
 
         Assert.That(await world.RowsAsync(), Is.EqualTo("20.500 failed, 30.500 failed"));
-        Assert.That(new TaskAccount(world.Tasks.FindByName("job")!).Unsettled, Is.Empty);
+        Assert.That(TaskAccount.WithoutFailureLog(world.Tasks.FindByName("job")!).Unsettled, Is.Empty);
     }
 
     [Test]

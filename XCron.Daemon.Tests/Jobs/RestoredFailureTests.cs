@@ -47,7 +47,7 @@ internal sealed class RestoredFailureTests
         {
             Assert.That(world.Calls, Has.Count.EqualTo(calls));
             Assert.That(world.Tasks.Failures.Read(), Has.Length.EqualTo(listed));
-            Assert.That((task.HasFailed, new TaskAccount(task).OutstandingCount), Is.EqualTo((false, 0)));
+            Assert.That((task.HasFailed, new RecordAccount(task).OutstandingCount), Is.EqualTo((false, 0)));
             Assert.That(new TaskAccount(task, world.Tasks.Failures).Unsettled, Is.Empty);
         }
     }

@@ -41,7 +41,7 @@ internal sealed class ChainChecks(History history, Action<string> wrong)
         var known = RunsOf(happened.Before).Select(static run => run.Sequence).ToHashSet();
         return RunsOf(happened.After).Where(run => run.Sequence != 0 && !known.Contains(run.Sequence));
 
-        static List<RunAccount> RunsOf(TaskRecord? task) => task is null ? [] : new TaskAccount(task).Runs;
+        static List<RunAccount> RunsOf(TaskRecord? task) => task is null ? [] : new RecordAccount(task).Runs;
     }
 
     private static bool IsFollowing(LogEvent happened) =>

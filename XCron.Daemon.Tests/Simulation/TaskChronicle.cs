@@ -59,7 +59,7 @@ internal sealed class TaskChronicle(TaskId id, int story)
         {
             if (Grants.TryGetValue((run.Sequence, run.Attempt), out var earlier)
                 && earlier.By.AtMs < earlier.Run.ScheduledMs
-                && happened.Before is { } before && new TaskAccount(before).FindRun(run.Sequence) is null)
+                && happened.Before is { } before && TaskAccount.WithoutFailureLog(before).FindRun(run.Sequence) is null)
                 Rewound.Add(run.Sequence);
             Grants[(run.Sequence, run.Attempt)] = (happened, run);
         }

@@ -73,13 +73,13 @@ internal static class TaskCalendar
         if (!isKept && task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
             && task.IsSame(TaskFields.WorkingDays, in before))
         {
-            plan.UsedMs = record.Plan?.UsedMs ?? new TaskAccount(record).PassedDueMs;
+            plan.UsedMs = record.Plan?.UsedMs ?? new RecordAccount(record).PassedDueMs;
             plan.UsedMark = record.Plan?.UsedMark ?? (plan.UsedMs == 0 ? 0 : planner.MarkWithoutCalendar(plan.UsedMs));
             plan.QueuedMark = record.Plan?.QueuedMark ?? 0;
         }
 
         // An update can only set a due time. If the new plan needs more than that, or moves debts, the owner makes it.
-        if (new TaskAccount(record).DebtCount == 0
+        if (new RecordAccount(record).DebtCount == 0
             && planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
             (update.NextDueMs, update.NextDelayMs, update.Plan) = (claim.NextDueMs, claim.NextDelayMs, claim.Plan);
     }

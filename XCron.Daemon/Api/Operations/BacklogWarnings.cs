@@ -35,7 +35,7 @@ internal static class BacklogWarnings
         if (EndedTimes(task) is [_, ..] ended)
         {
             yield return "With in_order, later runs wait until a person retries or dismisses "
-                + $"{WaitingTimes.Name(ended, task, state.Tasks, new TaskAccount(task).OlderDebts.Count > 0)} that "
+                + $"{WaitingTimes.Name(ended, task, state.Tasks, new RecordAccount(task).OlderDebts.Count > 0)} that "
                 + "did not succeed.";
         }
 
@@ -83,7 +83,7 @@ internal static class BacklogWarnings
     /// <summary>The times that are not done, and that xcron will not send by itself.</summary>
     private static List<long> EndedTimes(TaskRecord task) =>
     [
-        .. new TaskAccount(task).Debts.Where(static debt => debt.State != DebtState.Dismissed)
+        .. new RecordAccount(task).Debts.Where(static debt => debt.State != DebtState.Dismissed)
             .Select(static debt => debt.ScheduledMs)
             .Where(timeMs => !task.IsStillDue(timeMs) && task.Runs.FindAt(timeMs) is null),
     ];

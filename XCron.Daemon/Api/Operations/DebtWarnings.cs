@@ -7,7 +7,7 @@ namespace XCron.Daemon.Api.Operations;
 internal static class DebtWarnings
 {
     public static string[] OfDelete(TaskRecord? task) =>
-        task is { IsWatched: true } && new TaskAccount(task).DebtCount is > 0 and var count
+        task is { IsWatched: true } && new RecordAccount(task).DebtCount is > 0 and var count
             ? [OfEnded(count, NameOf(task))]
             : [];
 

@@ -23,7 +23,7 @@ internal static class WaitingTimes
         var due = new ScheduleCache().FindDueTimes(task, calendars);
         var maxRuns = task.Definition.Terms.MaxRuns;
         var limit = maxRuns == 0 ? MaxListed : Math.Min(MaxListed, maxRuns - task.CountedRuns);
-        var (timeMs, dismissedMs) = (task.NextDueMs, new TaskAccount(task).DismissedUntilMs);
+        var (timeMs, dismissedMs) = (task.NextDueMs, new RecordAccount(task).DismissedUntilMs);
         while (timeMs != 0 && timeMs <= nowMs && times.Count < limit)
         {
             if (!task.Skips(timeMs))

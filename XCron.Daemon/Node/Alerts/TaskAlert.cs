@@ -56,7 +56,7 @@ internal sealed class TaskAlert
 
     /// <summary>Whether the task is in order, and its chain has no outstanding run left.</summary>
     public bool HasCaughtUp => _account is { Task: { Ordering.WaitsForEarlierTimes: true } task } && Blocker is null
-        && _tasks!.Order.OpenUpTo(task).All(static step => new TaskAccount(step).OutstandingCount == 0);
+        && _tasks!.Order.OpenUpTo(task).All(static step => new RecordAccount(step).OutstandingCount == 0);
 
     /// <summary>The outstanding runs with their causes, or else the error.</summary>
     public string Detail => IsOutstanding && _account is { OutstandingCount: > 0 }

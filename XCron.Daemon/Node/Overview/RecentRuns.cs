@@ -282,7 +282,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             if (!record.Runs.IsEmpty || record.HasFailed)
                 NoteNow(record);
-            var account = new TaskAccount(record);
+            var account = new RecordAccount(record);
             var history = account.Rows;
             seenSkips += record.MissedCount;
             forgottenUntilMs = Math.Max(forgottenUntilMs, account.ForgottenUntilMs);
@@ -341,7 +341,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Uses the current state, because the task may have changed since the view was taken.</summary>
     private void NoteNow(TaskRecord seen)
     {
-        var firstFailure = new TaskAccount(seen).Rows
+        var firstFailure = new RecordAccount(seen).Rows
             .TakeWhile(static run => run.Status != RunStatus.Ok)
             .LastOrDefault(static run => run.Status == RunStatus.Failed);
         lock (_lock)
@@ -352,7 +352,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             if (record is { OpenFailure: { } open })
             {
                 var sinceMs = Math.Min((firstFailure ?? open).EndMs, open.EndMs);
-                _failing.Add(record, sinceMs, new TaskAccount(record).LastFailureMs);
+                _failing.Add(record, sinceMs, new RecordAccount(record).LastFailureMs);
             }
         }
     }

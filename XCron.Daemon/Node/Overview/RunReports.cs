@@ -48,7 +48,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
 
         // A month that waits for its last night to end needs nobody.
         if (run is { Cause: RunCauses.Running, Outstanding: false, Failures: 0 }
-            && new TaskAccount(waiter).OutstandingCount == 0)
+            && new RecordAccount(waiter).OutstandingCount == 0)
             run = run with { Next = new() { Action = NextActions.Wait } };
         return run with { Blocks = true, Waiting = backlog.Waiting, NeedsPerson = backlog.NeedsPerson };
     }

@@ -18,10 +18,10 @@ internal sealed class WatchedFigures(ITaskReader tasks)
         from one in Named() where one.Task.LastRun is not null select (one.Name, LastSuccessMs(one.Task) / 1000);
 
     public IEnumerable<(string Name, long Count)> Outstanding() =>
-        from one in Named() select (one.Name, new TaskAccount(one.Task).OutstandingCount);
+        from one in Named() select (one.Name, new RecordAccount(one.Task).OutstandingCount);
 
     private static long LastSuccessMs(TaskRecord task) =>
-        (IsSuccess(task.LastRun!) ? task.LastRun : new TaskAccount(task).Rows.Find(IsSuccess))?.EndMs ?? 0;
+        (IsSuccess(task.LastRun!) ? task.LastRun : new RecordAccount(task).Rows.Find(IsSuccess))?.EndMs ?? 0;
 
     /// <summary>A run with its own body has not done the work of the schedule.</summary>
     private static bool IsSuccess(FinishedRun run) => run is { Status: RunStatus.Ok, HasOwnBody: false };

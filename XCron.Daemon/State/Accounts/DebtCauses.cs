@@ -43,7 +43,7 @@ internal static class DebtCauses
         [
             task.QueuedDueMs, task.NextRunMs,
             .. runs.Where(static run => run.State == RunState.NotBegun).Select(static run => run.RetryAtMs),
-            .. new TaskAccount(task).Rows
+            .. new RecordAccount(task).Rows
                 .TakeWhile(run => run.Status == RunStatus.Skipped && run.ScheduledMs > beganMs)
                 .Select(static run => run.ScheduledMs),
         ];

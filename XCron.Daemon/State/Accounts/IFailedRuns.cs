@@ -5,6 +5,8 @@ namespace XCron.Daemon.State.Accounts;
 /// <summary>The failed runs that the state lists beside the histories of their tasks.</summary>
 internal interface IFailedRuns
 {
+    static IFailedRuns None { get; } = new Empty();
+
     FinishedRun? Find(TaskId task, long sequence);
 
     /// <summary>The runs of a task from one scheduled time up to and including another, oldest first.</summary>
@@ -12,4 +14,13 @@ internal interface IFailedRuns
 
     /// <summary>Whether it is certain that no run for the same time has succeeded or failed since this one.</summary>
     bool IsUnrepeated(long task, long scheduledMs, long sequence);
+
+    private sealed class Empty : IFailedRuns
+    {
+        public FinishedRun? Find(TaskId task, long sequence) => null;
+
+        public List<(long ScheduledMs, long Sequence)> Between(TaskId task, long firstMs, long lastMs) => [];
+
+        public bool IsUnrepeated(long task, long scheduledMs, long sequence) => false;
+    }
 }

@@ -91,7 +91,7 @@ internal static class BatchHandler
             return null;
 
         // A plan remembers the runs that the proposer saw, so it is wrong after another one.
-        var usedMs = new TaskAccount(task).LastDueMs;
+        var usedMs = new RecordAccount(task).LastDueMs;
         if (update.KeepsDay && usedMs != update.UsedMs)
             return null;
         if (usedMs == update.UsedMs || update.NextDueMs == 0 || (update.NextDueMs > usedMs && update.Plan is null))

@@ -21,7 +21,7 @@ internal static class CancelHandler
         var answer = new ChangeResult(record.Id, command.RunSequence);
         if (record.Runs.Find(command.RunSequence) is not { } run)
         {
-            return new TaskAccount(record).Rows.Find(ended => ended.Sequence == command.RunSequence)?.Status switch
+            return new RecordAccount(record).Rows.Find(ended => ended.Sequence == command.RunSequence)?.Status switch
             {
                 null => new ApplyResult(ResultCode.UnknownRun),
                 RunStatus.Cancelled => new ApplyResult(ResultCode.Ok, (answer with { Existing = true }).Encode()),

@@ -32,7 +32,7 @@ internal static class ChainRewind
 
     private static TaskRecord Forget(TaskRecord task, long nowMs)
     {
-        var early = new TaskAccount(task).Rows.FindAll(row => row.ScheduledMs > nowMs);
+        var early = new RecordAccount(task).Rows.FindAll(row => row.ScheduledMs > nowMs);
         var runs = early.Count(static row => row.Status != RunStatus.Skipped);
         return task with
         {

@@ -41,7 +41,7 @@ internal static class DismissHandler
                 ChangeAction.Dismiss, record, new() { ScheduledMs = command.ScheduledMs, UntilMs = command.UntilMs });
         }
 
-        var result = new DismissResult { Dismissed = dismissed, Outstanding = new TaskAccount(after).OutstandingCount };
+        var result = new DismissResult { Dismissed = dismissed, Outstanding = new RecordAccount(after).OutstandingCount };
         return new ApplyResult(ResultCode.Ok, result.ToByteArray());
 
         // From 0.5 on, the ledger also keeps an until that has passed.
@@ -89,7 +89,7 @@ internal static class DismissHandler
         if (after.Followers.IsEmpty || (!after.Ordering.WaitsForEarlierTimes && tables.Needs.IsEmpty))
             return;
 
-        foreach (var timeMs in new TaskAccount(before).Debts.Select(static debt => debt.ScheduledMs))
+        foreach (var timeMs in new RecordAccount(before).Debts.Select(static debt => debt.ScheduledMs))
         {
             if (before.Ledger!.Owes(timeMs) && !after.Ledger!.Owes(timeMs)
                 && !(after.Ordering.DismissalStopsSending && after.IsStillDue(timeMs)))

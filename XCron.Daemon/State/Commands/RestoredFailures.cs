@@ -23,7 +23,7 @@ internal static class RestoredFailures
     /// <summary>Makes the log of failures agree with a task that has the runs of the one it has replaced.</summary>
     public static void Relist(StateTables tables, TaskRecord task, TaskId replaced)
     {
-        var (log, account) = (tables.Failures, new TaskAccount(task));
+        var (log, account) = (tables.Failures, TaskAccount.WithoutFailureLog(task));
         foreach (var run in account.Runs.Select(static run => run.Ended).OfType<FinishedRun>().Reverse())
         {
             var isListed = log.Find(task.Id, run.Sequence) is not null;
@@ -48,7 +48,7 @@ internal static class RestoredFailures
             return task;
 
         var log = tables.Failures;
-        foreach (var time in new TaskAccount(task).Unsettled.Where(static time => time.HasFailed))
+        foreach (var time in TaskAccount.WithoutFailureLog(task).Unsettled.Where(static time => time.HasFailed))
         {
             var (timeMs, failed) = (time.ScheduledMs, time.Latest?.Ended);
             var sequence = time.Latest?.Sequence ?? log.Between(task.Id, timeMs, timeMs).LastOrDefault().Sequence;
@@ -71,8 +71,9 @@ internal static class RestoredFailures
     /// </summary>
     public static void PassOn(StateTables tables, TaskRecord backedUp, TaskRecord settled)
     {
-        var account = new TaskAccount(settled);
-        foreach (var timeMs in new TaskAccount(backedUp).Unsettled.Select(static time => time.ScheduledMs))
+        var account = TaskAccount.WithoutFailureLog(settled);
+        var unsettled = TaskAccount.WithoutFailureLog(backedUp).Unsettled;
+        foreach (var timeMs in unsettled.Select(static time => time.ScheduledMs))
         {
             var (time, nowMs) = (account.At(timeMs), Math.Max(timeMs, tables.Changes.TimeMs));
             if (time.HasOwnBody || !time.IsSettled)

@@ -18,7 +18,7 @@ internal static class RetryRunHandler
     {
         if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
-        var account = new TaskAccount(record, tables.Version.Has(Rule.ListedRunsCanBeRetried) ? tables.Failures : null);
+        var account = new TaskAccount(record, tables.Version.Has(Rule.ListedRunsCanBeRetried) ? tables.Failures : IFailedRuns.None);
         if (account.FindRun(command.RunSequence) is not { } named)
             return new ApplyResult(ResultCode.NothingToRetry);
 

@@ -140,7 +140,7 @@ internal static class UpdateTaskHandler
             Runs = KeepBodies(record, definition, version),
             HasForgotten = record.HasForgotten || (version.Has(Rule.NotedForgetting)
                 && definition.KeptRuns > record.Definition.KeptRuns
-                && new TaskAccount(record).ForgottenUntilMs != 0),
+                && new RecordAccount(record).ForgottenUntilMs != 0),
         };
         if (version.Has(Rule.FormerUrls)
             && definition.Url != record.Definition.Url)

@@ -128,7 +128,7 @@ internal sealed class CalendarPlanner
             claim.DropsQueued = true;
             var beforeMs = task.QueuedDueMs - 1;
             task = task with { QueuedDueMs = 0 };
-            var usedMs = Math.Max(beforeMs, new TaskAccount(task).PassedDueMs);
+            var usedMs = Math.Max(beforeMs, new RecordAccount(task).PassedDueMs);
             if (plan.QueuedMark != 0)
                 (plan.UsedMark, plan.UsedMs) = (plan.QueuedMark - 1, usedMs);
         }
@@ -184,7 +184,7 @@ internal sealed class CalendarPlanner
     private long PassKnownRuns(TaskRecord task, ClaimRun claim, DueTimes due, long nextMs)
     {
         var usedMs = claim.Plan.UsedMs;
-        var account = new TaskAccount(task);
+        var account = new RecordAccount(task);
 
         // A time that was skipped while the clock was ahead is still to come.
         var rows = account.Rows

@@ -44,7 +44,7 @@ internal static class DebtRules
         List<Debt> debts = [.. ledger.Debts];
         if (owed.Older is { } older && older.FirstMs > Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs))
             ledger = OlderDebts.Add(ledger, debts, older);
-        var account = new TaskAccount(task);
+        var account = new RecordAccount(task);
         foreach (var timeMs in DebtPlanner.TimesOf(owed))
         {
             if (timeMs > ledger.OlderUntilMs)
@@ -70,7 +70,7 @@ internal static class DebtRules
             return OlderDebts.Count(ledger, debt.ScheduledMs);
 
         List<Debt> debts = [.. ledger.Debts];
-        Add(new TaskAccount(follower), debts, debt);
+        Add(new RecordAccount(follower), debts, debt);
         return Limit(ledger, debts);
     }
 
@@ -228,7 +228,7 @@ internal static class DebtRules
         };
 
     /// <summary>A time can have had a run before it is named, for example a make-up for a day that was off.</summary>
-    private static void Add(TaskAccount account, List<Debt> debts, Debt debt)
+    private static void Add(RecordAccount account, List<Debt> debts, Debt debt)
     {
         var (task, index) = (account.Task, debts.Count);
         while (index > 0 && debts[index - 1].ScheduledMs >= debt.ScheduledMs)

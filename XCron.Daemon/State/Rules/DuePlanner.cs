@@ -60,7 +60,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
 
         // The latest missed time can be one that ran early, while the clock was ahead.
         if (claim.ScheduledMs != record.NextDueMs && claim.ScheduledMs <= record.RunSequence
-            && new TaskAccount(record).Remembers(claim.ScheduledMs))
+            && new RecordAccount(record).Remembers(claim.ScheduledMs))
         {
             var lastMs = due.LatestBegun(record.NextDueMs, claim.ScheduledMs - 1);
             return SkipUpTo(claim, record, due, lastMs, SkipReason.Misfire, nowMs);
@@ -116,7 +116,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         {
             // This may have been the last of max_runs. Only actual runs count, so another due time replaces it.
             var due = DueTimesOf(record, terms, schedule);
-            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(new TaskAccount(record).LastDueMs);
+            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(new RecordAccount(record).LastDueMs);
         }
 
         claim.ExpireAtMs = expireAtMs(nowMs);
@@ -134,14 +134,14 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         return run.IsByHand || schedule is null
             ? (0, 0)
             : DueTimesOf(record, terms, schedule).NextRunAfter(
-                Math.Max(new TaskAccount(record).LastDueMs, record.NextDueMs));
+                Math.Max(new RecordAccount(record).LastDueMs, record.NextDueMs));
     }
 
     /// <summary>The next due time that has not run already, as it has if the clock was ahead.</summary>
     public static (long DueMs, long DelayMs) NextRunAfter(TaskRecord record, DueTimes due, long afterMs)
     {
         var next = due.NextRunAfter(afterMs);
-        while (next.DueMs != 0 && next.DueMs <= record.RunSequence && new TaskAccount(record).Remembers(next.DueMs))
+        while (next.DueMs != 0 && next.DueMs <= record.RunSequence && new RecordAccount(record).Remembers(next.DueMs))
             next = due.NextRunAfter(next.DueMs);
         return next;
     }

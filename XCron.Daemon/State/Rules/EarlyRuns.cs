@@ -14,7 +14,7 @@ internal static class EarlyRuns
 
     /// <summary>Whether the task has sent runs that are not due yet, and waits beyond its next time.</summary>
     public static bool IsAhead(TaskRecord task, CalendarTable calendars, long nowMs) =>
-        task.NextDueMs > nowMs + MarginMs && new TaskAccount(task).LastDueMs > nowMs + MarginMs
+        task.NextDueMs > nowMs + MarginMs && new RecordAccount(task).LastDueMs > nowMs + MarginMs
         && NextRunAfter(task, calendars, nowMs).DueMs is not 0 and var dueMs && dueMs < task.NextDueMs;
 
     /// <summary>The next run as if none had been sent early. 0 if the task has no due times.</summary>

@@ -34,7 +34,7 @@ internal static class FailureRules
     /// <summary>The open failure was dismissed. An earlier one that no success has ended takes its place.</summary>
     public static TaskRecord ReplaceDismissed(TaskRecord task)
     {
-        var runs = new TaskAccount(task).Rows.AsEnumerable().Reverse()
+        var runs = new RecordAccount(task).Rows.AsEnumerable().Reverse()
             .Select(static run => run.IsFailure ? run with { Status = RunStatus.Failed } : run);
         return task with { KeptFailure = FindKept(task, null, runs) };
     }

@@ -121,7 +121,7 @@ internal static class FinishRules
         if (!run.IsByHand)
         {
             // If runs can overlap, later ones may have started in parallel.
-            var lastMs = new TaskAccount(record).LastDueMs;
+            var lastMs = new RecordAccount(record).LastDueMs;
             after = RunEnding.MakeUp(after, lastMs, attempt.NextDueMs, attempt.NextDelayMs);
         }
 

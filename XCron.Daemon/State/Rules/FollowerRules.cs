@@ -32,7 +32,7 @@ internal static class FollowerRules
     /// <param name="run">The success of its predecessor.</param>
     /// <param name="deadlineMs">That of the debt which the success has paid.</param>
     public static TaskRecord? Owe(TaskRecord follower, TaskRecord? followed, FinishedRun run, long deadlineMs) =>
-        followed is null && !new TaskAccount(follower).Remembers(run.ScheduledMs)
+        followed is null && !new RecordAccount(follower).Remembers(run.ScheduledMs)
             ? null
             : (followed ?? follower) with
             {
@@ -63,7 +63,7 @@ internal static class FollowerRules
 
     private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
-        var account = new TaskAccount(follower);
+        var account = TaskAccount.WithoutFailureLog(follower);
         var hasRun = account.Remembers(ended.ScheduledMs) || follower.IsTaken(ended.ScheduledMs);
         if (hasRun && after.When == AfterWhen.Succeeds)
             return null;

@@ -115,5 +115,5 @@ internal static class JobRules
 
     /// <summary>The rule of 0.3, which takes a manual run for a due time.</summary>
     private static bool HasLaterOneEnded(TaskRecord record, OpenRun run) =>
-        run.IsFromSchedule && new TaskAccount(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
+        run.IsFromSchedule && new RecordAccount(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
 }

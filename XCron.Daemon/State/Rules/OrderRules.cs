@@ -53,7 +53,7 @@ internal static class OrderRules
     /// </summary>
     public static bool HasSpareRoom(TaskRecord task, long timeMs, ClusterVersion version) =>
         version.Has(Rule.SpareRoom) && task.Ordering.WaitsForEarlierTimes
-        && task.Ledger?.Owes(timeMs) == true && new TaskAccount(task).FirstUnsettledMs == timeMs
+        && task.Ledger?.Owes(timeMs) == true && new RecordAccount(task).FirstUnsettledMs == timeMs
         && task.Runs.Count < OpenRuns.MostOfFollower
         && task.Runs.Count(static run => run.AfterRun.Length == 0) < OpenRuns.MostInOrder;
 

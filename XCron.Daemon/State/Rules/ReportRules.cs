@@ -24,7 +24,7 @@ internal static class ReportRules
                 return OfOpen(record!, run, job, report, version);
         }
 
-        var ended = record?.History is null ? null : new TaskAccount(record).Rows.Append(record.KeptFailure)
+        var ended = record?.History is null ? null : new RecordAccount(record).Rows.Append(record.KeptFailure)
             .Concat(record.OwnBodies?.Failures ?? []).Append(record.Backfill?.StoppedRun)
             .FirstOrDefault(run => run is not null && ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
         return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);

@@ -49,7 +49,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     /// <summary>How many times have come that the schedule has yet to send.</summary>
     public static long CountDue(TaskRecord task, ITaskLookup state, long nowMs)
     {
-        var (account, count) = (new TaskAccount(task), task.QueuedDueMs != 0 ? 1L : 0);
+        var (account, count) = (new RecordAccount(task), task.QueuedDueMs != 0 ? 1L : 0);
         var afterMs = Math.Max(task.NextDueMs - 1, account.DismissedUntilMs);
         if (task.NextDueMs != 0 && afterMs < nowMs)
         {
@@ -69,7 +69,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     /// because it belongs to the same time.
     /// </summary>
     private static Hold? RunBefore(TaskRecord task, long timeMs, Order order) =>
-        task is { IsInOrder: true, IsFollower: true } && new TaskAccount(task).At(timeMs).Latest is null
+        task is { IsInOrder: true, IsFollower: true } && TaskAccount.WithoutFailureLog(task).At(timeMs).Latest is null
         && order.Up(task).FirstOrDefault(step => step.Runs.FindAt(timeMs) is { HasOwnBody: false }) is { } before
             ? new Hold(before.Definition.Name, before, timeMs, IsNeed: false)
             : null;

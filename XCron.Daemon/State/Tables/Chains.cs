@@ -123,7 +123,7 @@ internal sealed class Chains(StateTables tables)
         foreach (var follower in tables.Tasks.Find(task)!.Followers.Select(id => tables.Tasks.Find(id)!))
         {
             if (follower.IsWatched && FollowerRules.Takes(follower, timeMs)
-                && new TaskAccount(follower).At(timeMs).IsUnheard)
+                && TaskAccount.WithoutFailureLog(follower).At(timeMs).IsUnheard)
                 Owe(follower, skip);
         }
     }
@@ -188,7 +188,7 @@ internal sealed class Chains(StateTables tables)
     }
 
     private static IEnumerable<long> ListedTimes(TaskRecord task) =>
-        new TaskAccount(task).Debts.Select(static debt => debt.ScheduledMs);
+        new RecordAccount(task).Debts.Select(static debt => debt.ScheduledMs);
 
     private void NoteDismissed(TaskRecord before, IEnumerable<long> times, long nowMs)
     {
@@ -210,7 +210,7 @@ internal sealed class Chains(StateTables tables)
         if (!tables.Order.OwesDismissed(follower) || !FollowerRules.Takes(follower, skip.ScheduledMs))
             return;
 
-        if (new TaskAccount(follower).At(skip.ScheduledMs).Standing == Standing.Dismissed)
+        if (TaskAccount.WithoutFailureLog(follower).At(skip.ScheduledMs).Standing == Standing.Dismissed)
         {
             _dismissed.Enqueue((follower.Id, skip));
             return;

@@ -89,7 +89,7 @@ internal sealed class DebtTable
                 return;
             var deadlineMs = DebtRules.NextDeadlineMs(after, ledger);
             var unsettledMs =
-                after.Ordering.WaitsForEarlierTimes ? new TaskAccount(after).FirstUnsettledMs : long.MaxValue;
+                after.Ordering.WaitsForEarlierTimes ? new RecordAccount(after).FirstUnsettledMs : long.MaxValue;
             _tasks.Add(id, new Entry(deadlineMs, count, oldestMs, unsettledMs, ledger.HasDebts)
             {
                 HasHadFailure = after.FailCount != 0,

@@ -100,7 +100,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 
     /// <summary>The oldest time of a task for which later ones wait; the maximum for none.</summary>
     public static long FirstOpenMs(TaskRecord task) =>
-        Math.Min(new TaskAccount(task).FirstUnsettledMs, task.Backfill?.Active?.Times[0] ?? long.MaxValue);
+        Math.Min(new RecordAccount(task).FirstUnsettledMs, task.Backfill?.Active?.Times[0] ?? long.MaxValue);
 
     /// <summary>Whether a task names it in needs.</summary>
     public bool IsNeeded(TaskRecord task) => task.IsWatched && state.Needs.Contains(NameOf(task));

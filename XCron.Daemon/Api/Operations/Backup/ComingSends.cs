@@ -47,7 +47,7 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
 
     /// <summary>Only its own times count, because the tasks that it waits for may come later in the file.</summary>
     private static bool Waits(TaskRecord task, long timeMs) =>
-        task.Ordering.WaitsForEarlierTimes && new TaskAccount(task).FirstUnsettledMs < timeMs;
+        task.Ordering.WaitsForEarlierTimes && new RecordAccount(task).FirstUnsettledMs < timeMs;
 
     /// <summary>The scheduled time of a run that the owner of the task would send now, or 0.</summary>
     private long FindSent(TaskRecord task, long nowMs)

@@ -231,7 +231,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             record = DebtRules.Name(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));
         }
 
-        var account = new TaskAccount(record);
+        var account = TaskAccount.WithoutFailureLog(record);
         var unsettled = record.IsWatched ? account.DebtCount : account.Unsettled.Count(static time => time.HasFailed);
         report.Reject(line, ErrorOf(code, item), code == ResultCode.NameTaken && namesake is not null, unsettled);
     }

@@ -49,7 +49,7 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
         foreach (var (name, (_, task, _)) in _unit.Reverse())
         {
             var waiting = task!.IsWatched ? WaitingTimes.Of(task, calendars, state.NowMs) : [];
-            dueMs[name] = waiting.Append(new TaskAccount(task).FirstUnsettledMs)
+            dueMs[name] = waiting.Append(new RecordAccount(task).FirstUnsettledMs)
                 .Append(dueMs.GetValueOrDefault(task.Definition.After?.Name ?? "", long.MaxValue)).Min();
         }
 
@@ -64,7 +64,7 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
             .Select(name => (dueMs.GetValueOrDefault(name, long.MaxValue), name)).Min();
         List<long> early =
         [
-            .. (before is null ? [] : new TaskAccount(before).Rows)
+            .. (before is null ? [] : new RecordAccount(before).Rows)
                 .Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
                 .Select(static row => row.ScheduledMs).Distinct().Order(),
         ];

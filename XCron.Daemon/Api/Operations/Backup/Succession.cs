@@ -61,7 +61,7 @@ internal sealed class Succession
     public TaskRecord PassTo(TaskRecord task)
     {
         var due = _dueTimesOf(task with { Taken = null });
-        var own = new TaskAccount(task);
+        var own = TaskAccount.WithoutFailureLog(task);
         task = MoveSchedule(task with { Taken = FindTaken(task, due) }, task.IsFollower ? null : due);
 
         // A time that the restored task has settled stays so.
@@ -211,7 +211,7 @@ internal sealed class Succession
                 ? RunHistory.AddByHand(task.History, (int)byHand)
                 : task.History,
         };
-        var rows = new TaskAccount(task).Rows.ToLookup(static row => row.Sequence);
+        var rows = new RecordAccount(task).Rows.ToLookup(static row => row.Sequence);
         foreach (var time in times.Where(HasRun).OrderBy(static time => time.Result?.EndMs))
         {
             // An open run of the backup would send the time again. A worker that still has it can report.

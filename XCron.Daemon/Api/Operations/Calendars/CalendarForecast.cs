@@ -105,12 +105,13 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
 
     private IEnumerable<string> OfDebts(TaskRecord task, ScheduleTerms terms, CalendarPlanner planner)
     {
-        var account = new TaskAccount(task);
+        var account = TaskAccount.WithoutFailureLog(task);
         if (account.DebtCount == 0 || task.Ordering.SendsEveryTime)
             yield break;
 
         var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
-        var replanned = new TaskAccount(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
+        var replanned =
+            TaskAccount.WithoutFailureLog(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
         var ended = task.Definition.Watch.OnlyLatest
             ? account.DebtCount - replanned.DebtCount
             : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);

@@ -234,7 +234,7 @@ internal sealed class ChangeEffects
         var (named, others) = (0, 0L);
         foreach (var one in concerned)
         {
-            var owed = new TaskAccount(one).DebtCount;
+            var owed = new RecordAccount(one).DebtCount;
             var ended = watch is { WithinMs: 0 } || (isRenewed && one.Id == task.Id) ? owed
                 : watch is { OnlyLatest: true } ? owed - 1
                 : 0;

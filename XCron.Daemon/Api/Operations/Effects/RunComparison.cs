@@ -97,7 +97,7 @@ internal sealed class RunComparison(
     /// </summary>
     private List<long> Used(TaskRecord record, Timetable table, DateOnly first, Period period)
     {
-        var account = new TaskAccount(record);
+        var account = TaskAccount.WithoutFailureLog(record);
         var (startMs, end) = (old.Zone.StartOf(first), period.After(first));
         var usedMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
         var untilMs = Math.Min(old.Zone.StartOf(end) - 1, usedMs);
@@ -147,7 +147,7 @@ internal sealed class RunComparison(
     }
 
     /// <summary>A dismissal names one time, and does not move with the schedule.</summary>
-    private string? OfDismissals() => new TaskAccount(changed).Debts.FirstOrDefault(debt =>
+    private string? OfDismissals() => new RecordAccount(changed).Debts.FirstOrDefault(debt =>
             debt.State == DebtState.Dismissed && debt.ScheduledMs > schedules.NowMs
             && old.ComingAfter(debt.ScheduledMs - 1) == debt.ScheduledMs
             && next.ComingAfter(debt.ScheduledMs - 1) is not 0 and var dueMs && dueMs != debt.ScheduledMs)

@@ -181,7 +181,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         }
 
         var earlier = state.Tasks.Order.EarlierThan(task, sinceMs)?.Task
-            ?? _earlier.Find(step => new TaskAccount(step).FirstUnsettledMs <= times[^1]);
+            ?? _earlier.Find(step => new RecordAccount(step).FirstUnsettledMs <= times[^1]);
         return (earlier ?? open) is not { } cause ? null : new ApiError(
             ApiCode.Conflict,
             $"the chain is in order, and {NameOf(cause)} has "
@@ -274,7 +274,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     {
         List<long> ran =
         [
-            .. new TaskAccount(needer).Rows.Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
+            .. new RecordAccount(needer).Rows.Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
                 .Select(static row => row.ScheduledMs).Distinct().Order(),
         ];
         return ran.Count == 0 ? null : $"{NameOf(needer)} needs this chain, and has already done "

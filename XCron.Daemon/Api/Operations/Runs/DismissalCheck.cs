@@ -22,7 +22,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <summary>Whether the schedule, or a step before the task, has yet to bring a time up to the last one.</summary>
     private bool IsComing => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs)
         || state.Tasks.Order.Up(_task).Skip(1).Any(step => step.IsStillDue(_lastMs)
-            || new TaskAccount(step).Debts.Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs)));
+            || new RecordAccount(step).Debts.Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs)));
 
     /// <summary>Whether the ledger must keep the dismissal of one time until that time arrives.</summary>
     public bool IsAhead(bool skips) => command.ScheduledMs != 0 && IsComing
@@ -86,7 +86,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     {
         var owing = _task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>()
             .Where(task => state.Tasks.Order.OwesDismissed(task) && !task.Skips(_lastMs)
-                && (IsComing || new TaskAccount(task).FirstUnsettledMs <= _lastMs))
+                && (IsComing || new RecordAccount(task).FirstUnsettledMs <= _lastMs))
             .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
         return owing.Count == 0 ? null : "The next step must still do each dismissed run, and others wait for it: "
             + $"{string.Join(", ", owing)}. To start it or to dismiss it there too, repeat the call with followers.";

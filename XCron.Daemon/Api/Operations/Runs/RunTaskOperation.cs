@@ -108,7 +108,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     /// <summary>The error if the step before a task in order is still to do this time, or null.</summary>
     public static ApiError? RefuseEarly(StateAccess state, TaskRecord task, long timeMs) =>
         task.IsInOrder && state.Tasks.Order.Up(task).Skip(1).Any(step => step.NextDueMs == timeMs
-            || step.Runs.FindAt(timeMs) is { HasOwnBody: false } || new TaskAccount(step).Owes(timeMs))
+            || step.Runs.FindAt(timeMs) is { HasOwnBody: false } || new RecordAccount(step).Owes(timeMs))
             ? new ApiError(
                 ApiCode.Conflict,
                 "the task is in order, and an earlier step is not done for this time; its success starts this one. "
@@ -124,13 +124,13 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return null;
         return RepeatedIn(task, request) is { } repeated ? RefuseEarly(state, task, repeated.ScheduledMs)
-            : new TaskAccount(task).Remembers(request.ScheduledMs) ? null
+            : new RecordAccount(task).Remembers(request.ScheduledMs) ? null
             : RefuseEarly(state, task, request.ScheduledMs);
     }
 
     private static RunAccount? RepeatedIn(TaskRecord task, Request request) =>
         RunId.Parse(request.Again) is { } run && run.Task == task.Id
-            ? new TaskAccount(task).FindRun(run.Sequence)
+            ? new RecordAccount(task).Runs.Find(one => one.Sequence == run.Sequence)
             : null;
 
     /// <summary>A follower of successes runs once for each time, however often the step before it does.</summary>
@@ -140,7 +140,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         if (task.Followers.IsEmpty || RepeatedIn(task, request) is not { HasOwnBody: false, ScheduledMs: var timeMs })
             return null;
         var done = task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>()
-            .Where(one => one.Definition.After!.When == AfterWhen.Succeeds && new TaskAccount(one).Remembers(timeMs))
+            .Where(one => one.Definition.After!.When == AfterWhen.Succeeds && new RecordAccount(one).Remembers(timeMs))
             .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
         var command = CommandLines.RepeatDays(
             CommandLines.TargetOf(task.Definition.Name, task.Id.ToString()), timeMs, timeMs,

@@ -169,7 +169,7 @@ internal sealed class BulkChange(
         if (code == ResultCode.Ok && action == BulkAction.Resume)
             _resumes[task.Id] = TaskResume.Make(task, state, settings);
         if (action == BulkAction.Delete && task.IsWatched)
-            _debts[task.Id] = new TaskAccount(task).DebtCount;
+            _debts[task.Id] = new RecordAccount(task).DebtCount;
 
         // The log knows expectations only by name. A task without a name has no followers, so it may go first.
         var name = task.Definition.Name;

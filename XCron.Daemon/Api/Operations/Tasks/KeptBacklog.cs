@@ -28,7 +28,7 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
         var steps = state.Order.OpenUpTo(task);
         long[] owed =
         [
-            .. steps.SelectMany(static step => new TaskAccount(step).Debts)
+            .. steps.SelectMany(static step => new RecordAccount(step).Debts)
                 .Where(static debt => debt.State != DebtState.Dismissed).Select(static debt => debt.ScheduledMs),
         ];
 

@@ -207,9 +207,9 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
             TaskOrder.NextRun => TaskStates.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
             TaskOrder.Name => 1,
             TaskOrder.LastFailure =>
-                task.MayHaveFailed ? -new TaskAccount(task.ToRecord(queue: null)).LastFailureMs : 0,
+                task.MayHaveFailed ? -new RecordAccount(task.ToRecord(queue: null)).LastFailureMs : 0,
             TaskOrder.Slowdown when !task.IsNew && task.Definition.Type == TaskType.Periodic =>
-                -Slowdown.Of(new TaskAccount(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns))
+                -Slowdown.Of(new RecordAccount(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns))
                     ?.Percent ?? 0,
             _ => 0,
         };

@@ -83,7 +83,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         var after = record;
         if (update is not null)
         {
-            update.UsedMs = update.ReplacesDue ? new TaskAccount(record).LastDueMs : 0;
+            update.UsedMs = update.ReplacesDue ? new RecordAccount(record).LastDueMs : 0;
             steps.Add(new TaskCommand { Update = update });
             after = UpdateTaskHandler.Preview(record, update, state.Tasks.Version);
         }

@@ -198,7 +198,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     /// </summary>
     private ApiError? FindUnusedDue(ref TaskDraft task, TaskRecord record, long nowMs)
     {
-        var account = new TaskAccount(record);
+        var account = new RecordAccount(record);
         var afterMs = Math.Max(nowMs, account.PassedDueMs);
         ApiError? error;
         while ((error = validator.CompleteSchedule(ref task, afterMs)) is null

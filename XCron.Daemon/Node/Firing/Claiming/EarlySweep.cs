@@ -78,7 +78,7 @@ internal sealed class EarlySweep(
     }
 
     private static bool NeedsRepair(TaskFrame frame) =>
-        frame.MayHaveFailed && new TaskAccount(frame.ToRecord(queue: null)).NextRepair is not null;
+        frame.MayHaveFailed && TaskAccount.WithoutFailureLog(frame.ToRecord(queue: null)).NextRepair is not null;
 
     private readonly record struct Finished(long ExpireAtMs, TaskId Id, long Revision, long Bytes, ShardId Shard);
 }

@@ -54,7 +54,7 @@ internal sealed class RetryPolicy(Random random)
 
         // A run of the future was sent by a clock that was ahead.
         return nextMs != 0
-            && new TaskAccount(record).Rows.Exists(one => one.ScheduledMs >= nextMs && one.ScheduledMs <= nowMs);
+            && new RecordAccount(record).Rows.Exists(one => one.ScheduledMs >= nextMs && one.ScheduledMs <= nowMs);
     }
 
     private double Chance()
