@@ -54,6 +54,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public Order Order => new(this);
 
+    public ManualRunCheck ManualRuns => throw new NotSupportedException("Repairs need the real state, as in JobWorld.");
+
     public CalendarTable Calendars { get; } = new();
 
     public long TaskBytes => _tasks.Bytes;

@@ -278,6 +278,21 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
+    public async Task A_dry_run_knows_the_limit_of_open_runs([Values("false", "true")] string isDryRun)
+    {
+        Answer(HttpStatusCode.BadGateway);
+        await _world.CreateAsync("job", Every10, $"{Retry}, \"done_within\": 5");
+        await _world.PassAsync(174);
+        for (var seconds = 10; seconds <= 160; seconds += 10)
+            await OnTimeAsync("retryRun", "job", seconds);
+
+        var answer = await _world.PostAsync(
+            "retryRun", $$"""{"name": "job", "scheduled_time": "{{At(170)}}", "dry_run": {{isDryRun}} }""");
+
+        Assert.That(answer.Message, Does.Contain("16 runs in progress"));
+    }
+
+    [Test]
     public async Task A_step_repairs_its_oldest_time_although_its_waiting_runs_fill_the_open_runs()
     {
         _world.Respond = static call => Task.FromResult<HttpStatusCode?>(

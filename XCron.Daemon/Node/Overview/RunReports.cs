@@ -149,11 +149,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     {
         var (repair, look) = (Repair.For(time), $"xcron get {target}");
         var isRepairable = repair is Repair.Retry or Repair.MakeUp;
-        var isStopped = task.Backfill?.StoppedRun?.ScheduledMs == time.ScheduledMs;
         return cause switch
         {
-            _ when isRepairable && !isStopped && Backfills.HasYetToDo(task, time.ScheduledMs, tasks) =>
-                (NextActions.Inspect, look),
+            _ when isRepairable && tasks.ManualRuns.IsLeftToBackfill(task, time) => (NextActions.Inspect, look),
             DebtCause.Paused when !task.IsPausedOnPurpose && task.Definition.Type == TaskType.Periodic =>
                 (NextActions.Resume, CommandLines.ResumeRestored),
             DebtCause.Paused => (NextActions.Resume, $"xcron resume {target}"),

@@ -67,6 +67,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public Order Order => _tables.Order;
 
+    public ManualRunCheck ManualRuns => _tables.ManualRuns;
+
     public TaskIndex Unlinked => _tables.Unlinked;
 
     public long SweptDueMs => _tables.SweptDueMs;

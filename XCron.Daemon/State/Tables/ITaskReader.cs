@@ -61,6 +61,9 @@ internal interface ITaskReader : ITaskLookup
     /// <summary>It sees all tasks, also for a key with a prefix.</summary>
     Order Order { get; }
 
+    /// <inheritdoc cref="Order"/>
+    ManualRunCheck ManualRuns { get; }
+
     TargetWaits TargetWaits { get; }
 
     /// <summary>The memory of all tasks, including the space that they will need when they run.</summary>

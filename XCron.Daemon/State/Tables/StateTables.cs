@@ -68,6 +68,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public Order Order => field ??= new Order(this, _openSteps);
 
+    public ManualRunCheck ManualRuns => field ??= new ManualRunCheck(this);
+
     public TaskIndex Unlinked { get; } = TaskIndex.ByPredecessor();
 
     public StateObservers Observers => observers;

@@ -2,6 +2,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -14,13 +15,13 @@ internal sealed class RepairCommands(StateAccess state, bool unlessSettled)
     private bool IsGuarded => unlessSettled && state.Tasks.Version.Has(Rule.StoredDismissals);
 
     /// <summary>Before 0.5, a forgotten run is made up for, which gives it the id of its time again.</summary>
-    public byte[] Retry(TaskAccount account, long sequence, int attempt) =>
+    public RepairCommand Retry(TaskAccount account, long sequence, int attempt) =>
         !state.Tasks.Version.Has(Rule.ListedRunsCanBeRetried)
         && account.OfRun(sequence) is { Standing: not Standing.Succeeded, Latest: { IsOnlyListed: true } run }
         && (run.Sequence, run.ScheduledMs) == (sequence, sequence) && sequence <= state.NowMs
         && (attempt == 0 || attempt == run.Ended!.Attempt)
             ? MakeUp(account, sequence)
-            : TaskCommands.EncodeRetry(new()
+            : CommandOf(account, new RetryRun
             {
                 TaskId = account.Task.Id.Value,
                 RunSequence = sequence,
@@ -29,11 +30,11 @@ internal sealed class RepairCommands(StateAccess state, bool unlessSettled)
                 UnlessSettled = IsGuarded,
             });
 
-    public byte[] MakeUp(TaskAccount account, long timeMs) =>
-        Encode(account, new() { ScheduledMs = timeMs, HadOwnBody = account.At(timeMs).HasOwnBody });
+    public RepairCommand MakeUp(TaskAccount account, long timeMs) =>
+        CommandOf(account, new RunTask { ScheduledMs = timeMs, HadOwnBody = account.At(timeMs).HasOwnBody });
 
     /// <summary>A repetition has a new id.</summary>
-    public byte[] Repeat(TaskAccount account, FinishedRun run)
+    public RepairCommand Repeat(TaskAccount account, FinishedRun run)
     {
         // The task was read before the log of failures, which is then at least as new.
         var task = account.Task;
@@ -41,13 +42,20 @@ internal sealed class RepairCommands(StateAccess state, bool unlessSettled)
         if (run.ScheduledMs <= state.NowMs
             && state.Tasks.Failures.IsUnrepeated(task.Id.Value, run.ScheduledMs, run.Sequence))
             (command.ScheduledMs, command.UnrepeatedAt) = (run.ScheduledMs, task.RunCount + task.MissedCount);
-        return Encode(account, command);
+        return CommandOf(account, command);
     }
 
-    private byte[] Encode(TaskAccount account, RunTask command)
+    private RepairCommand CommandOf(TaskAccount account, RunTask command)
     {
         (command.TaskId, command.NowMs) = (account.Task.Id.Value, Math.Max(state.NowMs, command.ScheduledMs));
         (command.Waits, command.UnlessSettled) = (true, IsGuarded);
-        return TaskCommands.EncodeRun(command);
+        return new(TaskCommands.EncodeRun(command), opening => state.Tasks.ManualRuns.Of(account, command, opening));
     }
+
+    private RepairCommand CommandOf(TaskAccount account, RetryRun command) =>
+        new(TaskCommands.EncodeRetry(command), opening => state.Tasks.ManualRuns.Of(account, command, opening));
 }
+
+/// <param name="Bytes">For the log.</param>
+/// <param name="Judge">Says what the log would do with it, if so many other runs of its task were opened first.</param>
+internal sealed record RepairCommand(byte[] Bytes, Func<int, SendVerdict> Judge);

@@ -24,21 +24,28 @@ internal sealed class RetryAll(StateAccess state, MemoryBudget budget, TaskAccou
         var times = UnsettledRuns.UnsettledOf(state, account).Where(timeMs => timeMs >= fromMs).Order()
             .Select(account.At).Where(IsWanted).ToLookup(IsInDoubt);
         var wanted = new Queue<TimeAccount>(times[false]);
-        var (started, room) = (0, OpenRuns.Most - task.Runs.Count);
-        while (wanted.TryPeek(out var time) && (time.Latest is { IsOpen: true } || room-- > 0
-            || OrderRules.HasSpareRoom(task, time.ScheduledMs, state.Tasks.Version)))
+        var (started, opened) = (0, 0);
+        while (wanted.TryPeek(out var time))
         {
+            var command = CommandOf(time);
+            var verdict = command.Judge(opened);
+            if (verdict is SendVerdict.Refused { Code: ResultCode.TooManyRuns })
+                break;
+
             // The memory that is counted for a task includes only its first open run.
-            var error =
-                task.Runs.Count + started > 0 && time.Latest is not { IsOpen: true } ? budget.RefuseGrowth(0) : null;
-            var outcome = isDryRun || error is not null ? null : await state.Replica.ProposeAsync(CommandOf(time));
+            var opens = time.Latest is not { IsOpen: true };
+            var error = opens && task.Runs.Count + started > 0 ? budget.RefuseGrowth(0) : null;
+            if (isDryRun && verdict is SendVerdict.Refused { Code: not ResultCode.Settled and var code })
+                error ??= state.ErrorOf(code, new TaskKey(task.Id, null));
+            var outcome = isDryRun || error is not null ? null : await state.Replica.ProposeAsync(command.Bytes);
             if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.TooManyRuns })
                 break;
             if (outcome is not (null or ProposeOutcome.Applied { Result.Code: ResultCode.Settled }))
                 error = state.ErrorOf(outcome, new TaskKey(task.Id, null));
             if (error is not null)
                 return started == 0 || isDryRun ? error : After(error, started);
-            started += HasStarted(outcome) ? 1 : 0;
+            var hasStarted = isDryRun ? verdict is not (SendVerdict.Known or SendVerdict.Refused) : HasStarted(outcome);
+            (started, opened) = (started + (hasStarted ? 1 : 0), opened + (opens ? 1 : 0));
             wanted.Dequeue();
         }
 
@@ -53,9 +60,9 @@ internal sealed class RetryAll(StateAccess state, MemoryBudget budget, TaskAccou
         };
     }
 
-    private static bool HasStarted(ProposeOutcome? outcome) => outcome is null
-        || (outcome is ProposeOutcome.Applied { Result: { Code: ResultCode.Ok } result }
-            && !ChangeResult.Decode(result.Data.Span).Existing);
+    private static bool HasStarted(ProposeOutcome? outcome) =>
+        outcome is ProposeOutcome.Applied { Result: { Code: ResultCode.Ok } result }
+        && !ChangeResult.Decode(result.Data.Span).Existing;
 
     private static ApiError After(ApiError error, int started) => error.AfterEarlierWrites() with
     {
@@ -67,13 +74,12 @@ internal sealed class RetryAll(StateAccess state, MemoryBudget budget, TaskAccou
         ? open is { State: RunState.AwaitingRetry, IsHeld: false }
             && OrderRules.CanHasten(account.Task, open, state.Tasks.Version)
         : Repair.For(time) is Repair.Retry or Repair.MakeUp
-            && (account.Task.Backfill?.StoppedRun?.ScheduledMs == time.ScheduledMs
-                || !Backfills.HasYetToDo(account.Task, time.ScheduledMs, state.Tasks));
+            && !state.Tasks.ManualRuns.IsLeftToBackfill(account.Task, time);
 
     private bool IsInDoubt(TimeAccount time) =>
         time.Latest is not { IsOpen: true } && Repair.IsInDoubt(account.Task, time, keepsId: true);
 
-    private byte[] CommandOf(TimeAccount time) => time.Latest is { } run
+    private RepairCommand CommandOf(TimeAccount time) => time.Latest is { } run
         ? _commands.Retry(account, run.Sequence, run.Attempt)
         : _commands.MakeUp(account, time.ScheduledMs);
 }

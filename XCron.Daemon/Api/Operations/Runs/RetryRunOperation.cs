@@ -116,24 +116,23 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
                 commands.Retry(account, run.Sequence, run.Attempt),
             _ => null,
         };
+        var verdict = command?.Judge(0);
+        if (verdict is SendVerdict.Refused refused)
+            return state.ErrorOf(refused.Code, request.Key)!;
+
+        // The memory that is counted for a task includes only its first open run.
+        if (verdict is SendVerdict.Reopen or SendVerdict.Open && !task.Runs.IsEmpty
+            && budget.RefuseGrowth(0) is { } noMemory)
+            return noMemory;
+
         var result = new ChangeResult(task.Id, time.Latest?.Sequence ?? 0)
         {
             Running = repair is Repair.Wait,
-            Existing = command is null,
+            Existing = verdict is null or SendVerdict.Known,
         };
-
-        if (command is not null && repair is not Repair.Wait
-            && task.Backfill?.StoppedRun?.ScheduledMs != time.ScheduledMs
-            && Backfills.HasYetToDo(task, time.ScheduledMs, state.Tasks))
-            return state.ErrorOf(ResultCode.InBackfill, request.Key)!;
-
-        // The memory that is counted for a task includes only its first open run.
-        if (command is not null && repair is not Repair.Wait && !task.Runs.IsEmpty
-            && budget.RefuseGrowth(0) is { } noMemory)
-            return noMemory;
         if (command is not null && !request.IsDryRun)
         {
-            var outcome = await state.Replica.ProposeAsync(command);
+            var outcome = await state.Replica.ProposeAsync(command.Bytes);
             if (state.ErrorOf(outcome, request.Key) is { } error)
                 return error;
             result = ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span);

@@ -105,27 +105,23 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         IEnumerable<TaskRun> runs, RunFilter filter, Tally tally)
     {
         var commands = new RepairCommands(state, unlessSettled: filter.Runs is null);
-        var (account, room) = (default(TaskAccount), 0);
+        var (account, opening) = (default(TaskAccount), 0);
         foreach (var run in runs)
         {
             if (run.Task != account?.Task.Id)
-            {
-                account = AccountOf(run.Task);
-                room = OpenRuns.Most - (account?.Task.Runs.Count ?? 0);
-            }
+                (account, opening) = (AccountOf(run.Task), 0);
 
             // A run that waits is judged again only when it has room.
-            var hasRoom = room > 0 || (account is not null && run.Ended is { } ended
-                && OrderRules.HasSpareRoom(account.Task, ended.ScheduledMs, state.Tasks.Version));
+            var hasRoom = account is null || state.Tasks.ManualRuns.HasRoom(account.Task, run.ScheduledMs, opening);
             if ((hasRoom || !tally.HasWaited) && !IsWanted(account, run, filter, tally))
                 continue;
-            room--;
+            opening++;
             if (!hasRoom)
                 tally.Wait(run);
             else if (filter.KeepsIds)
-                yield return (run, commands.Retry(account!, run.Ended!.Sequence, run.Ended.Attempt));
+                yield return (run, commands.Retry(account!, run.Ended!.Sequence, run.Ended.Attempt).Bytes);
             else
-                yield return (run, commands.Repeat(account!, run.Ended!));
+                yield return (run, commands.Repeat(account!, run.Ended!).Bytes);
         }
     }
 

@@ -44,6 +44,8 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>Whoever shows a hold asks whether the key sees its task.</summary>
     public Order Order => all.Order;
 
+    public ManualRunCheck ManualRuns => all.ManualRuns;
+
     /// <summary>For questions about the runs of a task that the key sees.</summary>
     public FailureLog Failures => all.Failures;
 

@@ -1,0 +1,32 @@
+using Google.Protobuf;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>What a command that sends a time by hand would do. <see cref="ManualRunCheck"/> decides it.</summary>
+internal abstract record SendVerdict
+{
+    private SendVerdict()
+    {
+    }
+
+    /// <param name="Code">A <see cref="ResultCode"/>.</param>
+    public sealed record Refused(long Code) : SendVerdict;
+
+    /// <summary>Nothing changes, because the time has this run already.</summary>
+    public sealed record Known(RunAccount Run) : SendVerdict;
+
+    /// <summary>An open run in order gets its next attempt now.</summary>
+    public sealed record Hasten(OpenRun Run) : SendVerdict;
+
+    /// <summary>A failed or cancelled run is opened again, with its id.</summary>
+    public sealed record Reopen(FinishedRun Run) : SendVerdict;
+
+    /// <summary>The time gets a new run.</summary>
+    /// <param name="ScheduledMs">The time.</param>
+    /// <param name="AfterRun">The run of the predecessor that it follows, or empty.</param>
+    /// <param name="Body">Empty for the body of the task.</param>
+    /// <param name="Owner">Who may send it at once. None if it waits for its turn.</param>
+    public sealed record Open(long ScheduledMs, string AfterRun, ByteString Body, OwnerSession Owner) : SendVerdict;
+}
