@@ -23,7 +23,7 @@ namespace XCron.Daemon.State.Tables;
 internal sealed class Backfills(StateTables tables)
 {
     // Handlers hold records while they work, so other records change only after the command.
-    private readonly Queue<Action> _later = new();
+    private readonly Queue<StepEvent> _events = new();
 
     /// <summary>The task that has the backfill of which this one is a step, or null.</summary>
     public static TaskRecord? FirstOf(TaskRecord task, ITaskLookup state) =>
@@ -39,8 +39,17 @@ internal sealed class Backfills(StateTables tables)
     /// <summary>Call this when a command has been applied.</summary>
     public void MoveOn()
     {
-        while (_later.TryDequeue(out var change))
-            change();
+        while (_events.TryDequeue(out var happened))
+        {
+            if (FindFirst(happened.Step) is not { } first)
+                continue;
+            if (happened is StepPaused paused)
+                Stop(first, paused.Cause);
+            else if (happened is TimeDismissed dismissed)
+                GoOnAfter(first, dismissed);
+            else if (happened is RunEnded ended)
+                GoOnAfter(first, ended);
+        }
     }
 
     public void Start(TaskRecord first, Backfill backfill, long nowMs)
@@ -80,26 +89,13 @@ internal sealed class Backfills(StateTables tables)
     }
 
     /// <summary>A step was paused, whether or not it was paused before.</summary>
-    public void Paused(TaskId task, string cause) => _later.Enqueue(() =>
-    {
-        if (FindFirst(task) is not { } first)
-            return;
-        Change(BackfillRules.Stop(first, cause));
-        if (tables.Find(TurnOf(first.Backfill!.Active!)) is { } step)
-            Change(BackfillRules.Withdraw(step));
-    });
+    public void Paused(TaskId task, string cause) => _events.Enqueue(new StepPaused(task, cause));
 
     /// <param name="task">A step.</param>
     /// <param name="timeDoneMs">The time whose later steps are to run although it is dismissed, or 0.</param>
     /// <param name="nowMs">The time of the dismissal.</param>
-    public void Dismissed(TaskId task, long timeDoneMs, long nowMs) => _later.Enqueue(() =>
-    {
-        if (FindFirst(task) is not { Backfill.Active: { } backfill } first)
-            return;
-        if (TurnOf(backfill) == task && backfill.Times[0] == timeDoneMs)
-            PassTurn(first.Id, leavesOutLaterSteps: false, nowMs);
-        Advance(first.Id, nowMs);
-    });
+    public void Dismissed(TaskId task, long timeDoneMs, long nowMs) =>
+        _events.Enqueue(new TimeDismissed(task, timeDoneMs, nowMs));
 
     /// <summary>Follows the change of a step.</summary>
     public void StepChanged(TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended)
@@ -109,16 +105,32 @@ internal sealed class Backfills(StateTables tables)
         foreach (var run in ended)
         {
             if (run is { Sequence: not 0, HasOwnBody: false })
-                _later.Enqueue(() => RunEnded(after.Id, run));
+                _events.Enqueue(new RunEnded(after.Id, run));
         }
     }
 
     private static TaskId TurnOf(Backfill backfill) => new(backfill.Steps[backfill.Step].TaskId);
 
-    /// <summary>The history may have no room for the run, so its end is taken from here.</summary>
-    private void RunEnded(TaskId task, FinishedRun run)
+    private void Stop(TaskRecord first, string cause)
     {
-        if (FindFirst(task) is not { Backfill.Active: { } backfill } first || TurnOf(backfill) != task
+        Change(BackfillRules.Stop(first, cause));
+        if (tables.Find(TurnOf(first.Backfill!.Active!)) is { } step)
+            Change(BackfillRules.Withdraw(step));
+    }
+
+    private void GoOnAfter(TaskRecord first, TimeDismissed dismissed)
+    {
+        var backfill = first.Backfill!.Active!;
+        if (TurnOf(backfill) == dismissed.Step && backfill.Times[0] == dismissed.TimeDoneMs)
+            PassTurn(first.Id, leavesOutLaterSteps: false, dismissed.NowMs);
+        Advance(first.Id, dismissed.NowMs);
+    }
+
+    /// <summary>The history may have no room for the run, so its end is taken from here.</summary>
+    private void GoOnAfter(TaskRecord first, RunEnded ended)
+    {
+        var (backfill, task, run) = (first.Backfill!.Active!, ended.Step, ended.Run);
+        if (TurnOf(backfill) != task
             || (backfill.FirstSequence == 0
                 ? run.ScheduledMs != backfill.Times[0]
                 : run.Sequence != BackfillRules.SequenceOf(backfill)))
@@ -236,4 +248,12 @@ internal sealed class Backfills(StateTables tables)
         var before = tables.Find(after.Id)!;
         tables.Change(before, after with { Revision = before.Revision + 1 });
     }
+
+    private abstract record StepEvent(TaskId Step);
+
+    private sealed record StepPaused(TaskId Step, string Cause) : StepEvent(Step);
+
+    private sealed record TimeDismissed(TaskId Step, long TimeDoneMs, long NowMs) : StepEvent(Step);
+
+    private sealed record RunEnded(TaskId Step, FinishedRun Run) : StepEvent(Step);
 }

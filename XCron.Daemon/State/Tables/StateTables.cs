@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -141,43 +140,29 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         TellRedefined(null, record);
     }
 
+    /// <summary>Stores what a rule has made of a task. This is the one place where a run ends.</summary>
     /// <returns>The record as it is stored.</returns>
-    public TaskRecord Change(TaskRecord before, TaskRecord after)
+    public TaskRecord Change(TaskRecord before, TaskRecord changed)
     {
-        if (Version.Has(Rule.OpenFailures))
-            after = FailureRules.Carry(before, after);
-        if (after is { Pause: not null, Phase: not TaskPhase.Paused })
-            after = after with { Pause = null };
-        if (Version.Has(Rule.StoredDismissals))
-            after = MarkRules.Carry(before, KeepSettled(before, after));
-        after = BackfillRules.Carry(before, OrderRules.Carry(before, after));
-        var (owed, corrected) = (after.Ledger, after.JustCorrected);
-        after = DebtRules.Carry(after, Version);
-        var ended = after.JustEnded.AsSpan();
-        if (!ended.IsEmpty)
-        {
-            var untilMs = Math.Max(after.ForgottenMs, Version.Has(Rule.ExactForgetting) ? after.JustForgottenMs : 0);
-            after = after with { JustEnded = [], JustCorrected = null, JustForgottenMs = 0, ForgottenMs = untilMs };
-        }
+        var change = RecordChange.Of(before, changed, Version, Failures);
+        var (after, ended) = (change.After, change.Ended);
 
         Tasks.Put(after);
-        Counters.CountChanged(before, after, ended, Version);
+        Counters.CountChanged(before, after, ended.AsSpan(), Version);
         if (Queues.CountChanged(before, after))
             observers.QueueChanged();
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
+
         if (!ended.IsEmpty)
-            TellEnded(before, after, ended, owed, corrected);
-        if (OrderRules.FindFailure(before, after) is { } failure)
-            Incidents.KeepsFailing(after, failure, before.ScheduledFailure is not null, Version);
-        else if (before.HasAnyFailure && (ended.IsEmpty || ended[0].IsDismissed || after.OwnBodies is not null)
-            && Version.Has(Rule.IncidentsFollowTasks))
-            Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
+            TellEnded(before, change);
+        TellFailure(before, change);
         TellDebts(before, after);
         TellFailedAttempts(before, after);
         Index(before, after);
         if (after.Backfill is { FirstTask.Value: not 0 })
-            Backfills.StepChanged(before, after, ended);
+            Backfills.StepChanged(before, after, ended.AsSpan());
         observers.TaskChanged(after.Id, after);
+
         Chains.PassOn();
         Holds.TaskChanged(before, after);
         return after;
@@ -258,18 +243,15 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>
     /// One change can end several runs, because a new due time ends all runs that are waiting for retries.
     /// </summary>
-    private void TellEnded(
-        TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, Ledger? owed, FinishedRun? corrected)
+    private void TellEnded(TaskRecord before, RecordChange change)
     {
-        // 0.3 passes on only the runs that the history has room for.
-        if (!Version.Has(Rule.EveryEndIsPassedOn))
-            ended = ended[Math.Max(0, ended.Length - after.Definition.KeptRuns)..];
+        var (after, ended, owed, corrected) = change;
         var hadFailed = corrected is { IsFailure: true };
         if (hadFailed)
             Failures.Forget(after.Id, corrected!.Sequence);
         if (corrected is not null)
             observers.EndWithdrawn(after.Id, corrected.Sequence);
-        foreach (var run in ended)
+        foreach (var run in FormerRules.PassedOn(ended.AsSpan(), after, Version))
         {
             Incidents.RunEnded(after, run, !run.HasOwnBody && before.ScheduledFailure is not null, Version);
             Failures.RunEnded(before, run, Version);
@@ -283,15 +265,15 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         }
     }
 
-    /// <summary>Only the ledger shows what 0.4 has dismissed. When a watch ends, the runs take that over.</summary>
-    private TaskRecord KeepSettled(TaskRecord before, TaskRecord after)
+    /// <summary>A task can also begin or cease to fail while none of its runs ends.</summary>
+    private void TellFailure(TaskRecord before, RecordChange change)
     {
-        if (before.Ledger is not { Terms.OnlyLatest: false } || after.IsWatched)
-            return after;
-
-        var account = new TaskAccount(before, Failures);
-        return account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null })
-            .ToList().Aggregate(after, (task, timeMs) => Dismiss(task, timeMs, timeMs));
+        var (after, ended) = (change.After, change.Ended);
+        if (OrderRules.FindFailure(before, after) is { } failure)
+            Incidents.KeepsFailing(after, failure, before.ScheduledFailure is not null, Version);
+        else if (before.HasAnyFailure && (ended.IsEmpty || ended[0].IsDismissed || after.OwnBodies is not null)
+            && Version.Has(Rule.IncidentsFollowTasks))
+            Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
     }
 
     /// <summary>

@@ -1,13 +1,11 @@
 using Google.Protobuf;
 using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api.Operations.Backup;
+namespace XCron.Daemon.State.Rules;
 
 /// <summary>
 /// Gives a restored task what the task that it replaces has done. The times of that task leave the schedule, its runs

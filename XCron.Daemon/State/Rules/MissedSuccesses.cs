@@ -1,11 +1,10 @@
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api.Operations.Backup;
+namespace XCron.Daemon.State.Rules;
 
 /// <summary>
 /// A restored follower owes the times that its predecessor has settled since the backup. Nothing sends them by itself,
