@@ -84,6 +84,7 @@ const isAdmitted = () => signIn().then(() => true, failure => failure instanceof
 
 document.documentElement.lang = language;
 addEventListener('keydown', followKey);
+person.renew = () => import('./parts/sign-in.js').then(part => part.renew());
 if (/[?&]state=xcron/.test(location.search)) await (await import('./parts/sign-in.js')).finish();
 routeOf(ownPath())?.load(); // while the key is checked
 if (await isAdmitted()) {

@@ -57,11 +57,11 @@ addEventListener('storage', event => {
 /** What the key may do; a page shows nothing that it may not. `names`: the prefix that it is limited to, or empty. */
 export const may = { operate: false, write: false, admin: false, changeCalendars: false, names: '' };
 
-/** The name in the token, or empty for a key. `renew` signs in again without leaving the page. */
-export const person = {
-  name: '',
-  renew: () => import('../parts/sign-in.js').then(part => part.renew()),
-};
+/**
+ * The name in the token, or empty for a key. `renew` signs in again without leaving the page. app.js sets it.
+ * @type {{ name: string, renew: () => Promise<unknown> }}
+ */
+export const person = { name: '', renew: () => Promise.reject(new Error('Nothing can sign in again.')) };
 
 /** Asks for the role. @throws {ApiError} Without a fitting key. */
 export async function signIn() {
