@@ -1,5 +1,4 @@
 using XCron.Daemon.Cli;
-using XCron.Daemon.Tests.Cli.Files;
 
 namespace XCron.Daemon.Tests.Cli;
 

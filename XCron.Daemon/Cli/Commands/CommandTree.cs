@@ -1,5 +1,7 @@
 using System.CommandLine;
-using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Cli.Apply;
+using XCron.Daemon.Cli.Backups;
+using XCron.Daemon.Cli.Calendars;
 
 namespace XCron.Daemon.Cli.Commands;
 

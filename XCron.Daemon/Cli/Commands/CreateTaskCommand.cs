@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Cli.Apply;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Cli.Apply;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli.Commands;

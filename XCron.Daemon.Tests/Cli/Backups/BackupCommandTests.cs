@@ -1,0 +1,182 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using XCron.Daemon.Cli;
+using XCron.Daemon.Tests.EndToEnd;
+
+namespace XCron.Daemon.Tests.Cli.Backups;
+
+[Category("EndToEnd")]
+internal sealed class BackupCommandTests : SharedNode
+{
+    private const string Lines = "HTTP/1.1 200 OK\r\nContent-Type: application/x-ndjson\r\n";
+    private const string First = "{\"format\":\"xcron-backup\",\"version\":1}\n";
+    private const string OneTask = "{\"task\":{}}\n";
+    private const string Last = "{\"end\":true,\"tasks\":1}\n";
+    private const string Good = First + OneTask + Last;
+
+    [OneTimeSetUp]
+    public async Task FillAsync()
+    {
+        await CallAsync("setQueue", """{"name": "pay", "max_concurrent": 2}""");
+        foreach (var name in (string[])["a", "b"])
+        {
+            await CallAsync("createTask", $$$"""
+                {"type": 1, "name": "{{{name}}}", "format": "@yearly", "queue": "pay", "paused": true,
+                 "callback": {"url": "{{{Node.HttpAddress}}}/"}}
+                """);
+        }
+    }
+
+    [TestCase("x.jsonl")]
+    [TestCase("x.jsonl.gz")]
+    public async Task A_backup_brings_back_what_was_deleted(string name)
+    {
+        var path = Save(name, "an older file");
+        var saved = await SucceedAsync(Shell, "backup", path);
+        await CallAsync("deleteTask", """{"name": "a"}""");
+
+        var unasked = await Shell.RunAsync("restore", path);
+        var dry = await SucceedAsync(Shell, "restore", path, "--dry-run", "--yes", "--json");
+        var restored = await SucceedAsync(Shell with { Width = 80, Input = "y\n" }, "restore", path);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(saved.Output, Does.Contain("2 tasks").And.Contain("1 queue"));
+            Assert.That(Directory.GetFiles(Folder), Is.EqualTo([path]));
+            if (!OperatingSystem.IsWindows())
+                Assert.That(File.GetUnixFileMode(path), Is.EqualTo(UnixFileMode.UserRead | UnixFileMode.UserWrite));
+            Assert.That(unasked.Exit, Is.EqualTo(ExitCode.Usage));
+            Assert.That(dry.Json.GetProperty("created").GetInt32(), Is.EqualTo(1));
+            Assert.That(restored.Output, Does.Contain("To create: 1 task.\nAlready there: 1 task, 1 queue.\nRestored"));
+            Assert.That((await CallAsync("queryTask?name=a")).GetProperty("queue").GetString(), Is.EqualTo("pay"));
+        }
+    }
+
+    [Test]
+    public async Task A_task_that_was_edited_since_stops_a_restore_unless_it_may_be_skipped()
+    {
+        var path = Path.Combine(Folder, "x.jsonl");
+        await SucceedAsync(Shell, "backup", path);
+        await CallAsync("deleteTask", """{"name": "a"}""");
+        await CallAsync("updateTask", """{"name": "b", "title": "edited"}""");
+
+        var refused = await Shell.RunAsync("restore", path, "--yes");
+        var skipped = await SucceedAsync(Shell, "restore", path, "--yes", "--skip-conflicts", "--json");
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(refused.Exit, Is.EqualTo(ExitCode.Failed));
+            Assert.That(skipped.Json.GetProperty("created").GetInt32(), Is.EqualTo(1));
+            Assert.That(skipped.Json.GetProperty("dry_run").GetBoolean(), Is.False);
+            Assert.That((await CallAsync("queryTask?name=b")).GetProperty("title").GetString(), Is.EqualTo("edited"));
+        }
+    }
+
+    [TestCase("", "cut off")]
+    [TestCase("{\"task\":oops}\n", ":4: ")]
+    public async Task Restore_writes_nothing_of_a_file_that_is_bad_at_its_end(string end, string error)
+    {
+        var path = Save("x.jsonl", First + """
+            {"queue":{"name":"early"}}
+            {"queue":{"name":"earlier"}}
+
+            """ + end);
+
+        var outcome = await Shell.RunAsync("restore", path, "--yes", "--skip-conflicts");
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(outcome.Exit, Is.EqualTo(ExitCode.Usage));
+            Assert.That(outcome.Errors, Does.Contain(error).And.Contain("Nothing was written."));
+            Assert.That((await CallAsync("listQueues")).ToString(), Does.Not.Contain("early"));
+        }
+    }
+
+    [TestCase($"{Lines}\r\n", "does not begin like a backup")]
+    [TestCase($"{Lines}\r\n{OneTask}", "does not begin like a backup")]
+    [TestCase($"{Lines}\r\n{First}{OneTask}", "its last line is missing")]
+    [TestCase($"{Lines}\r\n{First}{OneTask}{{\"end\":true,\"ta", "cut off in line 3")]
+    [TestCase($"{Lines}\r\n{First}{{\"task\":?}}\n{Last}", "damaged in line 2")]
+    [TestCase($"{Lines}\r\n{First}{Last}", "counts 1 lines, but there are 0")]
+    [TestCase($"{Lines}\r\n{Good}{OneTask}", "goes on after its last line")]
+    [TestCase($"{Lines}Content-Length: 9999\r\n\r\n{Good}", "broke off")]
+    [TestCase($"{Lines}\r\n{First}{{\"end\":true,\"tasks\":0}}\n", "The cluster has no tasks")]
+    [TestCase("HTTP/1.1 200 OK\r\nContent-Type: text/html\r\n\r\n<p>Sign in", "not from xcron")]
+    [TestCase(
+        "HTTP/1.1 429 Busy\r\nContent-Type: application/json\r\n\r\n"
+        + "{\"uuid\":\"11111111-1111-1111-1111-111111111111\",\"code\":1051,\"message\":\"busy\"}",
+        "busy (code 1051)")]
+    public async Task A_bad_response_leaves_the_good_file(string response, string error)
+    {
+        var path = Save("x.jsonl", Good);
+        using var listener = Listen(out var shell);
+        using var command = shell.Start("backup", path);
+
+        (await RespondAsync(listener, response)).Dispose();
+
+        var outcome = await command.EndAsync();
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(outcome.Exit, Is.Not.Zero);
+            Assert.That(outcome.Errors, Does.Contain(error));
+            AssertUntouched(path);
+        }
+    }
+
+    [Test]
+    public async Task Ctrl_C_leaves_the_good_file()
+    {
+        var path = Save("x.jsonl", Good);
+        using var listener = Listen(out var shell);
+        using var command = (shell with { Width = 80 }).Start("backup", path);
+        using var connection = await RespondAsync(listener, $"{Lines}\r\n{First}");
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(command.Errors.Contains("Saving", StringComparison.Ordinal)), () => command.Errors);
+
+        var outcome = await command.InterruptAsync();
+
+        Assert.That(outcome.Exit, Is.EqualTo(ExitCode.Interrupted));
+        AssertUntouched(path);
+    }
+
+    [Test]
+    [Platform(Exclude = "Win")]
+    public async Task A_link_stays_a_link_and_a_dry_run_saves_nothing()
+    {
+        var path = Save("x.jsonl", Good);
+        await SucceedAsync(Shell, "backup", path, "--dry-run");
+        AssertUntouched(path);
+        var link = File.CreateSymbolicLink(Path.Combine(Folder, "latest"), "x.jsonl").FullName;
+
+        await SucceedAsync(Shell, "backup", link);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(new FileInfo(link).LinkTarget, Is.EqualTo("x.jsonl"));
+            Assert.That(await File.ReadAllTextAsync(path), Does.Contain("@yearly"));
+        }
+    }
+
+    private static TcpListener Listen(out FakeShell shell)
+    {
+        var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        shell = new FakeShell($"http://{listener.LocalEndpoint}");
+        return listener;
+    }
+
+    private static async Task<TcpClient> RespondAsync(TcpListener listener, string response)
+    {
+        using var limit = new CancellationTokenSource(Eventually.Limit);
+        var connection = await listener.AcceptTcpClientAsync(limit.Token);
+        using var request = new StreamReader(connection.GetStream(), leaveOpen: true);
+        while (await request.ReadLineAsync(limit.Token) is { Length: > 0 })
+            continue;
+        await connection.GetStream().WriteAsync(Encoding.UTF8.GetBytes(response), limit.Token);
+        return connection;
+    }
+
+    private void AssertUntouched(string path) => Assert.That(
+        Directory.GetFiles(Folder).Select(file => (file, File.ReadAllText(file))), Is.EqualTo([(path, Good)]));
+}

@@ -1,0 +1,54 @@
+using System.Text.Json;
+using XCron.Daemon.Tests.EndToEnd;
+
+namespace XCron.Daemon.Tests.Cli;
+
+/// <summary>One real node for all tests of a class, and a folder for the files of each test.</summary>
+internal abstract class SharedNode
+{
+    private DirectoryInfo _folder = null!;
+
+    protected DaemonGroup Daemons { get; private set; } = null!;
+
+    protected DaemonProcess Node => Daemons[0];
+
+    protected FakeShell Shell => new(Node.HttpAddress);
+
+    protected string Folder => _folder.FullName;
+
+    [OneTimeSetUp]
+    public Task StartAsync() => (Daemons = new DaemonGroup()).StartOneAsync();
+
+    [OneTimeTearDown]
+    public async Task StopAsync() => await Daemons.DisposeAsync();
+
+    [SetUp]
+    public void CreateFolder() => _folder = Directory.CreateTempSubdirectory("xcron-files-");
+
+    [TearDown]
+    public void DeleteFolder() => _folder.Delete(recursive: true);
+
+    /// <summary>Returns the output of a command that must succeed.</summary>
+    protected static async Task<CommandOutcome> SucceedAsync(FakeShell shell, params string[] arguments)
+    {
+        var outcome = await shell.RunAsync(arguments);
+        Assert.That(outcome.Exit, Is.Zero, outcome.Errors);
+        return outcome;
+    }
+
+    /// <summary>Returns the path.</summary>
+    protected string Save(string name, string text)
+    {
+        var path = Path.Combine(Folder, name);
+        File.WriteAllText(path, text);
+        return path;
+    }
+
+    /// <summary>Returns the data of a call that must succeed.</summary>
+    protected async Task<JsonElement> CallAsync(string call, string? body = null)
+    {
+        var answer = await (body is null ? Node.GetAsync($"/xcron/{call}") : Node.PostAsync($"/xcron/{call}", body));
+        Assert.That(answer.GetProperty("code").GetInt32(), Is.Zero, answer.ToString());
+        return answer.GetProperty("data");
+    }
+}

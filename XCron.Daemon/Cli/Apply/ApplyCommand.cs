@@ -1,0 +1,164 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Cli.Apply;
+
+/// <summary>xcron apply FILE: shows what a file would change, asks, and changes it.</summary>
+internal static class ApplyCommand
+{
+    private static readonly Argument<string> FileName =
+        new("FILE") { Description = "TOML or JSON. - is the standard input" };
+
+    private static readonly Option<bool> Check =
+        Options.Switch("--check", "Like --dry-run, but exit with 3 if anything differs");
+
+    private static readonly Option<bool> Prune =
+        Options.Switch("--prune", "Delete the tasks of the set that the file lacks");
+
+    private static readonly Option<bool> Adopt =
+        Options.Switch("--adopt", "Take over existing tasks that belong to no set");
+
+    public static readonly CliCommand Command =
+        new("apply", "Make tasks, queues and calendars what a file says", RunAsync)
+        {
+            Takes = [FileName, Check, Prune, Adopt],
+            Remarks = "It shows the changes and asks. Then it makes all of them, or none. The file names its set, and "
+                + "has [[tasks]], [[queues]] and [[calendars]] with the fields of the API. ${NAME} in a string is a "
+                + "variable of the environment.",
+            Examples =
+            [
+                "xcron list --toml > tasks.toml     # start from the tasks that exist",
+                "xcron apply tasks.toml",
+                "xcron apply tasks.toml --check     # in CI: has anything drifted?",
+                "xcron apply tasks.toml --prune --yes",
+            ],
+        };
+
+    private static async Task<int> RunAsync(Invocation cli)
+    {
+        var (path, file) = await ReadAsync(cli);
+        var isDryRun = cli.IsDryRun || cli.Get(Check);
+        if (!isDryRun && file["dry_run"] is not (null or "false" or "\"false\"" or "null"))
+        {
+            cli.Terminal.Warn($"{path} has dry_run, so nothing is changed");
+            isDryRun = true;
+        }
+
+        var plan = await SendAsync(cli, path, file, isDryRun: true);
+        var differs = plan.Data.Changes.Count > 0;
+        if (!cli.IsJson || (differs && !isDryRun))
+            new PlanView(cli).Show(plan.Data, file["set"]);
+        if (isDryRun || !differs)
+        {
+            if (cli.IsJson)
+                cli.Terminal.Json(plan.Json);
+            return differs && cli.Get(Check) ? ExitCode.Differs : ExitCode.Ok;
+        }
+
+        var question = $"Apply {Words.Count(plan.Data.Changes.Count, "change")}?";
+        if (plan.Data.Plan is null && cli.Asks)
+            await ConfirmWithoutPlanAsync(cli, question, path, file, plan.Data);
+        else
+            await cli.ConfirmAsync(question);
+        if (plan.Data.Plan is { } fingerprint && cli.Asks)
+            file["plan"] = FileValue.Quote(fingerprint);
+
+        var applied = await SendAsync(cli, path, file, isDryRun: false);
+        if (cli.IsJson)
+            cli.Terminal.Json(applied.Json);
+        else
+            cli.Terminal.Line(Styled.Green("Applied: "), PlanView.Totals(applied.Data));
+        return ExitCode.Ok;
+    }
+
+    /// <summary>A node of 0.3 takes no plan, so the command compares by itself. A plan hides headers.</summary>
+    private static async Task ConfirmWithoutPlanAsync(
+        Invocation cli, string question, string path, ApplyFile file, ApplyResponse plan)
+    {
+        var tasks = await TaskSnapshot.TakeAsync(cli.Api, [("set", JsonElement.Parse(file["set"]!).ToString())]);
+        await cli.ConfirmAsync(question, "the cluster", async () => await tasks.CoversAllAsync()
+            && Outline((await SendAsync(cli, path, file, isDryRun: true)).Data).SequenceEqual(Outline(plan)));
+    }
+
+    private static async Task<(string Path, ApplyFile File)> ReadAsync(Invocation cli)
+    {
+        var path = cli.Get(FileName)!;
+        if (Path.GetExtension(path).ToLowerInvariant() is ".yaml" or ".yml")
+            throw CommandException.Usage($"{path}: xcron does not read YAML; must be TOML or JSON");
+        var file = new ApplyFile(path, await TextFile.ReadAsync(path, cli), cli.Variable);
+        foreach (var warning in file.Warnings)
+            cli.Terminal.Warn(warning.In(path));
+        if (!file.IsReadable)
+            throw Refusal(cli, path, file.Errors);
+        file.KeepOnly(ApplyRequest.Fields);
+        if (cli.Get(Prune))
+            file["prune"] = "true";
+        if (cli.Get(Adopt))
+            file["adopt"] = "true";
+        return (path, file);
+    }
+
+    /// <summary>
+    /// Throws if the file has errors. The node still gets the dry run, so that all are found at once.
+    /// </summary>
+    private static async Task<ApiReply<ApplyResponse>> SendAsync(
+        Invocation cli, string path, ApplyFile file, bool isDryRun)
+    {
+        file["dry_run"] = isDryRun ? "true" : "false";
+        IEnumerable<FileProblem> found = [];
+        try
+        {
+            var request = ApiRequest.Post("apply", file.ToRequest(), isRepeatable: true) with { IsDryRun = isDryRun };
+            var reply = await cli.Api.SendAsync<ApplyResponse>(request);
+            if (file.Errors.Count == 0)
+                return reply;
+        }
+        catch (ApiException error) when (error.Envelope.DataAs<ApplyResponse>()?.Errors is { Count: > 0 } errors)
+        {
+            found = errors.Select(wrong => wrong.Index is null
+                ? file.Locate(null, null, "prune", wrong.Message) with { Item = $"{wrong.Kind} {wrong.Name}" }
+                : file.Locate(wrong.Kind, wrong.Index, wrong.Field, wrong.Message));
+        }
+        catch (ApiException error) when (error.Code is ApiCode.BadRequest or ApiCode.TooLarge)
+        {
+            // A message about a field of the request begins with that field.
+            var message = error.Envelope.Message ?? "";
+            found = [file.Locate(null, null, message.Split(' ')[0], message)];
+        }
+        catch (CommandException error) when (file.Errors.Count > 0)
+        {
+            cli.Terminal.Warn($"there may be more errors, because no node has checked the file: {error.Message}");
+        }
+
+        // Where a variable is missing, the node has seen a value that nobody wrote.
+        var known = file.Errors.Select(static error => (error.Line, error.Item)).ToHashSet();
+        throw Refusal(cli, path, [.. file.Errors, .. found.Where(error => !known.Contains((error.Line, error.Item)))]);
+    }
+
+    private static CommandException Refusal(Invocation cli, string path, List<FileProblem> errors)
+    {
+        errors = [.. errors.OrderBy(static error => error.Line)];
+        if (cli.IsJson)
+        {
+            var items = errors.Select(error => (JsonNode)new JsonObject
+            {
+                ["file"] = path,
+                ["line"] = error.Line > 0 ? error.Line : null,
+                ["item"] = error.Item,
+                ["message"] = error.Message,
+            });
+            cli.Terminal.Json(new JsonObject { ["errors"] = new JsonArray([.. items]) }.ToJsonString());
+        }
+
+        return FileProblem.Report(cli.Terminal, errors.ConvertAll(error => error.In(path)));
+    }
+
+    private static IEnumerable<string> Outline(ApplyResponse plan) => plan.Changes.Select(static change =>
+        $"{change.Action} {change.Kind} {change.Name} {string.Join(' ', change.Fields)} "
+        + string.Join(' ', change.Before?.Values.Select(static value => value.Parse().GetRawText()) ?? []));
+}

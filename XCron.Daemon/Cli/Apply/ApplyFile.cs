@@ -1,0 +1,228 @@
+using System.Diagnostics;
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Cli.Files;
+
+namespace XCron.Daemon.Cli.Apply;
+
+/// <summary>The file of <c>apply</c>: the request that it stands for, and the line of each part.</summary>
+internal sealed partial class ApplyFile
+{
+    private static readonly string[] Kinds = ["task", "queue", "calendar"];
+
+    private readonly FileValue.Table _root;
+    private readonly Func<string, string?> _environment;
+    private readonly OrderedDictionary<string, string> _fields = [];
+    private readonly HashSet<string> _emptyVariables = [];
+
+    // What is being written, for messages.
+    private string? _item;
+
+    /// <param name="name">The file's name. Its extension tells the format, and otherwise the text does.</param>
+    /// <param name="text">The content, see <see cref="TextFile"/>.</param>
+    /// <param name="environment">Returns the value of a variable, or null.</param>
+    public ApplyFile(string name, string text, Func<string, string?> environment)
+    {
+        _environment = environment;
+        var isJson = name.EndsWith(".json", StringComparison.OrdinalIgnoreCase) || text.TrimStart() is ['{' or '/', ..];
+        List<FileProblem> mistakes = [];
+        _root = isJson ? JsonFile.Read(text, mistakes) : TomlFile.Read(text, mistakes);
+        if (mistakes.Count > 0)
+        {
+            var items = Kinds.SelectMany(kind => ItemsOf(kind).Select((item, index) => (item.Line, Name(kind, index))))
+                .OrderBy(static item => item.Line).ToArray();
+            Errors.AddRange(mistakes.Select(mistake => mistake with { Item = ItemAt(items, mistake.Line) }));
+            return;
+        }
+
+        foreach (var (field, value) in _root.Fields)
+            _fields[field] = JsonOf(field, value);
+        IsReadable = true;
+    }
+
+    /// <summary>Whether there is a request. It may have errors, but a node can look for more.</summary>
+    public bool IsReadable { get; }
+
+    public List<FileProblem> Errors { get; } = [];
+
+    public List<FileProblem> Warnings { get; } = [];
+
+    /// <summary>A field of the request as JSON, or null.</summary>
+    public string? this[string field]
+    {
+        get => _fields.GetValueOrDefault(field);
+        set => _fields[field] = value ?? "null";
+    }
+
+    /// <summary>Whether a field of a task holds JSON of the user.</summary>
+    public static bool IsBody(string path) => path is "callback.body" or "callback.expect";
+
+    /// <summary>Whether a string in such a field is JSON. Any other string in expect is the expected text.</summary>
+    public static bool IsEmbeddedJson(string path, string value) =>
+        path is "callback.body" || (path is "callback.expect" && value.TrimStart() is ['{' or '"', ..]);
+
+    /// <summary>A node stops at an unknown field, so this notes and removes them, and it can check the items.</summary>
+    public void KeepOnly(FieldTable known)
+    {
+        foreach (var field in _fields.Keys.Except(known.Names).ToArray())
+        {
+            Errors.Add(new(_root[field]!.Line, known.Unknown(Encoding.UTF8.GetBytes(field)).Message));
+            _fields.Remove(field);
+        }
+    }
+
+    public byte[] ToRequest() => Encoding.UTF8.GetBytes(
+        $"{{{string.Join(',', _fields.Select(static field => $"{FileValue.Quote(field.Key)}:{field.Value}"))}}}");
+
+    /// <summary>Places what a node says about an item, at the line of the field or of the nearest table.</summary>
+    /// <param name="kind">Such as "task". Null for a field of the request itself.</param>
+    /// <param name="index">The item's index among those of its kind.</param>
+    /// <param name="field">A path such as "callback.url", or null.</param>
+    /// <param name="message">What the node says.</param>
+    public FileProblem Locate(string? kind, int? index, string? field, string message)
+    {
+        var item = kind is null || index is null ? null : ItemsOf(kind).ElementAtOrDefault(index.Value);
+        var value = item ?? _root;
+        foreach (var name in field?.Split('.') ?? [])
+        {
+            if ((value as FileValue.Table)?[name] is not { } inner)
+                break;
+            value = inner;
+        }
+
+        message = ItemByIndex().Replace(message, other =>
+            ItemsOf(other.Groups["kind"].Value).ElementAtOrDefault(IndexOf(other)) is { } meant
+                ? $"the {other.Groups["kind"]} in line {meant.Line}"
+                : other.Value);
+        return new(value.Line, message, item is null ? null : Name(kind!, index!.Value));
+    }
+
+    /// <summary>The last item that begins before the line. Null if several begin in one line.</summary>
+    private static string? ItemAt((int Line, string Name)[] items, int line)
+    {
+        var index = Array.FindLastIndex(items, item => item.Line <= line);
+        return index < 0 || (index > 0 && items[index - 1].Line == items[index].Line) ? null : items[index].Name;
+    }
+
+    private static bool LacksEnd(FileValue.Table calendar) =>
+        calendar["through"] is not FileValue.Text && calendar["holiday_cn"] is null
+        && (calendar["off"] is FileValue.Array { Items: not [] }
+            || calendar["on"] is FileValue.Array { Items: not [] });
+
+    private static int IndexOf(Match item) => int.Parse(item.Groups["index"].Value, CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"(?<= )(?<kind>task|queue|calendar)s\[(?<index>[0-9]{1,9})\]")]
+    private static partial Regex ItemByIndex();
+
+    private List<FileValue> ItemsOf(string kind) => (_root[$"{kind}s"] as FileValue.Array)?.Items ?? [];
+
+    private string Name(string kind, int index) => (ItemsOf(kind)[index] as FileValue.Table)?["name"] switch
+    {
+        FileValue.Text { Value.Length: > 0 } name =>
+            $"{kind} {Variables.Replace(name.Value, use => (use is null ? "${" : _environment(use)) ?? $"${{{use}}}")}",
+        _ => $"{kind} #{index + 1}",
+    };
+
+    private string JsonOf(string field, FileValue value)
+    {
+        var json = new StringBuilder();
+        if (Array.Find(Kinds, kind => field == $"{kind}s") is not { } kind || value is FileValue.Literal)
+        {
+            Write(json, value, field, depth: 0);
+            return json.ToString();
+        }
+
+        if (value is not FileValue.Array)
+            Errors.Add(new(value.Line, $"{field} must be a list; in TOML, begin each {kind} with [[{field}]]"));
+        foreach (var (index, item) in ItemsOf(kind).Index())
+        {
+            _item = Name(kind, index);
+            if (kind == "calendar" && item is FileValue.Table calendar && LacksEnd(calendar))
+                Warnings.Add(new(item.Line, "has no through, so no alert comes when its dates run out", _item));
+            Write(json.Append(index == 0 ? "" : ","), item, "", depth: 0);
+        }
+
+        _item = null;
+        return $"[{json}]";
+    }
+
+    /// <summary>
+    /// Writes no white space, so that the layout of the file does not change the bodies of callbacks.
+    /// </summary>
+    private void Write(StringBuilder json, FileValue value, string path, int depth)
+    {
+        switch (value)
+        {
+            case not null when depth > FileValue.MaxDepth:
+                Errors.Add(new(value.Line, $"is nested deeper than {FileValue.MaxDepth}", _item));
+                json.Append("null");
+                break;
+            case FileValue.Table table:
+                json.Append('{');
+                foreach (var (index, (name, inner)) in table.Fields.Index())
+                {
+                    json.Append(index == 0 ? "" : ",").Append(FileValue.Quote(name)).Append(':');
+                    Write(json, inner, path.Length == 0 ? name : $"{path}.{name}", depth + 1);
+                }
+
+                json.Append('}');
+                break;
+            case FileValue.Array array:
+                json.Append('[');
+                foreach (var (index, item) in array.Items.Index())
+                    Write(json.Append(index == 0 ? "" : ","), item, path, depth + 1);
+                json.Append(']');
+                break;
+            case FileValue.Text when path == TaskFields.Headers.Path:
+                // A node would quote the string, with its secret.
+                Errors.Add(new(value.Line, $"{path} is a string; must be a table of names and values", _item));
+                json.Append("{}");
+                break;
+            case FileValue.Text text:
+                foreach (var warning in ShellSyntax.WarningsOf(text.Value, _environment))
+                    Warnings.Add(new(text.Line, $"{path} {warning}", _item));
+                json.Append(depth == 2 && IsEmbeddedJson(path, text.Value)
+                    ? EmbeddedJson(text, path)
+                    : FileValue.Quote(Variables.Replace(text.Value, name => ValueOf(name, text, path))));
+                break;
+            case FileValue.Literal literal:
+                json.Append(literal.Json);
+                break;
+            default:
+                throw new UnreachableException("every kind of value is written");
+        }
+    }
+
+    /// <summary>
+    /// A string in place of an object is JSON that is sent as it is. It is checked before variables are replaced, so
+    /// they can only be inside of its strings.
+    /// </summary>
+    private string EmbeddedJson(FileValue.Text text, string path)
+    {
+        var reason = path is "callback.expect" || text.Value.TrimStart() is ['{' or '[', ..]
+            ? JsonFile.Check(text.Value)?.Message
+            : "has no JSON object; must be a table, or JSON in a string. For other content, use callback.text";
+        if (reason is null)
+            return Variables.Replace(text.Value, name => FileValue.Quote(ValueOf(name, text, path))[1..^1]);
+        Errors.Add(new(text.Line, $"the string in {path} {reason}", _item));
+        return "{}";
+    }
+
+    private string ValueOf(string? name, FileValue.Text text, string path)
+    {
+        var value = name is null ? null : _environment(name);
+        if (name is null)
+            Errors.Add(new(text.Line, $"{path} has a ${{ that is no ${{NAME}}; write $${{ for a plain ${{", _item));
+        else if (value is null)
+            Errors.Add(new(text.Line, $"{path} uses ${{{name}}}, which is not set in the environment", _item));
+
+        // CI systems give an empty text for a secret that does not exist.
+        if (value is "" && _emptyVariables.Add(name!))
+            Warnings.Add(new(text.Line, $"{path} uses ${{{name}}}, which is empty", _item));
+        return value ?? name ?? "";
+    }
+}

@@ -1,0 +1,259 @@
+using System.Buffers;
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
+
+namespace XCron.Daemon.Cli.Apply;
+
+/// <summary>
+/// xcron list --toml: writes tasks as a file for apply, with their queues and calendars. Each field has a line of its
+/// own, so that diffs in git are small. Whatever the file cannot say is named in a warning.
+/// </summary>
+internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
+{
+    private const int DatesInLine = 5;
+
+    /// <summary>Any other header can be a secret.</summary>
+    private static readonly HashSet<string> PublicHeaders = new(StringComparer.OrdinalIgnoreCase)
+    {
+        "Accept", "Accept-Charset", "Accept-Encoding", "Accept-Language", "Cache-Control", "Content-Language",
+        "Content-Type", "User-Agent",
+    };
+
+    private static readonly HashSet<(string Path, string Json)> Defaults = ReadDefaults();
+
+    private readonly StringBuilder _items = new();
+
+    // Tasks that share a secret share its variable.
+    private readonly OrderedDictionary<(string Header, string Value), (string Name, string FirstTask)> _variables = [];
+    private readonly HashSet<string> _variableNames = [];
+
+    /// <param name="filters">The filters of listTasks.</param>
+    public async Task WriteAsync(List<(string Name, string? Value)> filters)
+    {
+        if (filters.Contains(("type", "2")))
+            throw CommandException.Usage("apply takes only periodic tasks; leave out --type once");
+        var listed = await ListAsync(filters, type: "1", int.MaxValue);
+        TaskResponse[] named = [.. listed.Where(IsNamed).OrderBy(static task => task.Label, StringComparer.Ordinal)];
+        var set = SetOf(named);
+        var tasks = await new ListedTasks(cli).ChooseAsync(named);
+        await AddCalendarsAsync(UsedBy(tasks, "calendar"));
+        await AddQueuesAsync(UsedBy(tasks, "queue"));
+        var pausedByFile = await FindPausedByFileAsync(tasks);
+        foreach (var task in tasks)
+            AddTask(task, pausedByFile.Contains(task.TaskId));
+        cli.Terminal.WriteRaw(Encoding.UTF8.GetBytes(Head(set, tasks) + _items));
+
+        if (!filters.Contains(("type", "1")) && await ListAsync(filters, type: "2", limit: 1) is not [])
+            cli.Terminal.Warn("apply takes only periodic tasks, so the file lacks the one-time tasks");
+        ListedTasks.Warn(cli, "apply needs a name, so the file lacks these tasks", listed.Where(one => !IsNamed(one)));
+        ListedTasks.Warn(
+            cli,
+            "the file does not say that these tasks are paused",
+            tasks.Where(task => task.Paused && !pausedByFile.Contains(task.TaskId)));
+        if (tasks.Length > ApiLimits.MaxApplyTasks)
+        {
+            cli.Terminal.Warn(
+                $"apply takes at most {ApiLimits.MaxApplyTasks} tasks; write several files with --prefix");
+        }
+
+        if (_variables.Count > 0)
+        {
+            cli.Terminal.Warn(
+                "before you apply the file, set the variables that are listed at its top"
+                + (withSecrets ? "; your key may not read headers" : ", or use --secrets to write the values"));
+        }
+    }
+
+    private static bool IsNamed(TaskResponse task) => task.Options.ContainsKey("name");
+
+    private static HashSet<string?> UsedBy(TaskResponse[] tasks, string option) =>
+        [.. tasks.Select(task => task.Text(option)).OfType<string>()];
+
+    /// <summary>A new set is named after the tasks, so that the files of two teams do not prune each other.</summary>
+    private static string SetOf(TaskResponse[] tasks)
+    {
+        var sets = UsedBy(tasks, "set");
+        if (sets.Count > 1)
+        {
+            throw CommandException.Usage(
+                $"a file has one set, but these tasks are in {string.Join(", ", sets.Order(StringComparer.Ordinal))}; "
+                + "choose one with --set");
+        }
+
+        var (first, last) = tasks.Length == 0 ? ("", "") : (tasks[0].Label, tasks[^1].Label);
+        var common = first[..first.AsSpan().CommonPrefixLength(last)];
+        return sets.SingleOrDefault() ?? $"{common[..(common.AsSpan().LastIndexOfAny("/:._-") + 1)]}tasks";
+    }
+
+    /// <summary>What a query shows for a task that was given no option.</summary>
+    private static HashSet<(string, string)> ReadDefaults()
+    {
+        var buffer = new ArrayBufferWriter<byte>();
+        using (var json = new Utf8JsonWriter(buffer))
+        {
+            json.WriteStartObject();
+            TaskJson.WriteOptions(json, new TaskDraft().Encode(), showsSecrets: true);
+            json.WriteEndObject();
+        }
+
+        var options = JsonElement.Parse(buffer.WrittenSpan).EnumerateObject();
+        return [.. options.SelectMany(static option => Flatten(option.Name, option.Value)).Select(KeyOf)];
+    }
+
+    private static (string, string) KeyOf((string Path, JsonElement Value) field) =>
+        (field.Path, field.Value.GetRawText());
+
+    private static IEnumerable<(string Path, JsonElement Value)> Flatten(string path, JsonElement value) =>
+        value.ValueKind == JsonValueKind.Object && !ApplyFile.IsBody(path)
+            ? value.EnumerateObject().SelectMany(field => Flatten($"{path}.{TomlText.Key(field.Name)}", field.Value))
+            : [(path, value)];
+
+    private ValueTask<List<TaskResponse>> ListAsync(List<(string, string?)> filters, string type, int limit) =>
+        cli.Api.ListTasks([.. filters.Union([("type", type)])], limit).ReadAsync().Select(static task => task.Data)
+            .ToListAsync(cli.Interrupt);
+
+    /// <summary>
+    /// Returns the ids of the tasks that an apply has paused. A file without their paused would resume them. Only the
+    /// export tells such a pause from that of an operator.
+    /// </summary>
+    private async Task<HashSet<string>> FindPausedByFileAsync(TaskResponse[] tasks)
+    {
+        HashSet<string> paused =
+            [.. tasks.Where(static task => task.Paused && task.Options.ContainsKey("set")).Select(task => task.TaskId)];
+        if (paused.Count == 0)
+            return paused;
+        try
+        {
+            using var export = new StreamReader(await cli.Api.OpenAsync(ApiRequest.Get("export")));
+            HashSet<string> found = [];
+            while (paused.Count > 0 && await export.ReadLineAsync(cli.Interrupt) is { } line)
+            {
+                using var json = JsonDocument.Parse(line, new JsonDocumentOptions { MaxDepth = ResponseJson.MaxDepth });
+                var id = json.RootElement.GetProperty("task_id").GetString()!;
+                if (paused.Remove(id) && json.RootElement.GetProperty("task").TryGetProperty("paused", out _))
+                    found.Add(id);
+            }
+
+            return found;
+        }
+        catch (Exception error) when (error is ApiException or JsonException)
+        {
+            cli.Terminal.Warn($"check the pauses, because the file resumes tasks that a file paused: {error.Message}");
+            return [];
+        }
+    }
+
+    private string Head(string set, TaskResponse[] tasks)
+    {
+        List<string> lines = ["# For \"xcron apply\". Before you commit it, look for secrets in URLs and bodies."];
+        if (_variables.Count > 0)
+            lines.AddRange("#", "# Values of headers come from these variables of the environment:");
+        lines.AddRange(_variables.Values.Select(static variable => $"#   {variable.Name}, as in {variable.FirstTask}"));
+        lines.AddRange("", $"set = {TomlText.Text(set)}");
+        if (tasks.Any(static task => !task.Options.ContainsKey("set")))
+            lines.Add("adopt = true  # takes over tasks of no set; remove it after the first apply");
+        lines.Add("# prune = true  # deletes the tasks of this set that are not in this file");
+        return $"{string.Join('\n', lines)}\n";
+    }
+
+    private async Task AddCalendarsAsync(HashSet<string?> names)
+    {
+        if (names.Count == 0)
+            return;
+
+        // A team cannot change calendars, so its copy would only differ after the next holiday.
+        if ((await cli.Api.SendAsync<WhoAmIResponse>(ApiRequest.Get("whoami"))).Data.Prefix is not null)
+        {
+            _items.Append("\n# All teams share the calendars, so this file does not define them: ")
+                .AppendJoin(", ", names.Order(StringComparer.Ordinal)).Append('\n');
+            return;
+        }
+
+        var calendars = (await cli.Api.SendAsync<CalendarListResponse>(ApiRequest.Get("listCalendars"))).Data.Calendars;
+        foreach (var calendar in calendars.Where(calendar => names.Contains(calendar.Name)))
+        {
+            Begin("calendars", calendar.Name);
+            Add("weekdays", $"[{string.Join(", ", calendar.Weekdays.Select(TomlText.Text))}]");
+            Add("through", calendar.Through);
+            Add("off", Dates(calendar.Off));
+            Add("on", Dates(calendar.On));
+        }
+
+        static string? Dates(IEnumerable<string> dates) => dates.Any()
+            ? $"[\n{string.Concat(dates.Chunk(DatesInLine).Select(line => $"  {string.Join(", ", line)},\n"))}]"
+            : null;
+    }
+
+    private async Task AddQueuesAsync(HashSet<string?> names)
+    {
+        var request = ApiRequest.Get("listQueues");
+        var queues = names.Count == 0 ? [] : (await cli.Api.SendAsync<QueueListResponse>(request)).Data.Queues;
+        foreach (var queue in queues.Where(queue => names.Contains(queue.Name)))
+        {
+            Begin("queues", queue.Name);
+            Add("max_concurrent", queue.MaxConcurrent?.ToString(CultureInfo.InvariantCulture));
+            Add("max_per_second", queue.MaxPerSecond?.ToString(CultureInfo.InvariantCulture));
+            if (queue.Paused)
+                cli.Terminal.Warn($"the queue {queue.Name} is paused, which the file does not say");
+        }
+    }
+
+    private void AddTask(TaskResponse task, bool isPaused)
+    {
+        var name = task.Label;
+        Begin("tasks", name);
+        Add("title", task.Text("title") is { } title ? TomlText.Text(title) : null);
+        Add("format", TomlText.Text(task.Format));
+        Add("paused", isPaused ? "true" : null);
+        var fields =
+            from option in task.Options
+            where option.Key is not ("name" or "title" or "set")
+            orderby option.Key == "callback"
+            from field in Flatten(option.Key, option.Value.Parse())
+            where !Defaults.Contains(KeyOf(field))
+            select field;
+        foreach (var (path, value) in fields)
+        {
+            Add(path, path.Split('.', 3) switch
+            {
+                ["callback", "headers", var header] => Header(header, value.GetString()!, name),
+                ["start_at" or "end_at"] => TomlText.Time(value, cli.Times),
+                ["callback", "expect"] when value.ValueKind == JsonValueKind.String => TomlText.Text(
+                    ApplyFile.IsEmbeddedJson(path, value.GetString()!) ? value.GetRawText() : value.GetString()!),
+                _ => ApplyFile.IsBody(path) ? TomlText.Body(value) : TomlText.Value(value),
+            });
+        }
+    }
+
+    private string Header(string header, string value, string task)
+    {
+        var isHidden = value == TaskWords.Masked;
+        if (!isHidden && (withSecrets || value.Length == 0 || PublicHeaders.Contains(header)))
+            return TomlText.Text(value);
+
+        // Nobody knows whether two hidden values are the same.
+        var key = (header.ToUpperInvariant(), isHidden ? $"\n{task}" : value);
+        if (!_variables.TryGetValue(key, out var variable))
+        {
+            var letters = key.Item1.Trim('"').Select(static sign => char.IsAsciiLetterOrDigit(sign) ? sign : '_');
+            var stem = $"HEADER_{string.Concat(letters)}";
+            var name = stem;
+            for (var number = 2; !_variableNames.Add(name); number++)
+                name = $"{stem}_{number}";
+            _variables[key] = variable = (name, task);
+        }
+
+        return $"\"${{{variable.Name}}}\"";
+    }
+
+    private void Begin(string kind, string name) => Add($"\n[[{kind}]]\nname", TomlText.Text(name));
+
+    private void Add(string path, string? value)
+    {
+        if (value is not null)
+            _items.Append(path).Append(" = ").Append(value).Append('\n');
+    }
+}

@@ -1,0 +1,162 @@
+using System.IO.Compression;
+using System.IO.Pipelines;
+using System.Text.Json;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Formats.Json;
+
+namespace XCron.Daemon.Cli.Backups;
+
+/// <summary>Checks and stores a backup.</summary>
+internal static class BackupFile
+{
+    /// <summary>Above the longest line that any node writes.</summary>
+    public const int MaxLineBytes = 256 * 1024 * 1024;
+
+    private const int BufferBytes = 1024 * 1024;
+
+    /// <summary>
+    /// Writes a new file beside the target, reads it back, and only then renames it. Until the rename the target is
+    /// untouched, and after it the target is whole, also after a power cut.
+    /// </summary>
+    /// <param name="path">The target. With ".gz" at its end, it is compressed.</param>
+    /// <param name="download">Writes the backup into a stream.</param>
+    /// <param name="mayReplace">Sees the checked backup, and decides whether it becomes the target.</param>
+    /// <param name="cancellationToken">Leaves the target as it was.</param>
+    /// <exception cref="InvalidDataException">What was downloaded is not a whole backup.</exception>
+    public static async Task<Summary> SaveAsync(
+        string path,
+        Func<Stream, Task> download,
+        Func<Summary, Task<bool>> mayReplace,
+        CancellationToken cancellationToken)
+    {
+        var target = TargetOf(path);
+        var temporary = Path.Join(Path.GetDirectoryName(target), $".xcron-backup-{Guid.NewGuid():N}.tmp");
+
+        // With WriteThrough a write fails if the disk does. Flush(true) can hide that (dotnet/runtime#124722).
+        var options = new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.Write,
+            Options = FileOptions.WriteThrough,
+            BufferSize = BufferBytes,
+        };
+        if (!OperatingSystem.IsWindows())
+            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+        try
+        {
+            await using (var file = new FileStream(temporary, options))
+            {
+                var isCompressed = path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
+                await using var gzip = isCompressed ? new GZipStream(file, CompressionLevel.Optimal) : null;
+                await download(gzip ?? (Stream)file);
+            }
+
+            var summary = await CheckAsync(temporary, cancellationToken);
+            if (await mayReplace(summary))
+                File.Move(temporary, target, overwrite: true);
+            return summary;
+        }
+        finally
+        {
+            if (File.Exists(temporary))
+                File.Delete(temporary);
+        }
+    }
+
+    /// <summary>0 if there is no such file, or if it is not a whole backup.</summary>
+    public static async Task<long> CountTasksAsync(string path, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return (await CheckAsync(path, cancellationToken)).Tasks;
+        }
+        catch (Exception error) when (error is FileNotFoundException or InvalidDataException)
+        {
+            return 0;
+        }
+    }
+
+    /// <summary>The first line of a backup, or null for other lines, such as those of an export.</summary>
+    /// <exception cref="InvalidDataException">The file has no such lines at all.</exception>
+    public static async Task<BackupHeader?> ReadFirstLineAsync(
+        Stream file, CancellationToken cancellationToken)
+    {
+        var reader = PipeReader.Create(file, new StreamPipeReaderOptions(leaveOpen: true));
+        await using var text = await ImportText.OpenAsync(reader, cancellationToken);
+        using var lines = new LineReader(text, MaxLineBytes);
+        if (await lines.NextAsync(cancellationToken) is not { Bytes: { Span: [(byte)'{', ..] } line })
+            throw new InvalidDataException("it does not begin with a JSON object");
+        return BackupHeader.Table.ReadLine(line, out var first) is null ? first : null;
+    }
+
+    /// <exception cref="InvalidDataException">The line is no JSON.</exception>
+    public static JsonDocument Parse(LineReader.Line line)
+    {
+        try
+        {
+            return JsonDocument.Parse(line.Bytes, new() { MaxDepth = ResponseJson.MaxDepth });
+        }
+        catch (JsonException)
+        {
+            throw new InvalidDataException($"it is {(line.IsCutOff ? "cut off" : "damaged")} in line {line.Number}");
+        }
+    }
+
+    /// <summary>
+    /// Reads the whole file. It takes any kinds of lines, because the node can be of a later release.
+    /// </summary>
+    /// <exception cref="InvalidDataException">It is not a whole backup.</exception>
+    private static async Task<Summary> CheckAsync(string path, CancellationToken cancellationToken)
+    {
+        await using var file = File.OpenRead(path);
+        await using var text = await ImportText.OpenAsync(PipeReader.Create(file), cancellationToken);
+        using var lines = new LineReader(text, MaxLineBytes);
+        if (await lines.NextAsync(cancellationToken) is not { } first || KeyOf(first) != BackupLines.FirstKey)
+            throw new InvalidDataException("it does not begin like a backup");
+
+        for (var found = 0L; await lines.NextAsync(cancellationToken) is { } line; found++)
+        {
+            using var json = Parse(line);
+            if (KeyOf(line) != BackupLines.LastKey)
+                continue;
+            (string Kind, long Count)[] counts =
+            [
+                .. from field in json.RootElement.EnumerateObject()
+                   where field.Value.ValueKind == JsonValueKind.Number && field.Value.TryGetInt64(out _)
+                   select (field.Name, field.Value.GetInt64()),
+            ];
+            var written = counts.Sum(static count => (decimal)count.Count);
+            if (written != found)
+                throw new InvalidDataException($"its last line counts {written} lines, but there are {found}");
+            return await lines.NextAsync(cancellationToken) is null
+                ? new Summary(counts, file.Length)
+                : throw new InvalidDataException("it goes on after its last line");
+        }
+
+        throw new InvalidDataException("it is cut off: its last line is missing");
+    }
+
+    /// <summary>A rename would replace a link or a device itself.</summary>
+    private static string TargetOf(string path)
+    {
+        var file = new FileInfo(path.Length > 0 ? path : throw CommandException.Usage("FILE is empty"));
+        var target = (file.LinkTarget is null ? file : file.ResolveLinkTarget(returnFinalTarget: true)!).FullName;
+        if (Directory.Exists(target) || Path.EndsInDirectorySeparator(target))
+            throw CommandException.Usage($"{path}: is a directory; add the name of a file");
+        if (path == "-" || target.Split('/') is ["", "dev" or "proc", not "shm", ..])
+            throw CommandException.Usage($"{path}: must be a file, because the backup is read again to check it");
+        return Directory.Exists(Path.GetDirectoryName(target))
+            ? target
+            : throw CommandException.Usage($"{path}: the directory {Path.GetDirectoryName(target)} does not exist");
+    }
+
+    private static string KeyOf(LineReader.Line line) => BackupLines.KeyOf(line.Bytes.Span);
+
+    /// <param name="Counts">What the last line says, such as ("tasks", 60).</param>
+    /// <param name="Bytes">The size of the file.</param>
+    internal sealed record Summary(IReadOnlyList<(string Kind, long Count)> Counts, long Bytes)
+    {
+        public long Tasks => Counts.FirstOrDefault(static count => count.Kind == BackupLines.TaskCount).Count;
+    }
+}

@@ -1,0 +1,208 @@
+using System.IO.Pipelines;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Input;
+
+namespace XCron.Daemon.Cli.Backups;
+
+/// <summary>
+/// Some tasks of a backup or an export, with their chains, their failed runs, and the queues and calendars that they
+/// need. The other lines are sent as empty ones, so that the node's errors have the numbers of the file.
+/// </summary>
+internal sealed class BackupPart
+{
+    private const int PieceBytes = 256 * 1024;
+
+    private readonly HashSet<string> _tasks = new(StringComparer.Ordinal);
+    private readonly HashSet<(string Key, string? Name)> _needed = [];
+
+    /// <summary>Those that were not asked for, and are taken because they are linked to one that was.</summary>
+    public List<string> Relatives { get; } = [];
+
+    /// <summary>The lines of the tasks that were asked for one by one.</summary>
+    public HashSet<long> Named { get; } = [];
+
+    /// <summary>The lines of all tasks that were asked for, also by the prefix.</summary>
+    public HashSet<long> Asked { get; } = [];
+
+    /// <param name="file">The whole file.</param>
+    /// <param name="prefix">Takes the names that begin with this. Null for none.</param>
+    /// <param name="names">Takes these names or ids too.</param>
+    /// <param name="followsNeeds">Whether the tasks that needs links are taken too, like those of a chain.</param>
+    /// <param name="cancellationToken">Ends the search.</param>
+    /// <exception cref="InvalidDataException">The file is damaged, or lacks a task.</exception>
+    public static async Task<BackupPart> FindAsync(
+        FileStream file, string? prefix, string[] names, bool followsNeeds, CancellationToken cancellationToken)
+    {
+        var (part, missing) = (new BackupPart(), names.ToHashSet(StringComparer.Ordinal));
+        var (chained, taken) = (new List<TaskLine>(), new Queue<TaskLine>());
+        await foreach (var (line, key) in ReadAsync(file, cancellationToken))
+        {
+            if (key != BackupLines.TaskKey)
+            {
+                // A damaged line must be found now, and not while the part is being sent.
+                BackupFile.Parse(line).Dispose();
+                continue;
+            }
+
+            var task = TaskLine.Of(line);
+            var mayHaveRelatives = task.IsInChain || (followsNeeds && task.IsPeriodic);
+            if (mayHaveRelatives)
+                chained.Add(task);
+            if (missing.Remove(task.Name) | missing.Remove(task.Id))
+                part.Named.Add(line.Number);
+            else if (prefix is null || !task.Name.StartsWith(prefix, StringComparison.Ordinal))
+                continue;
+            part.Asked.Add(line.Number);
+            part.Add(task);
+            if (mayHaveRelatives)
+                taken.Enqueue(task);
+        }
+
+        if (missing.Count > 0 || part._tasks.Count == 0)
+        {
+            throw new InvalidDataException(missing.Count > 0
+                ? $"it has no task \"{names.First(missing.Contains)}\""
+                : $"it has no task whose name begins with \"{prefix}\"");
+        }
+
+        var byName = chained.ToLookup(static task => task.Name);
+        var byEarlier = chained.SelectMany(EarlierOf, static (task, name) => (task, name))
+            .ToLookup(static link => link.name, static link => link.task);
+        while (taken.TryDequeue(out var task))
+        {
+            foreach (var relative in byEarlier[task.Name].Concat(EarlierOf(task).SelectMany(name => byName[name])))
+            {
+                if (!part.Add(relative))
+                    continue;
+                part.Relatives.Add(relative.Name is "" ? relative.Id : relative.Name);
+                taken.Enqueue(relative);
+            }
+        }
+
+        return part;
+
+        IEnumerable<string> EarlierOf(TaskLine task) =>
+            (followsNeeds ? task.Needs : []).Append(task.After).OfType<string>();
+    }
+
+    /// <summary>The file with only this part. Its last line counts what is left.</summary>
+    public async IAsyncEnumerable<ReadOnlyMemory<byte>> PiecesAsync(
+        FileStream file, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        using var piece = new MemoryStream();
+        var (number, dropped) = (1L, new Dictionary<string, long>(StringComparer.Ordinal));
+        await foreach (var (line, key) in ReadAsync(file, cancellationToken))
+        {
+            for (; number < line.Number; number++)
+                piece.WriteByte((byte)'\n');
+            if (Has(line, key))
+            {
+                var kept = key == BackupLines.LastKey ? Recount(line, dropped) : line.Bytes;
+                piece.Write(kept.Span);
+                number += kept.Span.Count((byte)'\n');
+            }
+            else
+            {
+                dropped[$"{key}s"] = dropped.GetValueOrDefault($"{key}s") + 1;
+            }
+
+            if (piece.Length < PieceBytes)
+                continue;
+            yield return piece.ToArray();
+            piece.SetLength(0);
+        }
+
+        yield return piece.ToArray();
+    }
+
+    private static async IAsyncEnumerable<(LineReader.Line Line, string Key)> ReadAsync(
+        FileStream file, [EnumeratorCancellation] CancellationToken cancellationToken)
+    {
+        file.Position = 0;
+        var reader = PipeReader.Create(file, new StreamPipeReaderOptions(leaveOpen: true));
+        await using var text = await ImportText.OpenAsync(reader, cancellationToken);
+        using var lines = new LineReader(text, BackupFile.MaxLineBytes);
+        while (await lines.NextAsync(cancellationToken) is { } line)
+            yield return (line, BackupLines.KeyOf(line.Bytes.Span));
+    }
+
+    /// <summary>Only the dropped lines are subtracted, so the node still notices if the file has lost one.</summary>
+    private static byte[] Recount(LineReader.Line last, Dictionary<string, long> dropped)
+    {
+        using var json = BackupFile.Parse(last);
+        var counts = JsonObject.Create(json.RootElement)!;
+        foreach (var (kind, count) in dropped)
+        {
+            if (counts[kind] is JsonValue value && value.TryGetValue(out long written))
+                counts[kind] = written - count;
+        }
+
+        dropped.Clear();
+        return Encoding.UTF8.GetBytes(counts.ToJsonString());
+    }
+
+    /// <summary>The value at a path as a text. Empty if there is none.</summary>
+    private static string TextAt(JsonElement json, params ReadOnlySpan<string> path)
+    {
+        foreach (var name in path)
+            json = json.ValueKind == JsonValueKind.Object && json.TryGetProperty(name, out var inner) ? inner : default;
+        return json.ToString();
+    }
+
+    private bool Add(TaskLine task)
+    {
+        _needed.UnionWith(task.Queues.Select(static queue => (BackupLines.QueueKey, (string?)queue)));
+        _needed.Add((BackupLines.CalendarKey, task.Calendar));
+        return _tasks.Add(task.Id);
+    }
+
+    private bool Has(LineReader.Line line, string key)
+    {
+        using var json = BackupFile.Parse(line);
+        return key switch
+        {
+            BackupLines.ChangeKey => false,
+            BackupLines.TaskKey or BackupLines.FailureKey => _tasks.Contains(TextAt(json.RootElement, "task_id")),
+            BackupLines.QueueKey or BackupLines.CalendarKey =>
+                _needed.Contains((key, TextAt(json.RootElement, key, "name"))),
+            _ => true,
+        };
+    }
+
+    /// <summary>What the line of a task says about the lines that it needs.</summary>
+    private sealed record TaskLine(string Id, string Name, string? After, string Calendar, string[] Queues)
+    {
+        public bool IsInChain { get; private init; }
+
+        public bool IsPeriodic { get; private init; }
+
+        public string[] Needs { get; private init; } = [];
+
+        public static TaskLine Of(LineReader.Line line)
+        {
+            using var json = BackupFile.Parse(line);
+            var root = json.RootElement;
+            var after = TextAt(root, "task", "format").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
+                is [var word, var name, ..] && word.Equals("@after", StringComparison.OrdinalIgnoreCase) ? name : null;
+
+            // A long job keeps its slot in the queue that its task had when it began.
+            var jobs = TextAt(root, "open_runs") is ['[', ..]
+                ? root.GetProperty("open_runs").EnumerateArray().Select(static run => TextAt(run, "job", "queue"))
+                : [];
+            return new TaskLine(
+                TextAt(root, "task_id"), TextAt(root, "task", "name"), after, TextAt(root, "task", "calendar"),
+                [TextAt(root, "task", "queue"), .. jobs])
+            {
+                IsInChain = after is not null || TextAt(root, "has_followers") == bool.TrueString,
+                IsPeriodic = TextAt(root, "task", "type") != "2",
+                Needs = root.TryGetProperty("task", out var task) && TextAt(task, "needs") is ['[', ..]
+                    ? [.. task.GetProperty("needs").EnumerateArray().Select(static name => name.ToString())]
+                    : [],
+            };
+        }
+    }
+}

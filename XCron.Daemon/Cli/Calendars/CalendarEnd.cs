@@ -1,0 +1,91 @@
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Cli.Calendars;
+
+/// <summary>
+/// Decides the through of a calendar that gets the days of files. An early end only brings the alert forward. A late
+/// end lets tasks run on holidays without one. The console has the same rules, in calendar-draft.js.
+/// </summary>
+/// <param name="files">What is loaded.</param>
+/// <param name="keptDates">The dates that the calendar keeps.</param>
+/// <param name="keptEnd">Its end so far, or null.</param>
+/// <param name="terminal">Gets what the user should know.</param>
+internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOnly? keptEnd, Terminal terminal)
+{
+    /// <summary>China's last holiday is in October. Dates that stop earlier may cover a fiscal year.</summary>
+    private const int FirstMonthOfYearEnd = 10;
+
+    /// <summary>Dates in fewer months are single days, and not the holidays of a year.</summary>
+    private const int MinMonthsOfYear = 3;
+
+    /// <summary>The latest end that the calendar or a file states.</summary>
+    private readonly DateOnly? _stated = files.Select(static file => file.Through).Append(keptEnd).Max();
+
+    private IEnumerable<DateOnly> Loaded => files.SelectMany(static file => file.Days.Keys);
+
+    /// <param name="given">The value of --through, or null.</param>
+    public DateOnly? Decide(DateOnly? given)
+    {
+        WarnOfDaysBeforeTables();
+        if (given is { } through)
+        {
+            WarnIfNotReached(through);
+            return through;
+        }
+
+        // All dates of a calendar without an end count, and must go on counting.
+        DateOnly[] later = [.. Loaded.Concat(keptEnd is null ? keptDates : []).Where(date => !(date <= _stated))];
+        var end = later.Length > 0 ? Extend(later) : _stated;
+        if (end is null)
+            terminal.Warn("the calendar has no end, so no alert asks for new holidays; give --through");
+        else if (later.Length > 0)
+            terminal.Note($"By its dates, the calendar ends on {end:O}. For another end, give --through.");
+        return end;
+    }
+
+    private DateOnly Extend(DateOnly[] later)
+    {
+        var (first, last) = (later.Min(), later.Max());
+        if (_stated is { } end && last.Year > end.Year && first > end.AddMonths(1) && Loaded.Contains(last)
+            && later.DistinctBy(static date => date.Month).Count() < MinMonthsOfYear)
+        {
+            throw CommandException.Usage(
+                $"the calendar ends on {end:O}, and the files have no holidays between that and {first:O}; load these "
+                + $"too, or give --through {last:O} if there are none");
+        }
+
+        return last.Month >= FirstMonthOfYearEnd ? new(last.Year, 12, 31) : last;
+    }
+
+    private void WarnIfNotReached(DateOnly through)
+    {
+        var last = files.Select(static file => file.Through ?? file.Listed?.Last)
+            .Concat(keptDates.Cast<DateOnly?>()).Max();
+        if (last is not { } reached || reached >= through)
+            return;
+
+        // The file of one year often has the next New Year's Day too.
+        var endsAtNewYear = reached.Month == 1 && Loaded.Concat(keptDates).Any(date => date.Year < reached.Year);
+        if (through.Year > reached.Year || endsAtNewYear || files.Any(file => file.Covered?.Last == reached))
+        {
+            terminal.Warn(
+                $"--through is {through:O}, but the dates reach only {reached:O}; tasks will run on the holidays "
+                + "between them, without an alert");
+        }
+    }
+
+    /// <summary>The trading days of a year begin after New Year's Day, so no file says that it is a day off.</summary>
+    private void WarnOfDaysBeforeTables()
+    {
+        foreach (var first in files.Select(static file => file.Covered?.First).OfType<DateOnly>())
+        {
+            var before = files.Select(static file => file.Through).Append(keptEnd).Where(end => end < first).Max()
+                ?? (first is { Month: 1, Year: > 1 } ? first.AddDays(-first.Day) : null);
+            if (before is not { } end || keptEnd >= first || !Loaded.Contains(first))
+                continue;
+            var gap = new DaySpan(end.AddDays(1), first.AddDays(-1));
+            if (!gap.IsWeekend && gap.Dates.Except(Loaded).Any())
+                terminal.Warn($"no table covers {gap.First:O} to {gap.Last:O}; load the days off among them as a list");
+        }
+    }
+}

@@ -1,0 +1,87 @@
+using System.Text.RegularExpressions;
+
+namespace XCron.Daemon.Cli.Calendars;
+
+/// <summary>What a column of a table of days is for.</summary>
+internal enum ColumnRole
+{
+    /// <summary>Names and marks, and any column that xcron does not know.</summary>
+    Words,
+    Date,
+
+    /// <summary>Dates that are working days unless a flag says otherwise.</summary>
+    TradingDate,
+    End,
+    IsOpen,
+    IsClosed,
+
+    /// <summary>Unlike for <see cref="IsClosed"/>, "no" can stand beside an ordinary weekend.</summary>
+    IsHoliday,
+    Region,
+    Ignored,
+}
+
+/// <summary>A column of a table of days, known by the name in its header.</summary>
+internal sealed partial record DayColumn(int Index, string Name, ColumnRole Role)
+{
+    public bool IsDate => Role is ColumnRole.Date or ColumnRole.TradingDate;
+
+    public bool IsFlag => Role is ColumnRole.IsOpen or ColumnRole.IsClosed or ColumnRole.IsHoliday;
+
+    public static DayColumn[] Of(TableRow header)
+    {
+        var columns = header.Cells.Select(static (name, index) => new DayColumn(index, name, RoleOf(name))).ToArray();
+
+        // pandas writes the numbers of the rows into a first column without a name.
+        if (columns[0].Name.Length == 0)
+            columns[0] = columns[0] with { Role = ColumnRole.Ignored };
+
+        // Beside a date, "day" is the day of the week, and "holiday" is a name or a flag.
+        if (!columns.Any(static column => column.IsDate)
+            && Array.Find(columns, static column => OtherDate().IsMatch(column.Name)) is { } date)
+            columns[date.Index] = date with { Role = ColumnRole.Date };
+        return columns;
+    }
+
+    public static bool? FlagOf(string cell) => cell.ToUpperInvariant() switch
+    {
+        "1" or "1.0" or "TRUE" or "T" or "YES" or "Y" or "是" => true,
+        "0" or "0.0" or "FALSE" or "F" or "NO" or "N" or "否" => false,
+        _ => null,
+    };
+
+    /// <summary>What a flag says, or null if the cell is none.</summary>
+    public bool? IsOff(string cell, DaySpan days)
+    {
+        // The calendar of Taiwan's government has 0 and 2.
+        if ((cell == "2" && Name == "是否放假" ? true : FlagOf(cell)) is { } flag)
+            return flag != (Role == ColumnRole.IsOpen);
+        return DayWords.MarkOf(cell, days) switch { DayMark.Off => true, DayMark.Working => false, _ => null };
+    }
+
+    private static ColumnRole RoleOf(string name)
+    {
+        var known = KnownNames().Match(string.Concat(name.Where(char.IsLetterOrDigit)));
+        return Array.Find(Enum.GetValues<ColumnRole>(), role => known.Groups[role.ToString()].Success);
+    }
+
+    /// <summary>Each group has the name of a role.</summary>
+    [GeneratedRegex(
+        "^((?<Date>(cal|calendar|holiday|start|begin|from)?dates?|start|begin|from|ds|dt|datum|fecha|日付|.*休日月日"
+        + "|(西元|公历|日历|放假|假期|节假日|休市|开始|起始)?日期|开始)"
+        + "|(?<TradingDate>(trade|trading|business|work|working)dates?|交易日期)"
+        + "|(?<End>(end|to|last)date|end|to|until|through|(结束|截止)(日期)?)"
+        + "|(?<IsOpen>(is)?(open|work|working|trade|trading|business)(day)?(flag)?"
+        + "|(是否)?(开市|开盘|交易日?|工作日|上班))"
+        + "|(?<IsClosed>(is)?(closed?|off|offday|dayoff|rest|restday)|(是否)?(放假|休市|休息日?))"
+        + "|(?<IsHoliday>(is)?(public|bank)?holiday(flag)?|(是否)?节?假日)"
+        + "|(?<Region>exchange|market|country(code)?|region|state|division|jurisdiction|交易所|地区)"
+        + "|(?<Ignored>id|index|no|序号|unnamed0|year|month|年份?|月份?|week|weekday|dayofweek|dow|星期几?|周几"
+        + "|(pre|prev|previous|next)trad(e|ing)(date|day)|[上下]一个?交易日|(more)?information|url|link|source"
+        + "|(created|updated)(at)?))$",
+        WrittenDates.AnyCase)]
+    private static partial Regex KnownNames();
+
+    [GeneratedRegex("^(days?|holidays?|节假日)$", WrittenDates.AnyCase)]
+    private static partial Regex OtherDate();
+}

@@ -1,0 +1,152 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using NodaTime;
+using NodaTime.TimeZones;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Cli.Files;
+
+namespace XCron.Daemon.Cli.Calendars;
+
+/// <summary>The dates of one VEVENT. A time counts as it stands on the clock of the event's own zone.</summary>
+/// <param name="source">The VEVENT.</param>
+/// <param name="zone">The zone of the calendar, for times in UTC, or null.</param>
+internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
+{
+    private const int FirstYear = 1600;
+
+    private static readonly string[] TimeFormats = ["yyyyMMdd", "yyyyMMdd'T'HHmmss", "yyyyMMdd'T'HHmmss'Z'"];
+    private static readonly string[] GivenOnce = ["DTSTART", "DTEND", "DURATION", "RRULE", "SUMMARY"];
+
+    /// <summary>Outlook keeps a whole day in a time zone, and may export it in another one.</summary>
+    private readonly bool _isAllDay = source["X-MICROSOFT-CDO-ALLDAYEVENT"]?.Is("TRUE") ?? false;
+
+    /// <summary>The first thing that was wrong. The results mean nothing then.</summary>
+    public FileProblem? Error { get; private set; }
+
+    /// <summary>Whether DTEND is a date that repeats DTSTART, which some programs write for one day.</summary>
+    public bool EndsAtItsStart => source["DTEND"] is { Value.Length: 8 } end && end.Value == source["DTSTART"]?.Value;
+
+    public bool Repeats => (source["RRULE"] ?? source["RDATE"]) is not null;
+
+    /// <summary>Finds a zone by its name at IANA or in Windows.</summary>
+    public static DateTimeZone? ZoneOf(string name) => DateTimeZoneProviders.Tzdb.GetZoneOrNull(
+        TzdbDateTimeZoneSource.Default.WindowsToTzdbIds.GetValueOrDefault(name, name));
+
+    /// <summary>The date of another event that this one replaces. It must have a RECURRENCE-ID.</summary>
+    public DateOnly ReadReplaced()
+    {
+        var replaced = source["RECURRENCE-ID"]!;
+        if (replaced.Parameter("RANGE") is not null)
+            Error ??= new(replaced.Line, "RECURRENCE-ID has RANGE; must change only one date");
+        return DateOf(replaced, replaced.Value);
+    }
+
+    /// <summary>The days of the first occurrence, and whether it fills them.</summary>
+    public (DaySpan Days, bool IsWhole) ReadFirst()
+    {
+        if (GivenOnce.Select(name => source.All(name).ElementAtOrDefault(1)).OfType<IcsProperty>().FirstOrDefault()
+            is { } second)
+            Error ??= new(second.Line, $"{second.Name} is given twice in one event");
+        if (source["DTSTART"] is not { } begin)
+        {
+            Error ??= new(source.Line, "the event has no DTSTART");
+            return default;
+        }
+
+        var (start, length) = (TimeOf(begin, begin.Value), source["DTEND"] ?? source["DURATION"]);
+        var end = length is null ? start : length.Name == "DTEND" ? TimeOf(length, length.Value) : After(start, length);
+        if (end < start)
+            Error ??= length!.Refuse("must not be before DTSTART");
+
+        // The end does not belong to the event, but some programs end a day at 23:59.
+        var days = new DaySpan(
+            DateOnly.FromDateTime(start), DateOnly.FromDateTime(end > start ? end.AddTicks(-1) : start));
+        return (days, start == start.Date && end is { TimeOfDay.Ticks: 0 } or { Hour: 23, Minute: 59 });
+    }
+
+    /// <summary>The first day of each occurrence.</summary>
+    /// <param name="first">That of the first one.</param>
+    /// <param name="through">Where a rule is cut off, or null.</param>
+    public DateOnly[] ReadStarts(DateOnly first, DateOnly? through)
+    {
+        if (source["EXRULE"] is { } exceptions)
+            Error ??= exceptions.Refuse("list these dates in EXDATE");
+        var starts = source["RRULE"] is { } rule ? Repeat(rule, first, through) : [first];
+        return [.. starts.Concat(DatesOf("RDATE")).Except(DatesOf("EXDATE"))];
+    }
+
+    private static DateTime Local(DateTime utc, DateTimeZone zone) =>
+        Instant.FromDateTimeUtc(DateTime.SpecifyKind(utc, DateTimeKind.Utc)).InZone(zone).ToDateTimeUnspecified();
+
+    [GeneratedRegex(
+        @"^\+?P(?=.)((?<W>[0-9]{1,3})W)?((?<D>[0-9]{1,4})D)?"
+        + "(T((?<H>[0-9]{1,5})H)?((?<M>[0-9]{1,6})M)?((?<S>[0-9]{1,8})S)?)?$",
+        WrittenDates.AnyCase)]
+    private static partial Regex Length();
+
+    private IEnumerable<DateOnly> Repeat(IcsProperty text, DateOnly first, DateOnly? through)
+    {
+        var rule = IcsRule.Parse(text.Value);
+        if (rule is null)
+            Error ??= text.Refuse(IcsRule.Expected);
+        else if (rule is { Count: null, Until: null } && through is null)
+            Error ??= text.Refuse("it has no end, so give --through with the last date that you need");
+        DateOnly? until = rule?.Until is { } written ? ReadUntil(text, written) : null;
+        var (last, limit) = (new[] { until, through }.Min(), first.AddYears(IcsRule.MaxYears));
+        if (last > limit)
+            Error ??= text.Refuse($"must end within {IcsRule.MaxYears} years of DTSTART; --through ends it earlier");
+        return Error is null ? rule!.Dates(first, last ?? limit) : [];
+    }
+
+    /// <summary>UNTIL is in UTC even if DTSTART has a zone. In the east, a day begins on the date before.</summary>
+    private DateOnly ReadUntil(IcsProperty rule, string until)
+    {
+        var begin = source["DTSTART"]!;
+        if (!until.EndsWith('Z') || begin.Value.EndsWith('Z'))
+            return DateOf(rule, until);
+        var utc = Parse(rule, until);
+        if (begin.Parameter("TZID") is not { } name)
+            return DateOnly.FromDateTime(utc);
+        if (ZoneOf(name) is { } own)
+            return DateOnly.FromDateTime(Local(utc, own) - TimeOf(begin, begin.Value).TimeOfDay);
+        Error ??= rule.Refuse("the time zone of DTSTART is unknown, so write UNTIL as a date");
+        return default;
+    }
+
+    private IEnumerable<DateOnly> DatesOf(string name) =>
+        from list in source.All(name) from value in list.Value.Split(',') select DateOf(list, value.Trim());
+
+    private DateOnly DateOf(IcsProperty property, string value) => DateOnly.FromDateTime(TimeOf(property, value));
+
+    private DateTime TimeOf(IcsProperty property, string value)
+    {
+        var time = Parse(property, value);
+        if (value.EndsWith('Z') && zone is not null && time != time.Date)
+            time = Local(time, zone);
+
+        // Around noon, the zone could be that of New Zealand or that of Hawaii.
+        return _isAllDay && time.Hour is < 10 or > 12 ? time.AddHours(12).Date : time;
+    }
+
+    private DateTime Parse(IcsProperty property, string value)
+    {
+        if (DateTime.TryParseExact(
+                value, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.AdjustToUniversal, out var time)
+            && time.Year is >= FirstYear and <= WorkCalendar.LastYear)
+            return time;
+        Error ??= property.Refuse(
+            $"must be a date such as 20261001 or a time such as 20261001T000000, up to {WorkCalendar.LastYear}");
+        return DateTime.UnixEpoch;
+    }
+
+    private DateTime After(DateTime start, IcsProperty duration)
+    {
+        var parts = Length().Match(duration.Value);
+        if (!parts.Success)
+            Error ??= duration.Refuse("must be a duration such as P1D");
+        return start + new TimeSpan((Part("W") * 7) + Part("D"), Part("H"), Part("M"), Part("S"));
+
+        int Part(string group) =>
+            parts.Groups[group].Success ? int.Parse(parts.Groups[group].Value, CultureInfo.InvariantCulture) : 0;
+    }
+}
