@@ -42,17 +42,17 @@ trap finish EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
 
-# step NAME COMMAND...: runs a check and counts a failure. Exit code 2 means that the command has already counted it.
+# step NAME COMMAND...: runs a check. If it fails and has counted no failed tests itself, that is one failure.
 step() {
-  local name="$1" start=$SECONDS code=0
+  local name="$1" start=$SECONDS failed_before=$failed code=0
   shift
   echo "== $name"
   "$@" || code=$?
-  if [ "$code" -eq 0 ]; then
+  if [ "$code" -eq 0 ] && [ "$failed" -eq "$failed_before" ]; then
     echo "== $name: ok, $((SECONDS - start)) s"
     return
   fi
-  if [ "$code" -ne 2 ]; then failed=$((failed + 1)); fi
+  if [ "$failed" -eq "$failed_before" ]; then failed=$((failed + 1)); fi
   echo "== $name: FAILED, $((SECONDS - start)) s"
   return 1
 }
@@ -101,8 +101,7 @@ count_tests() {
     echo "$ended of $expected test projects came to an end (dotnet test: exit code $code)."
     return 1
   fi
-  if [ "$failures" -ne 0 ]; then return 2; fi
-  return "$((code == 0 ? 0 : 1))"
+  return "$code"
 }
 
 # Projects run side by side, so two summaries can share a line.
@@ -120,7 +119,6 @@ run_java_tests() {
     | sed -nE 's/^(.*[^0-9])?([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\2 \3 \4/p') || return 1
   passed=$((passed + ok))
   failed=$((failed + bad))
-  if [ "$bad" -ne 0 ]; then return 2; fi
   return "$((code == 0 && ok > 0 && skipped == 0 ? 0 : 1))"
 }
 
