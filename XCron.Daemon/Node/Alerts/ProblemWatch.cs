@@ -1,4 +1,6 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
@@ -8,7 +10,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Opens an incident for each problem of status that has no watch of its own, and ends it again. The owner of
+/// Opens an incident for each problem of status that has no watch of its own, and ends it again. If the title of a
+/// problem changes, as when a certificate expires, a new incident replaces the old one. The owner of
 /// <see cref="Notifier.Shard"/> does this. A new owner only begins the waiting time again.
 /// </summary>
 internal sealed class ProblemWatch(
@@ -21,9 +24,16 @@ internal sealed class ProblemWatch(
 
     private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
 
-    // Since when each subject has been a problem without an incident, or an incident without a problem.
-    private Dictionary<(ulong Subject, bool IsOver), long> _differsSince = [];
+    // Since when the incident of each subject has needed this step.
+    private Dictionary<(ulong Subject, Step Step), long> _differsSince = [];
     private long? _looked;
+
+    private enum Step
+    {
+        Begin,
+        Replace,
+        End,
+    }
 
     /// <summary>Call this about once a second. A report that fails is repeated by a later call.</summary>
     public async Task TurnAsync()
@@ -44,20 +54,30 @@ internal sealed class ProblemWatch(
         var ended = open.Where(one => one.Value.Kind == FindingKinds.Outage
             ? Math.Abs(nowMs - one.Value.Until!.Value.UnixMs) > OutageIsShownFor.TotalMilliseconds
             : !found.ContainsKey(one.Key));
-        _differsSince = found.Keys.Except(open.Keys).Select(static subject => (subject, false))
-            .Concat(ended.Select(static one => (one.Key, true)))
+        var outdated = open.Where(one => found.TryGetValue(one.Key, out var it) && TitleOf(it) != TitleOf(one.Value));
+        _differsSince = found.Keys.Except(open.Keys).Select(static subject => (subject, Step.Begin))
+            .Concat(outdated.Select(static one => (one.Key, Step.Replace)))
+            .Concat(ended.Select(static one => (one.Key, Step.End)))
             .ToDictionary(static key => key, key => _differsSince.GetValueOrDefault(key, now));
-        foreach (var ((subject, isOver), _) in _differsSince.Where(one => time.GetElapsedTime(one.Value) >= After))
-            await replica.ProposeAsync(Report((isOver ? open : found)[subject], isOver, nowMs));
+        foreach (var ((subject, step), _) in _differsSince.Where(one => time.GetElapsedTime(one.Value) >= After))
+        {
+            if (step != Step.Begin)
+                await replica.ProposeAsync(Report(open[subject], isOver: true, nowMs, isQuiet: step == Step.Replace));
+            if (step != Step.End)
+                await replica.ProposeAsync(Report(found[subject], isOver: false, nowMs));
+        }
     }
 
-    public static byte[] Report(Finding found, bool isOver, long nowMs) => TaskCommands.EncodeIncident(new()
-    {
-        Kind = IncidentKind.Finding,
-        NodeId = StoredFindings.SubjectOf(found),
-        Over = isOver,
-        IsQuiet = isOver && found.Kind == FindingKinds.Outage,
-        NowMs = nowMs,
-        Detail = StoredFindings.DetailOf(found),
-    });
+    public static byte[] Report(Finding found, bool isOver, long nowMs, bool isQuiet = false) =>
+        TaskCommands.EncodeIncident(new()
+        {
+            Kind = IncidentKind.Finding,
+            NodeId = StoredFindings.SubjectOf(found),
+            Over = isOver,
+            IsQuiet = isOver && (isQuiet || found.Kind == FindingKinds.Outage),
+            NowMs = nowMs,
+            Detail = StoredFindings.DetailOf(found),
+        });
+
+    private static Phrase TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;
 }
