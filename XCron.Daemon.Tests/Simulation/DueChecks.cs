@@ -34,14 +34,19 @@ internal sealed class DueChecks(
         // Not from the grants, where a second run of a time would replace the first one, which has the same id.
         var runs = task.Log.SelectMany(static happened => happened.Granted(), static (by, run) => (By: by, Run: run))
             .Where(static grant => grant.Run is { Attempt: 1, IsByHand: false }).ToArray();
-        var served = new HashSet<long>();
+        var served = new Dictionary<long, LogEvent>();
         foreach (var (by, run) in runs)
         {
             if (by.Version >= ClusterVersion.V03 && run.Sequence != run.ScheduledMs
                 && by.After!.Definition.Type == TaskType.Periodic)
                 wrong($"the run of {task.Id} (story {task.Story}) for {run.ScheduledMs} has the id {run.Sequence}");
-            if (!served.Add(run.ScheduledMs) && !(_hadClockFaults && eras.Count > 1))
+
+            // An update by a clock that is behind can make a time due again. That needs an update between the runs.
+            if (served.TryGetValue(run.ScheduledMs, out var first)
+                && !(_hadClockFaults
+                    && eras.Skip(1).Any(era => first.AtMs <= era.Begun.AtMs && era.Begun.AtMs <= by.AtMs)))
                 wrong($"two runs of {task.Id} (story {task.Story}) for {run.ScheduledMs}");
+            served[run.ScheduledMs] = by;
             if (!eras.Exists(era => era.IsDueAt(run.ScheduledMs)))
                 wrong($"a run of {task.Id} (story {task.Story}) for {run.ScheduledMs}, which is no due time of its");
         }
@@ -56,7 +61,7 @@ internal sealed class DueChecks(
 
             // While it makes up for missed times, a task can reach max_runs. It does not owe the later ones.
             var isUsedUp = era.Definition.MaxRuns > 0 && counted >= era.Definition.MaxRuns;
-            var toMs = isUsedUp ? Math.Min(era.ToMs, served.Max() + 1) : era.ToMs;
+            var toMs = isUsedUp ? Math.Min(era.ToMs, served.Keys.Max() + 1) : era.ToMs;
             for (var i = 0; i < era.Dues.Count && era.Dues[i] < toMs; i++)
                 CheckDue(task, era, i, served, free);
             CheckEnd(task, era, Counted(task, runs, era.ReplacedMs));
@@ -77,7 +82,7 @@ internal sealed class DueChecks(
         return runs.Where(run => !skipped.Contains(run.Run.Sequence));
     }
 
-    private void CheckDue(TaskChronicle task, Era era, int place, HashSet<long> served, Times free)
+    private void CheckDue(TaskChronicle task, Era era, int place, Dictionary<long, LogEvent> served, Times free)
     {
         var dueMs = era.Dues[place];
         var definition = era.Definition;
@@ -103,7 +108,7 @@ internal sealed class DueChecks(
             && !free.Free.IsFree(dueMs - 1, fromMs);
         isPassedOver |= IsPassedOverAsOneWaits(task, dueMs);
         var mustRun = !isPassedOver && free.Free.HasRoom(fromMs, untilMs, RoomMs(definition));
-        if (mustRun && !served.Contains(dueMs))
+        if (mustRun && !served.ContainsKey(dueMs))
         {
             Lost++;
             wrong($"no run of {task.Id} (story {task.Story}, {definition.Format} {definition.Timezone}, "
@@ -112,7 +117,7 @@ internal sealed class DueChecks(
 
         if (definition.Queue != NarrowQueue.Name
             && free.Calm.IsFree(dueMs, dueMs + definition.JitterMs + PromptMs) && free.Free.IsFree(dueMs - 1, dueMs - 1)
-            && served.Contains(dueMs)
+            && served.ContainsKey(dueMs)
             && dueMs >= era.FromMs && dueMs + definition.JitterMs + PromptMs < untilMs)
             CheckPrompt(task, dueMs);
     }
