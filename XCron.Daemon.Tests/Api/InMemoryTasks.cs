@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.State;
@@ -54,7 +55,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public Order Order => new(this);
 
-    public ManualRunCheck ManualRuns => throw new NotSupportedException("Repairs need the real state, as in JobWorld.");
+    /// <summary>That of an empty state, so it knows of no backfill.</summary>
+    public ManualRunCheck ManualRuns => new SchedulerState().ManualRuns;
 
     public CalendarTable Calendars { get; } = new();
 

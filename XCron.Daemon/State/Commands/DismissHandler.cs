@@ -41,7 +41,8 @@ internal static class DismissHandler
                 ChangeAction.Dismiss, record, new() { ScheduledMs = command.ScheduledMs, UntilMs = command.UntilMs });
         }
 
-        var result = new DismissResult { Dismissed = dismissed, Outstanding = new RecordAccount(after).OutstandingCount };
+        var outstanding = new RecordAccount(after).OutstandingCount;
+        var result = new DismissResult { Dismissed = dismissed, Outstanding = outstanding };
         return new ApplyResult(ResultCode.Ok, result.ToByteArray());
 
         // From 0.5 on, the ledger also keeps an until that has passed.

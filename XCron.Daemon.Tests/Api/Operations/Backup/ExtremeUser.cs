@@ -47,7 +47,7 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
             10 => PostAsync("changeTasks", $"\"action\":\"{Any("pause", "resume", "resume")}\",\"type\":{Any(1, 2)}"),
             11 => PostAsync("runTask", key + RunFields()),
             12 => PostAsync("dismissRun", $"{key},\"{Any("until", "scheduled_time")}\":\"{Any(Times)}\""),
-            < 16 => RepairAsync(key, new RecordAccount(task!)),
+            < 16 => RepairAsync(key, TaskAccount.WithoutFailureLog(task!)),
             < 18 => ChangeServiceAsync(),
             18 => ApplyAsync(),
             < 22 => ChangeSurroundingsAsync(),

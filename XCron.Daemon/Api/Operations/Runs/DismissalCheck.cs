@@ -22,7 +22,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <summary>Whether the schedule, or a step before the task, has yet to bring a time up to the last one.</summary>
     private bool IsComing => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs)
         || state.Tasks.Order.Up(_task).Skip(1).Any(step => step.IsStillDue(_lastMs)
-            || new RecordAccount(step).Debts.Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs)));
+            || new RecordAccount(step).Debts
+                .Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs)));
 
     /// <summary>Whether the ledger must keep the dismissal of one time until that time arrives.</summary>
     public bool IsAhead(bool skips) => command.ScheduledMs != 0 && IsComing

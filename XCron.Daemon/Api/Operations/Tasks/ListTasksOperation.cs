@@ -209,7 +209,8 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
             TaskOrder.LastFailure =>
                 task.MayHaveFailed ? -new RecordAccount(task.ToRecord(queue: null)).LastFailureMs : 0,
             TaskOrder.Slowdown when !task.IsNew && task.Definition.Type == TaskType.Periodic =>
-                -Slowdown.Of(new RecordAccount(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns))
+                -Slowdown.Of(
+                    new RecordAccount(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns))
                     ?.Percent ?? 0,
             _ => 0,
         };
