@@ -2,7 +2,10 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Accounts;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -278,7 +281,7 @@ internal sealed class OrderUnderFaultsTests : IDisposable
     }
 
     [Test]
-    public async Task A_dry_run_knows_the_limit_of_open_runs([Values("false", "true")] string isDryRun)
+    public async Task Dry_runs_and_advice_know_the_limit_of_open_runs([Values("false", "true")] string isDryRun)
     {
         Answer(HttpStatusCode.BadGateway);
         await _world.CreateAsync("job", Every10, $"{Retry}, \"done_within\": 5");
@@ -289,7 +292,11 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         var answer = await _world.PostAsync(
             "retryRun", $$"""{"name": "job", "scheduled_time": "{{At(170)}}", "dry_run": {{isDryRun}} }""");
 
+        var task = _world.Tasks.FindByName("job")!;
+        var report = new RunReports(_world.Tasks, null, Zone.Utc)
+            .Of(task, new TaskAccount(task, _world.Tasks.Failures).At(JobWorld.StartMs + 170_000));
         Assert.That(answer.Message, Does.Contain("16 runs in progress"));
+        Assert.That((report.Repair, report.Next!.Action), Is.EqualTo(("retry", "inspect")));
     }
 
     [Test]

@@ -158,6 +158,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ when time.IsBodyForgotten && time.Latest is not { IsOpen: true } => (NextActions.Dismiss, look),
             _ when isRepairable && !tasks.Version.Has(Rule.RetriesById) => (NextActions.Upgrade, "xcron node list"),
             _ when isRepairable && Repair.IsInDoubt(task, time, keepsId: true) => (NextActions.Verify, look),
+            _ when isRepairable && !tasks.ManualRuns.HasRoom(task, time.ScheduledMs, opening: 0) =>
+                (NextActions.Inspect, look),
             _ when repair is Repair.Retry retry =>
                 (NextActions.Retry, $"xcron retry {RunId.Format(task.Id, retry.Run.Sequence)}"),
             _ when isRepairable => (NextActions.Retry, CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task))),
