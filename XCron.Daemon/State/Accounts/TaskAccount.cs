@@ -1,6 +1,5 @@
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Accounts;
 
