@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 
 namespace XCron.Daemon.Tests.Api;
@@ -22,17 +22,17 @@ internal sealed class HotPathTests
         const int Rounds = 2000;
         var host = new ApiHost();
         var (state, settings) = (host.Parts.State, host.Parts.Settings);
-        var endpoint = new CreateTaskEndpoint(
-            state, settings, host.Parts.Budget, host.Parts.Observers.Warnings, new(state, settings),
-            new(state, host.Parts.Keys, host.Parts.Budget), isAudited: false);
+        var flow =
+            new CreateFlow(state, settings, host.Parts.Budget, host.Parts.Observers.Warnings, new(state, settings));
+        using var batch = new CreateBatch(host.Parts.Budget);
         var json = Encoding.UTF8.GetBytes(body);
-        var commandBytes = 0;
         for (var round = 0; round < Rounds; round++)
-            commandBytes = endpoint.Encode(json, out _, out _, out _)!.Length;
+            flow.TryRead(json, batch);
 
         var before = GC.GetAllocatedBytesForCurrentThread();
         for (var round = 0; round < Rounds; round++)
-            endpoint.Encode(json, out _, out _, out _);
+            flow.TryRead(json, batch);
+        var commandBytes = batch.Command.Count;
         var perRound = (GC.GetAllocatedBytesForCurrentThread() - before) / Rounds;
 
         Assert.That(perRound, Is.AtMost(commandBytes + ArrayOverheadBytes), $"for a command of {commandBytes} bytes");

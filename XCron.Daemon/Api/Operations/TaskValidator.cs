@@ -355,8 +355,3 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         return null;
     }
 }
-
-/// <summary>A valid task that is too late, or for which there is no memory.</summary>
-/// <param name="Json">The JSON of the task. Valid as long as the body of the request.</param>
-/// <param name="Refusal">The error if the task does not exist yet.</param>
-internal readonly record struct LateCreate(ReadOnlyMemory<byte> Json, ApiError Refusal);

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
@@ -26,6 +27,23 @@ internal sealed record PlannedTask(TaskRecord? Before, TaskRecord? After, List<T
         || (After is not null && After.Phase != Before?.Phase);
 
     public bool IsPaused => After?.Phase == TaskPhase.Paused;
+
+    /// <summary>The new task takes the place of the former one, if there is one.</summary>
+    public static PlannedTask OfCreate(CreateTask create, TaskRecord? former)
+    {
+        new EncodedDefinition(create.Definition.Span).TryRead(out _, out _, out var isPaused);
+        var after = new TaskRecord
+        {
+            Id = default,
+            CreateTimeMs = create.CreateTimeMs,
+            DefinitionBytes = create.Definition.ToByteArray(),
+            Revision = 1,
+            Phase = isPaused ? TaskPhase.Paused : TaskPhase.Scheduled,
+            NextDueMs = create.FirstDueMs,
+            Plan = create.Plan,
+        };
+        return new(former, after, [new() { Create = new CreateTasks { Tasks = { create } } }]);
+    }
 
     public static PlannedTask OfDelete(TaskRecord task) =>
         new(task, null, [new TaskCommand { Delete = new DeleteTask { TaskId = task.Id.Value } }]);

@@ -28,6 +28,9 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     /// <summary>Whether if_exists has changed or replaced a task.</summary>
     public bool IsReplaced { get; init; }
 
+    /// <summary>Of a dry run: what the call would change.</summary>
+    public ApplyChange[]? Changes { get; init; }
+
     /// <summary>Whether a task with a different definition has this name.</summary>
     public bool IsNameTaken => Error is { Reason: ApiReason.NameTaken };
 

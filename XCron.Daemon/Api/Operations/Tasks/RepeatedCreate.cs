@@ -15,14 +15,14 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
 {
     /// <summary>For each request, returns the existing task, or the reason why there is none.</summary>
     public async ValueTask<CreateOutcome[]> FindAsync(
-        IReadOnlyList<LateCreate> late, CancellationToken cancellationToken)
+        IReadOnlyList<RefusedCreate> refused, CancellationToken cancellationToken)
     {
-        var names = late.Select(static create => NameIn(create.Json)).ToArray();
+        var names = refused.Select(static create => create.Json is null ? null : NameIn(create.Json)).ToArray();
 
         // Another node may have acknowledged the first create, and this node may not have applied it yet.
         var hasBarrier = Array.TrueForAll(names, static name => name is null)
             || await state.Replica.ReadBarrierAsync(cancellationToken);
-        return [.. late.Zip(names, (create, name) => Find(create, name, hasBarrier))];
+        return [.. refused.Zip(names, (create, name) => Find(create, name, hasBarrier))];
     }
 
     /// <summary>
@@ -60,15 +60,15 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
             "a task that this one needs or follows was created or changed only after it; send this one again, and "
             + "list each task after those that it needs");
 
-    private CreateOutcome Find(LateCreate create, string? name, bool hasBarrier)
+    private CreateOutcome Find(RefusedCreate create, string? name, bool hasBarrier)
     {
         if (name is null)
-            return CreateOutcome.Of(create.Refusal);
+            return CreateOutcome.Of(create.Error);
         if (!hasBarrier)
             return CreateOutcome.Of(WriteOutcome.OfBarrier);
         return state.Tasks.FindByName(name) is { } record && IsSame(create.Json, record)
             ? CreateOutcome.OfExisting(record.Id).WithWarnings(state, warningLog, record.Definition)
-            : CreateOutcome.Of(create.Refusal);
+            : CreateOutcome.Of(create.Error);
     }
 
     /// <summary>

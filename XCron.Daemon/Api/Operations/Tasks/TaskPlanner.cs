@@ -31,17 +31,7 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
             MostDelayMs = task.MostDelayMs,
             Plan = task.Plan,
         };
-        var after = new TaskRecord
-        {
-            Id = default,
-            CreateTimeMs = nowMs,
-            DefinitionBytes = create.Definition.ToByteArray(),
-            Revision = 1,
-            Phase = task.IsSet(TaskFields.Paused) ? TaskPhase.Paused : TaskPhase.Scheduled,
-            NextDueMs = task.FirstDueMs,
-            Plan = task.Plan,
-        };
-        planned = new PlannedTask(former, after, [new() { Create = new CreateTasks { Tasks = { create } } }]);
+        planned = PlannedTask.OfCreate(create, former);
         return null;
     }
 

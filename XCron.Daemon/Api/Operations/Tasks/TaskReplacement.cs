@@ -14,7 +14,8 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// that has finished, or has another type, makes way for a new task, which has a new id and so new run ids.
 /// </summary>
 internal sealed class TaskReplacement(
-    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator)
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
+    bool isDryRun)
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
     private const int MaxAttempts = 16;
@@ -25,14 +26,7 @@ internal sealed class TaskReplacement(
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
     private readonly TaskPlanner _planner = new(state, settings, validator);
 
-    public static bool IsAsked(in TaskDraft task) =>
-        task.IsSet(TaskFields.IfExists) && task.IsSet(TaskFields.Name) && !task.IsSet(TaskFields.DryRun);
-
-    /// <summary>Whether the outcome of the plain create may be due to a task with the name.</summary>
-    public static bool IsNeeded(CreateOutcome outcome) =>
-        outcome is { IsNameTaken: true } or { IsExisting: true } or { Error.MayBeRepeatedCreate: true };
-
-    /// <summary>Corrects the outcomes of a createTasks. Of several tasks with one name, the last one stays.</summary>
+    /// <summary>Corrects the outcomes of a call. Of several tasks with one name, the last one stays.</summary>
     public async Task ReplaceAsync(IEnumerable<ReplacingCreate> asked, CreateOutcome[] outcomes, AuditNotes? audit)
     {
         foreach (var some in asked.Where(one => IsNeeded(outcomes[one.Place])).GroupBy(static one => one.Name)
@@ -41,32 +35,17 @@ internal sealed class TaskReplacement(
             await Task.WhenAll(some.Select(async sameName =>
             {
                 foreach (var (place, _, json) in sameName)
-                    outcomes[place] = await ReplaceAsync(json, audit);
+                {
+                    var (outcome, error) = await _change.RunAsync(() => TryAsync(json, audit), CancellationToken.None);
+                    outcomes[place] = error is null ? outcome : CreateOutcome.Of(error);
+                }
             }));
         }
     }
 
-    /// <param name="json">A task that could be read, with a name.</param>
-    /// <param name="audit">Gets the fields that change, or null.</param>
-    public async Task<CreateOutcome> ReplaceAsync(byte[] json, AuditNotes? audit)
-    {
-        var (outcome, error) = await _change.RunAsync(() => TryAsync(json, audit), CancellationToken.None);
-        return error is null ? outcome : CreateOutcome.Of(error);
-    }
-
-    /// <summary>The response of a dry run.</summary>
-    public async Task<ApiResult<CreateResponse>> PreviewAsync(byte[] json)
-    {
-        using var memory = new MemoryReservation(budget);
-        var (planned, batch, error) = await PrepareAsync(json, memory);
-        error ??= batch is null ? null : await state.RefuseUnknownAsync(TaskCommands.EncodeBatch(batch));
-        if (error is not null)
-            return error;
-        var outcome = batch is null
-            ? OfUnchanged(planned!)
-            : OfChanged(planned!, default, ChangeEffects.OfOnly(state, planned!));
-        return outcome.ToResponse() with { DryRun = true, Changes = TaskDifference.OfOnly(planned!) };
-    }
+    /// <summary>Whether the outcome of the plain create may be due to a task with the name.</summary>
+    private static bool IsNeeded(CreateOutcome outcome) =>
+        outcome is { IsNameTaken: true } or { IsExisting: true } or { Error.MayBeRepeatedCreate: true };
 
     /// <summary>Returns null if the task has changed before the command was applied.</summary>
     private async Task<ApiResult<CreateOutcome>?> TryAsync(byte[] json, AuditNotes? audit)
@@ -78,8 +57,15 @@ internal sealed class TaskReplacement(
         if (batch is null)
             return OfUnchanged(planned!);
 
-        var effects = ChangeEffects.OfOnly(state, planned!);
-        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeBatch(batch));
+        var (effects, command) = (ChangeEffects.OfOnly(state, planned!), TaskCommands.EncodeBatch(batch));
+        if (isDryRun)
+        {
+            return await state.RefuseUnknownAsync(command) is { } tooOld
+                ? tooOld
+                : OfChanged(planned!, default, effects) with { Changes = TaskDifference.OfOnly(planned!) };
+        }
+
+        var outcome = await state.Replica.ProposeAsync(command);
         if (planned!.Before is { } before
             && outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
             audit?.AddUpdate(before, planned.Definition.Memory);
@@ -175,6 +161,3 @@ internal sealed class TaskReplacement(
         && _planner.Normalize(ref task, record.CreateTimeMs) is null
         && SameDefinition.Is(task.Encode(), record.Definition);
 }
-
-/// <summary>A task of createTasks with if_exists = replace, and its position in the request.</summary>
-internal sealed record ReplacingCreate(int Place, string Name, byte[] Json);

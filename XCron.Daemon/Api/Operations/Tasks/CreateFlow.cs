@@ -1,0 +1,100 @@
+using System.Runtime.CompilerServices;
+using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Api.Operations.Effects;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// The steps of a create, for createTask, its dry run and createTasks. A dry run has one task. It takes the same steps,
+/// and asks the log's checks in place of the log.
+/// </summary>
+internal sealed class CreateFlow(
+    StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
+    bool isDryRun = false)
+{
+    private readonly RepeatedCreate _repeated = new(state, warningLog, validator);
+    private readonly TaskReplacement _replacement = new(state, settings, budget, warningLog, validator, isDryRun);
+
+    /// <summary>Reads the only task of a batch. Returns false if it has dry_run and this flow would write.</summary>
+    public bool TryRead(ReadOnlyMemory<byte> json, CreateBatch batch)
+    {
+        var (task, nowMs) = (new TaskDraft(), state.NowMs);
+        var error = TaskJson.Read(json, ref task);
+        if (error is null && task.IsSet(TaskFields.DryRun) && !isDryRun)
+            return false;
+
+        error ??= validator.CompleteNew(ref task, nowMs);
+        if (error is null)
+        {
+            var command = CreateCommandEncoder.EncodeOne(in task, nowMs);
+            foreach (var entry in new CreateCommand(command))
+                error = batch.Memory.Add(GrowthEstimate.OfOnly(state.Tasks, null, entry.Definition));
+            batch.Command = error is null ? command : [];
+        }
+
+        batch.Add(in task, error, json.Span);
+        return true;
+    }
+
+    /// <summary>Returns an outcome for each task, or the error of the whole call.</summary>
+    [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
+    public async ValueTask<ApiResult<CreateOutcome[]>> RunAsync(
+        CreateBatch batch, AuditNotes? audit, CancellationToken cancellationToken)
+    {
+        // 1. A refused task may be the repetition of a create that was accepted.
+        var refused = batch.Refused.Count == 0 ? [] : await _repeated.FindAsync(batch.Refused, cancellationToken);
+
+        // 2. One log entry creates all others.
+        CreateOutcome[] written = [];
+        if (batch.Command is { Count: > 0 } command)
+        {
+            audit?.AddCreates(command);
+            var (outcomes, error) = isDryRun
+                ? await JudgeAsync([.. command])
+                : OutcomesOf(await state.Replica.ProposeAsync(command), batch);
+            batch.Memory.ReleaseAll();
+            if (error is not null)
+                return error;
+            _repeated.Complete(command, written = outcomes!);
+        }
+
+        // 3. A task with if_exists that has found its name taken replaces the holder.
+        var all = batch.Merge(written, refused);
+        if (batch.Replacing.Count > 0)
+            await _replacement.ReplaceAsync(batch.Replacing, all, audit);
+        return all;
+    }
+
+    private static ApiResult<CreateOutcome[]> OutcomesOf(ProposeOutcome outcome, CreateBatch batch) =>
+        outcome is not ProposeOutcome.Applied { Result.Data: var results } ? WriteOutcome.Of(outcome)!
+        : batch.Count == 1 ? new[] { CreateOutcome.Of(StepResults.DecodeSingle(results.Span)) }
+        : Array.ConvertAll(StepResults.Decode(results.Span), CreateOutcome.Of);
+
+    private async Task<ApiResult<CreateOutcome[]>> JudgeAsync(byte[] command) =>
+        await state.RefuseUnknownAsync(command) is { } tooOld
+            ? tooOld
+            : new[] { Judge(TaskCommand.Parser.ParseFrom(command).Create.Tasks[0]) };
+
+    private CreateOutcome Judge(CreateTask task)
+    {
+        var entry = new CreateEntry
+        {
+            CreateTimeMs = task.CreateTimeMs, FirstDueMs = task.FirstDueMs, Definition = task.Definition.Span,
+        };
+
+        // RepeatedCreate finds out whether a task with this name is the same one.
+        var holder = entry.Definition.Name is not "" and var name ? state.Tasks.FindByName(name) : null;
+        var code = holder is not null
+            ? ResultCode.NameTaken
+            : CreateTasksHandler.Refuse(state.Tasks, entry, state.Tasks.Order, out _);
+        return CreateOutcome.Of(new StepResult(code, holder?.Id ?? default, false)) with
+        {
+            Changes = TaskDifference.OfOnly(PlannedTask.OfCreate(task, former: null)),
+        };
+    }
+}
