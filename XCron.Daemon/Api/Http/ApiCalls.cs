@@ -180,7 +180,7 @@ internal static class ApiCalls
         new("/xcron/runFailed", ApiRole.Operate, "Repeats failed runs, each with its own scheduled time.")
         {
             Binding = Pipeline.Post(
-                RunFilter.Fields, static scope => new RunFailedOperation(scope.State, scope.Parts.Runs)),
+                RunFilter.Fields, static scope => new RunFailedOperation(scope.State, scope.Budget, scope.Parts.Runs)),
             IsBulk = true,
             ServesPrefix = true,
             NeedsTime = true,

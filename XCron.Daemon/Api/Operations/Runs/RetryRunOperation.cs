@@ -3,9 +3,7 @@ using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
-using XCron.Daemon.State.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -73,66 +71,43 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             return request.Key.NotFound();
 
         var account = state.AccountOf(task);
+        var check = new SendCheck(state, budget, caller.Role)
+        {
+            UnlessSettled = request.UnlessSettled || request.IsAll, IsChosen = !request.IsAll,
+        };
         if (request.IsAll)
-            return await new RetryAll(state, budget, account).RunAsync(request.TimeMs, request.IsDryRun);
+            return await new RetryAll(state, check, account).RunAsync(request.TimeMs, request.IsDryRun);
         if (request.Run is { } run)
         {
             if (account.FindRun(run.Sequence) is { HasOwnBody: true } own && !account.At(own.ScheduledMs).HasOwnBody)
                 return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
             return account.OfRun(run.Sequence) is { } ofRun
-                ? await RepairAsync(request, account, ofRun)
+                ? await RepairAsync(request, check, account, ofRun)
                 : state.ErrorOf(ResultCode.NothingToRetry, request.Key)!;
         }
 
         var times = new ScheduledTimes(state, account);
         return times.Find(request.TimeMs) is { } timeMs
-            ? await RepairAsync(request, account, account.At(timeMs))
+            ? await RepairAsync(request, check, account, account.At(timeMs))
             : times.NoSuchTime(request.TimeMs);
     }
 
-    private async Task<ApiResult<ChangeResponse>> RepairAsync(Request request, TaskAccount account, TimeAccount time)
+    private async Task<ApiResult<ChangeResponse>> RepairAsync(
+        Request request, SendCheck check, TaskAccount account, TimeAccount time)
     {
-        var task = account.Task;
-        if (request.UnlessSettled && time.IsSettled)
-            return state.ErrorOf(ResultCode.Settled, request.Key)!;
-        if (time.IsBodyForgotten)
-            return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
-        if (time is { Latest: null, HasOwnBody: false } or { IsDueAgain: true, Standing: not Standing.Succeeded }
-            && (task.IsStillDue(time.ScheduledMs) || time.ScheduledMs > state.NowMs))
-        {
-            var isHeld = state.Tasks.Order.HoldOf(task, time.ScheduledMs) is not null;
-            return state.ErrorOf(isHeld ? ResultCode.EarlierTimeOpen : ResultCode.StillDue, request.Key)!;
-        }
+        var plan = check.Of(account, time, isMeant: request.Means);
+        if (plan.Error is not null)
+            return plan.Error;
 
-        if (time.Latest is null && RunTaskOperation.RefuseEarly(state, task, time.ScheduledMs) is { } tooEarly)
-            return tooEarly;
-
-        var (repair, commands) = (Repair.ForNamed(time), new RepairCommands(state, request.UnlessSettled));
-        var command = repair switch
-        {
-            Repair.MakeUp => commands.MakeUp(account, time.ScheduledMs),
-            Repair.Retry or Repair.Wait when time.Latest is { } run && request.Means(run)
-                && (!run.IsOpen || OrderRules.CanHasten(task, run.Open!, state.Tasks.Version)) =>
-                commands.Retry(account, run.Sequence, run.Attempt),
-            _ => null,
-        };
-        var verdict = command?.Judge(0);
-        if (verdict is SendVerdict.Refused refused)
-            return state.ErrorOf(refused.Code, request.Key)!;
-
-        // The memory that is counted for a task includes only its first open run.
-        if (verdict is SendVerdict.Reopen or SendVerdict.Open && !task.Runs.IsEmpty
-            && budget.RefuseGrowth(0) is { } noMemory)
-            return noMemory;
-
-        var result = new ChangeResult(task.Id, time.Latest?.Sequence ?? 0)
+        var repair = Repair.ForNamed(time);
+        var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? 0)
         {
             Running = repair is Repair.Wait,
-            Existing = verdict is null or SendVerdict.Known,
+            Existing = plan.Outcome == SendOutcome.Known,
         };
-        if (command is not null && !request.IsDryRun)
+        if (plan.Command is not null && !request.IsDryRun)
         {
-            var outcome = await state.Replica.ProposeAsync(command.Bytes);
+            var outcome = await state.Replica.ProposeAsync(plan.Encode());
             if (state.ErrorOf(outcome, request.Key) is { } error)
                 return error;
             result = ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span);

@@ -13,7 +13,7 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// POST /xcron/runFailed: repeats failed runs, each with its own scheduled time. Skips runs that are settled or were
 /// already repeated, so the request can safely be sent again.
 /// </summary>
-internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRuns)
+internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget, IRecentRuns recentRuns)
     : IBodyOperation<RunFilter, RunFailedResponse>
 {
     /// <summary>The number of concurrent commands, which share a few log entries.</summary>
@@ -21,54 +21,57 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
 
     private const int MostErrors = 10;
 
-    // A task can have only so many open runs. The call waits with the others until none has ended for 10 s.
+    // A task has room for only so many open runs. The call waits with the others until none has ended for 10 s.
     private const int MostWaiting = 100_000;
     private const int MostIdleLooks = 100;
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
-
-    private static readonly ApiError InDoubt = new(
-        ApiCode.Conflict,
-        "this run may have been sent and done; to repeat it anyway, select it by error or id",
-        ApiReason.RunInDoubt);
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request) =>
         (request = new RunFilter { NowMs = state.NowMs }).Read(body);
 
     public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
     {
-        if (!request.KeepsIds && caller.Role.Lacks(ApiRole.Write, $"runFailed without {RunFilter.SameId}") is { } no)
-            return no;
+        var check = new SendCheck(state, budget, caller.Role)
+        {
+            KeepsIds = request.KeepsIds,
+            UnlessSettled = request.Runs is null,
+            IsChosen = request is not { Error: null, Runs: null },
+        };
+        if (check.RefuseRole() is { } notAllowed)
+            return notAllowed;
         if (request.KeepsIds
             && await state.RefuseUntilUpgradedAsync(Rule.RetriesById, RunFilter.SameId, caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
         var tally = new Tally(state);
-        return await RepeatAsync(request, tally, caller.Aborted) is { } error ? error : ResponseOf(tally);
+        return await RepeatAsync(request, check, tally, caller.Aborted) is { } error ? error : ResponseOf(tally);
     }
 
     /// <summary>
     /// Returns the error that stopped the call, or null. A repeated call skips the runs that were already started.
     /// </summary>
-    private async Task<ApiError?> RepeatAsync(RunFilter filter, Tally tally, CancellationToken cancellationToken)
+    private async Task<ApiError?> RepeatAsync(
+        RunFilter filter, SendCheck check, Tally tally, CancellationToken cancellationToken)
     {
         // After a restart, the recent runs are read from the state in the background.
         await recentRuns.Seeded.WaitAsync(cancellationToken);
         var all = RunsByTask(filter, tally)
             .SelectMany(runs => runs.Where(filter.Matches).OrderBy(static run => run.ScheduledMs));
-        var error = await StartAsync(all, filter, tally, cancellationToken);
+        var error = await StartAsync(all, check, tally, cancellationToken);
         for (var idleLooks = 0; error is null && tally.Waiting.Count > 0 && idleLooks < MostIdleLooks;)
         {
             await Task.Delay(LookAgain, state.Time, cancellationToken);
-            TaskRun[] waiting = [.. tally.Waiting.OrderBy(static run => (run.Task.Value, run.ScheduledMs))];
+            TaskRun[] waiting =
+                [.. from one in tally.Waiting orderby one.Run.Task.Value, one.Run.ScheduledMs select one.Run];
             tally.Waiting.Clear();
             tally.HasWaited = true;
-            error = await StartAsync(waiting, filter, tally, cancellationToken);
+            error = await StartAsync(waiting, check, tally, cancellationToken);
             idleLooks = tally.Waiting.Count < waiting.Length ? 0 : idleLooks + 1;
         }
 
-        foreach (var run in tally.Waiting)
-            tally.Refuse(run, ResultCode.TooManyRuns);
+        foreach (var (run, why) in tally.Waiting)
+            tally.Refuse(run, why);
         return error is null || tally.Started == 0 ? error : error.AfterEarlierWrites() with
         {
             Message = $"{tally.Started} runs were started; send the same request again for the others. The call ended "
@@ -77,9 +80,9 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
     }
 
     private async Task<ApiError?> StartAsync(
-        IEnumerable<TaskRun> runs, RunFilter filter, Tally tally, CancellationToken cancellationToken)
+        IEnumerable<TaskRun> runs, SendCheck check, Tally tally, CancellationToken cancellationToken)
     {
-        foreach (var some in CommandsFor(runs, filter, tally).Chunk(AtOnce))
+        foreach (var some in CommandsFor(runs, check, tally).Chunk(AtOnce))
         {
             cancellationToken.ThrowIfCancellationRequested();
             var outcomes = await Task.WhenAll(some.Select(async one => await state.Replica.ProposeAsync(one.Command)));
@@ -101,9 +104,8 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
 
     /// <summary>Returns commands for as many runs of each task as it has room for. The others wait.</summary>
     private IEnumerable<(TaskRun Run, byte[] Command)> CommandsFor(
-        IEnumerable<TaskRun> runs, RunFilter filter, Tally tally)
+        IEnumerable<TaskRun> runs, SendCheck check, Tally tally)
     {
-        var commands = new RepairCommands(state, unlessSettled: filter.Runs is null);
         var (account, opening) = (default(TaskAccount), 0);
         foreach (var run in runs)
         {
@@ -111,16 +113,19 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
                 (account, opening) = (AccountOf(run.Task), 0);
 
             // A run that waits is judged again only when it has room.
-            var hasRoom = account is null || state.Tasks.ManualRuns.HasRoom(account.Task, run.ScheduledMs, opening);
-            if ((hasRoom || !tally.HasWaited) && !IsWanted(account, run, filter, tally))
-                continue;
-            opening++;
-            if (!hasRoom)
-                tally.Wait(run);
-            else if (filter.KeepsIds)
-                yield return (run, commands.Retry(account!, run.Ended!.Sequence, run.Ended.Attempt).Bytes);
-            else
-                yield return (run, commands.Repeat(account!, run.Ended!).Bytes);
+            var plan = tally.HasWaited && account is not null
+                ? check.RefuseRoom(account.Task, run.ScheduledMs, opening)
+                : null;
+            plan ??= FindUnrepeated(account, run, tally) is { } time ? check.Of(account!, time, opening) : null;
+            if (plan is { Command: null })
+            {
+                tally.Count(run, plan);
+            }
+            else if (plan is not null)
+            {
+                opening++;
+                yield return (run, plan.Encode());
+            }
         }
     }
 
@@ -155,8 +160,8 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         }
     }
 
-    /// <summary>Whether a failed run is to be sent. If not, this counts it.</summary>
-    private static bool IsWanted(TaskAccount? account, TaskRun run, RunFilter filter, Tally tally)
+    /// <summary>The time of a failed run that is still its latest one. Any other run is only counted.</summary>
+    private static TimeAccount? FindUnrepeated(TaskAccount? account, TaskRun run, Tally tally)
     {
         if (account?.OfRun(run.Ended!.Sequence) is not { } time)
             tally.Refuse(run, account is null ? ResultCode.UnknownTask : ResultCode.UnknownRun);
@@ -165,13 +170,9 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         else if (Repair.ForNamed(time) is not Repair.Retry { Run: var latest }
             || (latest.Sequence, latest.Attempt) != (run.Ended!.Sequence, run.Ended.Attempt))
             tally.Existing++;
-        else if (time.IsSettled && filter.Runs is null)
-            tally.Settled++;
-        else if (filter is { Error: null, Runs: null } && Repair.IsInDoubt(account.Task, time, filter.KeepsIds))
-            tally.Refuse(run, InDoubt);
         else
-            return true;
-        return false;
+            return time;
+        return null;
     }
 
     private TaskAccount? AccountOf(TaskId id) => state.Tasks.Find(id) is { } task ? state.AccountOf(task) : null;
@@ -193,7 +194,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         /// <summary>The run was already repeated, whatever the result was.</summary>
         public int Existing { get; set; }
 
-        public int Settled { get; set; }
+        public int Settled { get; private set; }
 
         public int Refused { get; private set; }
 
@@ -204,9 +205,22 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
         public List<RefusedRun> Errors { get; } = [];
 
         /// <summary>Runs to try again in this call.</summary>
-        public List<TaskRun> Waiting { get; } = [];
+        public List<(TaskRun Run, ApiError Why)> Waiting { get; } = [];
 
         public bool HasWaited { get; set; }
+
+        /// <summary>For a plan without a command.</summary>
+        public void Count(TaskRun run, SendPlan plan)
+        {
+            if (plan.Outcome == SendOutcome.Known)
+                Existing++;
+            else if (plan.Outcome == SendOutcome.Settled)
+                Settled++;
+            else if (plan.Outcome is SendOutcome.NoRoom or SendOutcome.NoMemory)
+                Wait(run, plan.Error!);
+            else
+                Refuse(run, plan.Error!);
+        }
 
         public void Count(TaskRun run, ApplyResult result)
         {
@@ -221,7 +235,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
             }
             else if (result.Code is ResultCode.TooManyRuns or ResultCode.Changed)
             {
-                Wait(run);
+                Wait(run, ErrorOf(run, ResultCode.TooManyRuns));
             }
             else
             {
@@ -229,15 +243,7 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
             }
         }
 
-        public void Wait(TaskRun run)
-        {
-            if (Waiting.Count < MostWaiting)
-                Waiting.Add(run);
-            else
-                Refuse(run, ResultCode.TooManyRuns);
-        }
-
-        public void Refuse(TaskRun run, long code) => Refuse(run, state.ErrorOf(code, new TaskKey(run.Task, null))!);
+        public void Refuse(TaskRun run, long code) => Refuse(run, ErrorOf(run, code));
 
         public void Refuse(TaskRun run, ApiError why)
         {
@@ -247,5 +253,15 @@ internal sealed class RunFailedOperation(StateAccess state, IRecentRuns recentRu
             var id = RunId.Format(run.Task, run.Ended!.Sequence);
             Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Message });
         }
+
+        private void Wait(TaskRun run, ApiError why)
+        {
+            if (Waiting.Count < MostWaiting)
+                Waiting.Add((run, why));
+            else
+                Refuse(run, why);
+        }
+
+        private ApiError ErrorOf(TaskRun run, long code) => state.ErrorOf(code, new TaskKey(run.Task, null))!;
     }
 }

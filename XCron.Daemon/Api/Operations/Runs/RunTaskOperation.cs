@@ -73,10 +73,9 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             && await state.RefuseUntilUpgradedAsync(Rule.OwnBodies, "a run with a body", caller.Aborted) is { } tooOld)
             return tooOld;
 
-        // The memory that is counted for a task includes only its first open run, and no body.
-        var task = key.FindIn(state.Tasks);
-        if (task is { Runs.IsEmpty: false } && task.Runs.FindAt(request.ScheduledMs) is null
-            && budget.RefuseGrowth(0) is { } noMemory)
+        var (task, check) = (key.FindIn(state.Tasks), new SendCheck(state, budget, caller.Role));
+        if (task is not null && task.Runs.FindAt(request.ScheduledMs) is null
+            && check.RefuseMemory(task) is { } noMemory)
             return noMemory;
         if (!body.IsEmpty && task is not null && TaskSize.CheckRun(task, body.Length) is { } tooLarge)
             return tooLarge;
@@ -86,7 +85,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         caller.Audit?.AddTask(key, state.Tasks);
 
         if (task is { IsInOrder: true, IsFollower: true } && request is not { ScheduledMs: 0, Again: "" }
-            && await RefuseEarlyAsync(request, caller.Aborted) is { } tooEarly)
+            && await RefuseEarlyAsync(request, check, caller.Aborted) is { } tooEarly)
             return tooEarly;
 
         // A run with its own body leaves each due time to the schedule, also one that a pause holds back.
@@ -105,27 +104,16 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         return state.ResultOf(key, outcome, task is null ? null : WarningsOf(task, request));
     }
 
-    /// <summary>The error if the step before a task in order is still to do this time, or null.</summary>
-    public static ApiError? RefuseEarly(StateAccess state, TaskRecord task, long timeMs) =>
-        task.IsInOrder && state.Tasks.Order.Up(task).Skip(1).Any(step => step.NextDueMs == timeMs
-            || step.Runs.FindAt(timeMs) is { HasOwnBody: false } || new RecordAccount(step).Owes(timeMs))
-            ? new ApiError(
-                ApiCode.Conflict,
-                "the task is in order, and an earlier step is not done for this time; its success starts this one. "
-                + "If you did that step by hand, dismiss it with \"followers\": \"run\"",
-                ApiReason.EarlierTimeOpen)
-            : null;
-
     /// <summary>A run that the step has had is not refused, so that the call can be repeated.</summary>
-    private async Task<ApiError?> RefuseEarlyAsync(Request request, CancellationToken aborted)
+    private async Task<ApiError?> RefuseEarlyAsync(Request request, SendCheck check, CancellationToken aborted)
     {
         if (!await state.Replica.ReadBarrierAsync(aborted))
             return WriteOutcome.OfBarrier;
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return null;
-        return RepeatedIn(task, request) is { } repeated ? RefuseEarly(state, task, repeated.ScheduledMs)
+        return RepeatedIn(task, request) is { } repeated ? check.RefuseEarly(task, repeated.ScheduledMs)
             : new RecordAccount(task).Remembers(request.ScheduledMs) ? null
-            : RefuseEarly(state, task, request.ScheduledMs);
+            : check.RefuseEarly(task, request.ScheduledMs);
     }
 
     private static RunAccount? RepeatedIn(TaskRecord task, Request request) =>
