@@ -87,8 +87,8 @@ internal sealed class AlertFormatTests
         var options = new AlertOptions { Language = Language.Chinese, Env = "1" };
         var details = new Dictionary<IncidentKind, string>
         {
-            [IncidentKind.RunsLate] = NodeWatch.LateDetail(TimeSpan.FromSeconds(75)),
-            [IncidentKind.DiskNearlyFull] = NodeWatch.DiskDetail(0.075),
+            [IncidentKind.RunsLate] = NodeDetector.LateDetail(TimeSpan.FromSeconds(75)),
+            [IncidentKind.DiskNearlyFull] = NodeDetector.DiskDetail(0.075),
         };
         var incidents = Enum.GetValues<IncidentKind>().Where(static kind => kind is not (0 or IncidentKind.Finding))
             .Select(kind => new Incident
@@ -96,7 +96,7 @@ internal sealed class AlertFormatTests
             Kind = kind, Opened = 1, Count = 2, Name = "10.0.0.1", Detail = details.GetValueOrDefault(kind, ""),
         }).ToArray();
         var ended = incidents.Where(static one => one.Kind != IncidentKind.MoreFailing).Select(static one =>
-            new Incident(one) { Closed = 2, Detail = one.Kind == IncidentKind.MemberGone ? NodeWatch.Removed : "" });
+            new Incident(one) { Closed = 2, Detail = one.Kind == IncidentKind.MemberGone ? NodeDetector.Removed : "" });
 
         AlertMessage[] messages =
         [

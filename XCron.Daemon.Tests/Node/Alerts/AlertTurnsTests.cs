@@ -144,7 +144,8 @@ internal sealed class AlertTurnsTests
         {
             var self = SessionOf(node);
             _log.Share(self);
-            var watch = new AddressWatch(tasks, replica, self, options, id => _members.Contains(id.Value), _clock);
+            var watch =
+                new AddressWatch(tasks, replica, self, options, id => _members.Contains(id.Value), _clock, logger);
             var heartbeat = new Heartbeat(options, tasks, replica, self, (_, _) => HearAsync(node), _clock, logger);
             _loops.Add((node, watch.TurnAsync));
             _loops.Add((node, new Reminders(tasks, replica, self, options, _clock).TurnAsync));

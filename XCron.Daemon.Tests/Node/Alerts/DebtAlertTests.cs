@@ -213,7 +213,8 @@ internal sealed class DebtAlertTests : IDisposable
     }
 
     private Task ListAddressesAsync(AlertOptions options) => new AddressWatch(
-        _world.Tasks, _world.Proposer, _world.Self, options, static _ => true, _world.Clock).TurnAsync();
+        _world.Tasks, _world.Proposer, _world.Self, options, static _ => true, _world.Clock, NullLogger.Instance)
+        .TurnAsync();
 
     /// <summary>Each call has a new notifier, as if another node had taken over.</summary>
     private async Task ListenAsync(AlertOptions options, int steps, int stepMs = 1000)

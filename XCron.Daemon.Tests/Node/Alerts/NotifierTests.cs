@@ -107,7 +107,8 @@ internal sealed class NotifierTests
         ];
         var (replica, options) = (new MemoryReplica(_log), new AlertOptions { To = all });
         var proposer = new MemoryProposer(_log, replica);
-        var watch = new AddressWatch(replica.Tasks, proposer, First, options, static _ => true, _clock);
+        var watch =
+            new AddressWatch(replica.Tasks, proposer, First, options, static _ => true, _clock, NullLogger.Instance);
         var notifiers = Array.ConvertAll(
             all, to =>
                 new Notifier(to, replica.Tasks, proposer, First, options, HearAsync, _clock, NullLogger.Instance));
@@ -363,7 +364,8 @@ internal sealed class NotifierTests
         var replica = new MemoryReplica(_log);
         var proposer = new MemoryProposer(_log, replica);
         var options = new AlertOptions { To = [to!] };
-        var watch = new AddressWatch(replica.Tasks, proposer, self, options, static _ => true, _clock);
+        var watch =
+            new AddressWatch(replica.Tasks, proposer, self, options, static _ => true, _clock, NullLogger.Instance);
         var notifier = new Notifier(
             to!, replica.Tasks, proposer, self, options, HearAsync, _clock, NullLogger.Instance);
         return new TestNode(proposer, async () =>

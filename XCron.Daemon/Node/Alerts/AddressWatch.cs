@@ -12,7 +12,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// </summary>
 internal sealed class AddressWatch(
     ITaskReader tasks, IReplica replica, OwnerSession self, AlertOptions options, Func<NodeId, bool> isMember,
-    TimeProvider time)
+    TimeProvider time, ILogger logger)
 {
     /// <summary>After an upgrade, the nodes get this long to list the addresses that the state already has.</summary>
     public static readonly TimeSpan ForgetsAfter = TimeSpan.FromMinutes(1);
@@ -22,8 +22,14 @@ internal sealed class AddressWatch(
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     public async Task TurnAsync()
     {
-        if (!tasks.Version.Has(Rule.AlertsTakeTurns) || !isMember(self.Node))
+        if (!isMember(self.Node))
             return;
+        if (!tasks.Version.Has(Rule.AlertsTakeTurns))
+        {
+            await ForgetAllAsync();
+            return;
+        }
+
         var state = tasks.Alerts;
         var listed = state.Routes.ToLookup(static route => new NodeId(route.NodeId), static route => route.Address);
         var own = options.To.Select(static to => to.Hash).ToHashSet();
@@ -40,6 +46,14 @@ internal sealed class AddressWatch(
             _unlistedSince = null;
         else if (time.GetElapsedTime(_unlistedSince ??= time.GetTimestamp()) >= ForgetsAfter)
             await ProposeAsync(new RecordAlert());
+    }
+
+    /// <summary>Before 0.5, only the owner sends alerts. If it has no address, no message waits any more.</summary>
+    private async Task ForgetAllAsync()
+    {
+        if (tasks.Ownership.Of(Notifier.Shard) == self && options.To.Count == 0 && tasks.Alerts.Addresses.Count > 0
+            && await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert())) is ProposeOutcome.Applied)
+            logger.AlertsOff();
     }
 
     private async Task ProposeAsync(RecordAlert record) => await replica.ProposeAsync(TaskCommands.EncodeAlert(record));

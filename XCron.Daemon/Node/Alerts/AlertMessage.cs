@@ -119,7 +119,7 @@ internal sealed class AlertMessage
         _ when DetailsOf(incident) is { } task => task.ToMessage(isNew: incident.Opened > _told, waiters ?? []),
         { Kind: IncidentKind.MoreFailing } => AlertMessages.OfFurtherTasks(incident.Outstanding, incident.Count),
         _ when IsOver(incident) =>
-            AlertMessages.OfEnd(incident.ToFinding(), incident.Detail == NodeWatch.Removed, _options.Zone),
+            AlertMessages.OfEnd(incident.ToFinding(), incident.Detail == NodeDetector.Removed, _options.Zone),
         _ => FindingMessages.Of(incident.ToFinding(), _options.Zone),
     };
 

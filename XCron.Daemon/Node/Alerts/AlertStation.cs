@@ -19,10 +19,10 @@ internal sealed class AlertStation
     private readonly Func<Notice, CancellationToken, Task<CallbackAnswer>> _send;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
-    private readonly NodeWatch _watch;
+    private readonly ProblemWatch _nodes;
     private readonly AddressWatch _addresses;
-    private readonly CalendarWatch _calendars;
-    private readonly MemoryWatch _memory;
+    private readonly ProblemWatch _calendars;
+    private readonly ProblemWatch _memory;
     private readonly ProblemWatch _problems;
     private readonly DebtWatch _debts;
     private readonly Reminders _reminders;
@@ -55,12 +55,12 @@ internal sealed class AlertStation
         ILogger logger)
     {
         (_options, _send, _time, _logger) = (options, send, time, logger);
-        _watch = new NodeWatch(tasks, replica, self, options, figures, time, logger);
         _addresses = new AddressWatch(
-            tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time);
-        _calendars = new CalendarWatch(tasks, replica, self, options, time);
-        _memory = new MemoryWatch(tasks, replica, self, figures.TaskMemoryLimit, time);
-        _problems = new ProblemWatch(tasks, replica, self, figures.Problems, time);
+            tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time, logger);
+        _nodes = new(new NodeDetector(tasks, self, options, figures, time), tasks, replica, time);
+        _calendars = new(new CalendarDetector(tasks, self, options, time), tasks, replica, time);
+        _memory = new(new MemoryDetector(tasks, self, figures.TaskMemoryLimit), tasks, replica, time);
+        _problems = new(new FindingDetector(tasks, self, figures.Problems, time), tasks, replica, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
         _heartbeat =
@@ -92,11 +92,11 @@ internal sealed class AlertStation
 
     /// <summary>Runs until it is stopped. A bug in alerts is logged, and stops neither a loop nor the node.</summary>
     public Task RunAsync(TimeSpan interval, CancellationToken stopping) => Task.WhenAll(
-        Guard("Watching the nodes").RepeatAsync(_watch.TurnAsync, interval, stopping),
+        Guard("Watching the nodes").RepeatAsync(_nodes.TurnAsync, interval, stopping),
         Guard("Listing the alert addresses").RepeatAsync(IfUpToDate(_addresses.TurnAsync), interval, stopping),
         Guard("Watching the calendars").RepeatAsync(IfUpToDate(_calendars.TurnAsync), interval, stopping),
         Guard("Watching the memory").RepeatAsync(IfUpToDate(_memory.TurnAsync), interval, stopping),
-        Guard("Watching the problems").RepeatAsync(IfUpToDate(_problems.TurnAsync), interval, stopping),
+        Guard("Watching the problems").RepeatAsync(IfUpToDate(_problems.TurnAsync), 2 * interval, stopping),
         Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
         Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
         Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),

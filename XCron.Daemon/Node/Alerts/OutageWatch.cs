@@ -105,7 +105,7 @@ internal sealed class OutageWatch(
         if (_unreported is not { } outage || !tasks.Version.Has(Rule.FindingsAsIncidents))
             return;
         if (IsReported(outage)
-            || await replica.ProposeAsync(ProblemWatch.Report(outage, isOver: false, NowMs)) is ProposeOutcome.Applied)
+            || await replica.ProposeAsync(FindingDetector.ReadingOf(outage).Encode(NowMs)) is ProposeOutcome.Applied)
             _unreported = null;
     }
 

@@ -1,7 +1,3 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
@@ -10,74 +6,86 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Opens an incident for each problem of status that has no watch of its own, and ends it again. If the title of a
-/// problem changes, as when a certificate expires, a new incident replaces the old one. The owner of
-/// <see cref="Notifier.Shard"/> does this. A new owner only begins the waiting time again.
+/// The one way from a problem to an alert. It compares what a detector sees with the open incidents, and proposes the
+/// differences. So nothing is lost if a node dies before it has reported a problem: the next one sees the same.
 /// </summary>
-internal sealed class ProblemWatch(
-    ITaskReader tasks, IReplica replica, OwnerSession self, Func<IEnumerable<Finding>> problems, TimeProvider time)
+internal sealed class ProblemWatch(IDetector detector, ITaskReader tasks, IReplica replica, TimeProvider time)
 {
-    /// <summary>A problem must last this long for an alert, and be gone this long for the news of its end.</summary>
-    private static readonly TimeSpan After = TimeSpan.FromMinutes(1);
-
-    private static readonly TimeSpan OutageIsShownFor = TimeSpan.FromDays(1);
-
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(2);
-
-    // Since when the incident of each subject has needed this step.
-    private Dictionary<(ulong Subject, Step Step), long> _differsSince = [];
-    private long? _looked;
+    // Since when each incident has needed this step.
+    private Dictionary<(IncidentKind, ulong Subject, Step), long> _neededSince = [];
 
     private enum Step
     {
+        None,
         Begin,
+        Update,
         Replace,
         End,
     }
 
-    /// <summary>Call this about once a second. A report that fails is repeated by a later call.</summary>
+    /// <summary>Call this about once a second. A report that fails is repeated by the next call.</summary>
     public async Task TurnAsync()
     {
-        if (!tasks.Version.Has(Rule.FindingsAsIncidents) || tasks.Ownership.Of(Notifier.Shard) != self)
+        var open = tasks.OpenIncidents.Where(static incident => !incident.IsOfTask())
+            .ToDictionary(static incident => (incident.Kind, incident.Subject));
+        var former = _neededSince;
+        _neededSince = [];
+        foreach (var reading in detector.Read(open))
         {
-            _differsSince.Clear();
-            return;
-        }
+            var incident = open.GetValueOrDefault((reading.Kind, reading.Subject));
+            var step = StepFor(reading, incident);
+            if (step == Step.None)
+                continue;
 
-        if (_looked is { } last && time.GetElapsedTime(last) < LookInterval)
-            return;
-        var (now, nowMs) = (time.GetTimestamp(), time.GetUtcNow().ToUnixTimeMilliseconds());
-        _looked = now;
-        var found = problems().DistinctBy(StoredFindings.SubjectOf).ToDictionary(StoredFindings.SubjectOf);
-        var open = tasks.OpenIncidents.Where(static incident => incident.Kind == IncidentKind.Finding)
-            .ToDictionary(static incident => incident.Subject, StoredFindings.ToFinding);
-        var ended = open.Where(one => one.Value.Kind == FindingKinds.Outage
-            ? Math.Abs(nowMs - one.Value.Until!.Value.UnixMs) > OutageIsShownFor.TotalMilliseconds
-            : !found.ContainsKey(one.Key));
-        var outdated = open.Where(one => found.TryGetValue(one.Key, out var it) && TitleOf(it) != TitleOf(one.Value));
-        _differsSince = found.Keys.Except(open.Keys).Select(static subject => (subject, Step.Begin))
-            .Concat(outdated.Select(static one => (one.Key, Step.Replace)))
-            .Concat(ended.Select(static one => (one.Key, Step.End)))
-            .ToDictionary(static key => key, key => _differsSince.GetValueOrDefault(key, now));
-        foreach (var ((subject, step), _) in _differsSince.Where(one => time.GetElapsedTime(one.Value) >= After))
-        {
-            if (step != Step.Begin)
-                await replica.ProposeAsync(Report(open[subject], isOver: true, nowMs, isQuiet: step == Step.Replace));
-            if (step != Step.End)
-                await replica.ProposeAsync(Report(found[subject], isOver: false, nowMs));
+            var key = (reading.Kind, reading.Subject, step);
+            var since = _neededSince[key] = former.GetValueOrDefault(key, time.GetTimestamp());
+            if (time.GetElapsedTime(since) < reading.MustLast)
+                continue;
+            if (step == Step.Replace)
+                await ProposeAsync(reading with { Ends = true, IsQuiet = true, Detail = incident!.Detail });
+            await ProposeAsync(reading);
         }
     }
 
-    public static byte[] Report(Finding found, bool isOver, long nowMs, bool isQuiet = false) =>
-        TaskCommands.EncodeIncident(new()
-        {
-            Kind = IncidentKind.Finding,
-            NodeId = StoredFindings.SubjectOf(found),
-            Over = isOver,
-            IsQuiet = isOver && (isQuiet || found.Kind == FindingKinds.Outage),
-            NowMs = nowMs,
-            Detail = StoredFindings.DetailOf(found),
-        });
+    private static Step StepFor(Reading reading, Incident? open) =>
+        open is null ? (reading.Begins ? Step.Begin : Step.None)
+        : reading.Ends ? Step.End
+        : reading.Replaces ? Step.Replace
+        : reading.Kind.FollowsDetail() && reading.Detail != open.Detail ? Step.Update
+        : Step.None;
 
-    private static Phrase TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;
+    private async Task ProposeAsync(Reading reading) =>
+        await replica.ProposeAsync(reading.Encode(time.GetUtcNow().ToUnixTimeMilliseconds()));
+}
+
+/// <summary>Looks for problems of some kinds. It writes nothing.</summary>
+internal interface IDetector
+{
+    /// <summary>An incident without a reading stays. Each reading is reported before the next is read.</summary>
+    /// <param name="open">The open incidents of all kinds, except those of tasks.</param>
+    IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open);
+}
+
+/// <summary>What a detector sees of one possible problem. If it neither begins nor ends, its incident stays.</summary>
+internal sealed record Reading(IncidentKind Kind, ulong Subject, bool Begins, bool Ends)
+{
+    /// <summary>The host of a node, or the name of a calendar.</summary>
+    public string Name { get; init; } = "";
+
+    public string Detail { get; init; } = "";
+
+    /// <summary>Whether the open incident is outdated. It then ends without a message, and begins anew.</summary>
+    public bool Replaces { get; init; }
+
+    /// <summary>Whether the end sends no message.</summary>
+    public bool IsQuiet { get; init; }
+
+    /// <summary>How long it must be so before the incident changes. A node that takes over waits again.</summary>
+    public TimeSpan MustLast { get; init; }
+
+    public byte[] Encode(long nowMs) => TaskCommands.EncodeIncident(new()
+    {
+        Kind = Kind, NodeId = Subject, Host = Name, Over = Ends, IsQuiet = Ends && IsQuiet, NowMs = nowMs,
+        Detail = Detail,
+    });
 }

@@ -7,7 +7,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Alerts;
 
-internal sealed class ProblemWatchTests
+internal sealed class FindingDetectorTests
 {
     [Test]
     public async Task A_certificate_that_has_expired_is_news_once_and_no_longer_called_expiring()
@@ -19,7 +19,8 @@ internal sealed class ProblemWatchTests
         {
             Kind = FindingKinds.CertificateExpiring, Name = "a:1", Detail = "tls.peer_cert", Until = new(clock.NowMs),
         };
-        var watch = new ProblemWatch(log.Tasks, new MemoryProposer(log), self, () => [problem], clock);
+        var watch = new ProblemWatch(
+            new FindingDetector(log.Tasks, self, () => [problem], clock), log.Tasks, new MemoryProposer(log), clock);
         Assert.That((await OpenAfterMinutesAsync()).Expired, Is.False);
 
         problem = problem with { Expired = true };

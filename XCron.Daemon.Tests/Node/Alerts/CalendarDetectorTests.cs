@@ -8,7 +8,7 @@ namespace XCron.Daemon.Tests.Node.Alerts;
 
 /// <summary>The clock starts on 2027-01-15.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class CalendarWatchTests : IDisposable
+internal sealed class CalendarDetectorTests : IDisposable
 {
     private readonly JobWorld _world = new();
 
@@ -40,7 +40,8 @@ internal sealed class CalendarWatchTests : IDisposable
     private async Task<string?> NewsAsync(AlertOptions options, long told)
     {
         var self = _world.Tasks.Ownership.Of(Notifier.Shard);
-        await new CalendarWatch(_world.Tasks, _world.Replica, self, options, _world.Clock).TurnAsync();
+        var detector = new CalendarDetector(_world.Tasks, self, options, _world.Clock);
+        await new ProblemWatch(detector, _world.Tasks, _world.Replica, _world.Clock).TurnAsync();
         return AlertMessage.Compose(_world.Tasks.Alerts, told, options)?.Summary;
     }
 }

@@ -10,9 +10,13 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Alerts;
 
-internal sealed class MemoryWatchTests
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class MemoryDetectorTests
 {
     private static readonly OwnerSession Self = new(new NodeId(1), 11);
+
+    private MemoryDetector? _detector;
+    private long _limit;
 
     [Test]
     public async Task Memory_is_an_incident_from_80_percent_until_it_is_below_75()
@@ -89,10 +93,11 @@ internal sealed class MemoryWatchTests
         AlertMessage.Compose(log.Tasks.Alerts, 0, new AlertOptions { Language = language })!.Lines
             .Select(static line => $"{line.Subject} {line.Text}").Single();
 
-    private static async Task<string?> TurnAsync(MemoryLog log, int percent)
+    private async Task<string?> TurnAsync(MemoryLog log, int percent)
     {
-        var limit = (long)(log.Tasks.TaskBytes * 100 / (percent + 0.5));
-        await new MemoryWatch(log.Tasks, new MemoryProposer(log), Self, () => limit, new ManualClock(1)).TurnAsync();
+        _limit = (long)(log.Tasks.TaskBytes * 100 / (percent + 0.5));
+        _detector ??= new MemoryDetector(log.Tasks, Self, () => _limit);
+        await new ProblemWatch(_detector, log.Tasks, new MemoryProposer(log), new ManualClock(1)).TurnAsync();
         return log.Tasks.OpenIncidents.SingleOrDefault()?.Detail;
     }
 }

@@ -1,17 +1,15 @@
 using System.Globalization;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Reports that the tasks use most of their memory, and whose they are. The owner of <see cref="Notifier.Shard"/> does
-/// this. It keeps nothing in memory, so another node can take over at any time.
+/// Sees that the tasks use most of their memory, and whose they are. The owner of <see cref="Notifier.Shard"/> does
+/// this.
 /// </summary>
-internal sealed class MemoryWatch(
-    ITaskReader tasks, IReplica replica, OwnerSession self, Func<long> limitBytes, TimeProvider time)
+internal sealed class MemoryDetector(ITaskReader tasks, OwnerSession self, Func<long> limitBytes) : IDetector
 {
     private const int BeginsAtPercent = 80;
     private const int EndsBelowPercent = 75;
@@ -30,34 +28,24 @@ internal sealed class MemoryWatch(
     private const string MostBy = ", most of it for ";
     private const string Unnamed = "tasks without a name";
 
-    /// <summary>Call this about once a second. A report that fails is repeated by the next call.</summary>
-    public async Task TurnAsync()
+    private (long Percent, string Detail) _measured = (0, "");
+
+    public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
     {
         if (!tasks.Version.Has(Rule.MoreNodeIncidents) || tasks.Ownership.Of(Notifier.Shard) != self)
-            return;
+            yield break;
 
         var percent = (long)(100.0 * tasks.TaskBytes / limitBytes());
-        var open = tasks.OpenIncidents.FirstOrDefault(static one => one.Kind == IncidentKind.MemoryNearlyFull);
         var counters = tasks.Counters;
         var done = percent * (counters.Completed + counters.Expired) / Math.Max(1, counters.Tasks);
         var lasting = percent - Math.Min(done, MaxDonePercent);
-        var isOver = lasting < EndsBelowPercent;
-        var isNews = open is null
-            ? lasting >= BeginsAtPercent
-            : isOver || Math.Abs(percent - PercentOf(open.Detail)) >= StepPercent;
-        if (!isNews)
-            return;
-        await replica.ProposeAsync(TaskCommands.EncodeIncident(new ReportIncident
-        {
-            Kind = IncidentKind.MemoryNearlyFull,
-            Over = isOver,
-            NowMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
-            Detail = isOver ? "" : DetailOf(percent),
-        }));
+        var (begins, ends) = (lasting >= BeginsAtPercent, lasting < EndsBelowPercent);
+        if (ends || !(begins || open.ContainsKey((IncidentKind.MemoryNearlyFull, 0))))
+            _measured = (0, "");
+        else if (Math.Abs(percent - _measured.Percent) >= StepPercent)
+            _measured = (percent, DetailOf(percent));
+        yield return new(IncidentKind.MemoryNearlyFull, 0, begins, ends) { Detail = _measured.Detail };
     }
-
-    private static long PercentOf(string detail) =>
-        long.TryParse(detail.Split(' ')[0], CultureInfo.InvariantCulture, out var percent) ? percent : 0;
 
     private string DetailOf(long percent)
     {

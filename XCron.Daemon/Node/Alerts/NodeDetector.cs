@@ -2,7 +2,6 @@ using System.Globalization;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -10,18 +9,11 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Updates the incidents of nodes. Each node reports its own. The owner of <see cref="Notifier.Shard"/> reports silent
-/// members. It always compares the current situation with the state, so nothing is lost if a node dies before it has
-/// reported a problem. A node whose state is stale reports on nobody else, and ends no incident.
+/// Finds the problems of nodes. Each node reports its own. The owner of <see cref="Notifier.Shard"/> reports silent
+/// members. A node whose state is stale reports on nobody else, and changes no open incident.
 /// </summary>
-internal sealed class NodeWatch(
-    ITaskReader tasks,
-    IReplica replica,
-    OwnerSession self,
-    AlertOptions options,
-    NodeFigures figures,
-    TimeProvider time,
-    ILogger logger)
+internal sealed class NodeDetector(
+    ITaskReader tasks, OwnerSession self, AlertOptions options, NodeFigures figures, TimeProvider time) : IDetector
 {
     /// <summary>The detail of an incident that ended because its node was removed.</summary>
     public const string Removed = "is no longer a member";
@@ -58,82 +50,82 @@ internal sealed class NodeWatch(
     public static string DiskDetail(double freeShare) =>
         string.Create(CultureInfo.InvariantCulture, $"{freeShare * 100:0.#} % are free");
 
-    /// <summary>Call this about once a second, from one thread at a time.</summary>
-    public async Task TurnAsync()
+    public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
     {
         var members = figures.Members();
         if (members.FirstOrDefault(member => member.Id == self.Node) is not { } own)
-            return;
-        var open = tasks.OpenIncidents.Where(Incidents.IsOfNode)
-            .ToDictionary(static incident => (incident.Subject, incident.Kind), static incident => incident.Detail);
-        foreach (var reading in ReadOwn())
-            await SayAsync(open, own, reading);
+            yield break;
+        foreach (var reading in ReadOwn(own))
+        {
+            if (figures.IsUpToDate() || !open.ContainsKey((reading.Kind, reading.Subject)))
+                yield return reading;
+        }
 
         // To a node that does not follow the log, all others seem silent.
         if (!figures.IsUpToDate())
         {
             _watchedSince = null;
-            return;
+            yield break;
         }
 
         // The owner cannot know how often it was silent itself, so the other nodes report on it.
         var owner = tasks.Ownership.Of(Notifier.Shard);
-        foreach (var (member, reading) in ReadMembers(members))
+        foreach (var reading in ReadMembers(members))
         {
-            if ((owner == self || owner.Node == member.Id) && figures.IsUpToDate())
-                await SayAsync(open, member, reading);
+            // The earlier alert may have advised to remove the node.
+            var isOutdated = reading.Detail == Findings.HoldsLostChanges && tasks.Version.Has(Rule.FindingsAsIncidents)
+                && open.GetValueOrDefault((reading.Kind, reading.Subject))?.Detail != reading.Detail;
+            if ((owner == self || owner.Node.Value == reading.Subject) && figures.IsUpToDate())
+                yield return reading with { Replaces = isOutdated };
         }
 
-        if (owner != self)
-            return;
-
-        await EndThoseOfRemovedAsync(open, members);
-
-        // If the last address was removed from the configuration, there is no notifier, and no message is waiting any
-        // more.
-        if (options.To.Count == 0 && !tasks.Version.Has(Rule.AlertsTakeTurns) && tasks.Alerts.Addresses.Count > 0
-            && await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert())) is ProposeOutcome.Applied)
+        // A removed node no longer reports its own state.
+        foreach (var incident in open.Values.Where(Incidents.IsOfNode))
         {
-            logger.AlertsOff();
+            if (owner == self && members.All(member => member.Id.Value != incident.Subject))
+                yield return new(incident.Kind, incident.Subject, Begins: false, Ends: true) { Detail = Removed };
         }
     }
 
+    private static Reading Of(MemberHealth node, IncidentKind kind, bool begins, bool ends, string detail) =>
+        new(kind, node.Id.Value, begins, ends) { Name = node.Host, Detail = ends ? "" : detail };
+
     /// <summary>One reading for each kind of a node's own incidents, unless the answer is unknown.</summary>
-    private IEnumerable<Reading> ReadOwn()
+    private IEnumerable<Reading> ReadOwn(MemberHealth own)
     {
         // A stale node waits for runs that others have long sent.
         if (figures.IsUpToDate())
         {
             var (late, limit) = (TimeSpan.FromMilliseconds(figures.OldestOverdueMs()), options.LateAfter);
-            yield return new(IncidentKind.RunsLate, late > limit, late <= limit / OnTimeShare, LateDetail(late));
+            yield return Of(own, IncidentKind.RunsLate, late > limit, late <= limit / OnTimeShare, LateDetail(late));
         }
 
         if (figures.FreeDiskShare() is { } free)
-            yield return new(IncidentKind.DiskNearlyFull, free < NearlyFull, free >= SpaceAgain, DiskDetail(free));
+            yield return Of(own, IncidentKind.DiskNearlyFull, free < NearlyFull, free >= SpaceAgain, DiskDetail(free));
         if (!tasks.Version.Has(Rule.MoreNodeIncidents))
             yield break;
 
         var backups = figures.Backups() ?? new() { Works = true };
         if (backups.Works || backups.Failures >= FailedBackups)
-            yield return new(IncidentKind.BackupFailing, !backups.Works, backups.Works, backups.Error);
+            yield return Of(own, IncidentKind.BackupFailing, !backups.Works, backups.Works, backups.Error);
 
         var missed = figures.MissedServices();
-        yield return new(IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");
+        yield return Of(own, IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");
         if (figures.OddSettings() is { } odd)
         {
             _oddSince = odd.Count == 0 ? null : _oddSince ?? time.GetTimestamp();
             var hasLasted = _oddSince is { } since && time.GetElapsedTime(since) >= DifferAfter;
-            yield return new(IncidentKind.SettingsDiffer, hasLasted, odd.Count == 0, string.Join(", ", odd));
+            yield return Of(own, IncidentKind.SettingsDiffer, hasLasted, odd.Count == 0, string.Join(", ", odd));
         }
     }
 
     /// <summary>Every node measures the silence, so that it does not start again when another gets the turn.</summary>
-    private (MemberHealth, Reading)[] ReadMembers(IReadOnlyList<MemberHealth> members)
+    private Reading[] ReadMembers(IReadOnlyList<MemberHealth> members)
     {
         var now = time.GetElapsedTime(_origin);
         var watchedSince = _watchedSince ??= now;
         _silences = members.ToDictionary(static one => one.Id, one => _silences.GetValueOrDefault(one.Id) ?? new());
-        return [.. members.Select(member => (member, ReadMember(member, watchedSince, now)))];
+        return [.. members.Select(member => ReadMember(member, watchedSince, now))];
     }
 
     private Reading ReadMember(MemberHealth member, TimeSpan watchedSince, TimeSpan now)
@@ -146,66 +138,19 @@ internal sealed class NodeWatch(
             var isBack = member.Id == self.Node
                 ? now - watchedSince >= Silence.Window
                 : !silence.IsRepeated || silence.InWindow(now) == TimeSpan.Zero;
-            return new(IncidentKind.MemberGone, Begins: false, isBack, "");
+            return Of(member, IncidentKind.MemberGone, begins: false, isBack, "");
         }
 
         if (member.HoldsLostChanges)
-            return new(IncidentKind.MemberGone, Begins: true, Ends: false, Findings.HoldsLostChanges);
+            return Of(member, IncidentKind.MemberGone, begins: true, ends: false, Findings.HoldsLostChanges);
 
         // The log shows the silence from before this process started.
         silence.NoteSilent(now - member.SilentFor, watchedSince, now);
         var isGone = silence.InWindow(now) >= GoneAfter
             || (silence.LastPiece >= LeastWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter);
         var isDown = !member.IsReached && (!silence.IsRepeated || silence.LastPiece >= GoneAfter);
-        return new(IncidentKind.MemberGone, isGone, Ends: false, isDown ? "" : Findings.NotDown);
+        return Of(member, IncidentKind.MemberGone, isGone, ends: false, isDown ? "" : Findings.NotDown);
     }
-
-    /// <summary>A removed node no longer reports its own state.</summary>
-    private async Task EndThoseOfRemovedAsync(
-        Dictionary<(ulong Node, IncidentKind Kind), string> open, IReadOnlyList<MemberHealth> members)
-    {
-        foreach (var (node, kind) in open.Keys.Order())
-        {
-            if (members.All(member => member.Id.Value != node))
-                await ProposeAsync(new() { Kind = kind, NodeId = node, Over = true, Detail = Removed });
-        }
-    }
-
-    private async Task SayAsync(Dictionary<(ulong, IncidentKind), string> open, MemberHealth node, Reading reading)
-    {
-        // The earlier alert may have advised to remove the node. After its quiet end, the next turn reports anew.
-        var isOpen = open.TryGetValue((node.Id.Value, reading.Kind), out var reported);
-        if (isOpen && reading.Detail == Findings.HoldsLostChanges && reported != reading.Detail
-            && tasks.Version.Has(Rule.FindingsAsIncidents))
-        {
-            await ProposeAsync(new() { Kind = reading.Kind, NodeId = node.Id.Value, Over = true, IsQuiet = true });
-            return;
-        }
-
-        var isNews = isOpen
-            ? figures.IsUpToDate() && (reading.Ends || (reading.Kind.FollowsDetail() && reading.Detail != reported))
-            : reading.Begins;
-        if (!isNews)
-            return;
-        await ProposeAsync(new()
-        {
-            Kind = reading.Kind,
-            NodeId = node.Id.Value,
-            Host = node.Host,
-            Over = reading.Ends,
-            Detail = reading.Ends ? "" : reading.Detail,
-        });
-    }
-
-    /// <summary>If this fails, the next call reports it again.</summary>
-    private async Task ProposeAsync(ReportIncident report)
-    {
-        report.NowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        await replica.ProposeAsync(TaskCommands.EncodeIncident(report));
-    }
-
-    /// <summary>If it neither begins nor ends, the incident stays as it is.</summary>
-    private sealed record Reading(IncidentKind Kind, bool Begins, bool Ends, string Detail);
 }
 
 /// <summary>The situation of this node and the others.</summary>
@@ -232,7 +177,7 @@ internal sealed record NodeFigures
     /// <summary>False while the state of this node can be stale, including which shards it owns.</summary>
     public Func<bool> IsUpToDate { get; init; } = static () => true;
 
-    /// <summary>The problems of status that no other watch reports.</summary>
+    /// <summary>The problems of status that no other detector reports.</summary>
     public Func<IEnumerable<Finding>> Problems { get; init; } = static () => [];
 
     /// <summary>True while data is lost, and in a new cluster until it has looked for backups.</summary>

@@ -13,14 +13,14 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Node.Alerts;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class NodeWatchTests
+internal sealed class NodeDetectorTests
 {
     private static readonly OwnerSession Self = new(new NodeId(1), 11);
 
     private readonly MemoryLog _log = new();
     private readonly ManualClock _clock = new(1_800_000_000_000);
-    private readonly NodeWatch _watch;
-    private readonly NodeWatch _watchOfNobody;
+    private readonly ProblemWatch _watch;
+    private readonly AddressWatch _watchOfNobody;
     private string? _missed;
     private BackupFigures? _backups;
     private bool _isUpToDate = true;
@@ -28,7 +28,7 @@ internal sealed class NodeWatchTests
     private double? _freeDisk = 0.5;
     private MemberHealth[] _members = [new(Self.Node, "a:1", true), new(new NodeId(2), "b:1", true)];
 
-    public NodeWatchTests()
+    public NodeDetectorTests()
     {
         _log.AssignAll(Self);
         var figures = new NodeFigures
@@ -37,10 +37,10 @@ internal sealed class NodeWatchTests
             MissedServices = () => _missed, IsUpToDate = () => _isUpToDate, Backups = () => _backups,
         };
         var options = new AlertOptions { To = [Address] };
-        _watch = new NodeWatch(
-            _log.Tasks, new MemoryProposer(_log), Self, options, figures, _clock, NullLogger.Instance);
-        _watchOfNobody = new NodeWatch(
-            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), figures, _clock, NullLogger.Instance);
+        _watch = new(
+            new NodeDetector(_log.Tasks, Self, options, figures, _clock), _log.Tasks, new MemoryProposer(_log), _clock);
+        _watchOfNobody = new(
+            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), _ => true, _clock, NullLogger.Instance);
         _log.Apply(TaskCommands.EncodeAlert(new RecordAlert { Address = Address.Hash, Configured = { Address.Hash } }));
     }
 
@@ -172,11 +172,8 @@ internal sealed class NodeWatchTests
 
         await _watchOfNobody.TurnAsync();
         Assert.That(_log.Tasks.Alerts.Addresses, Is.Not.Empty, "another node may have it");
-        var watch = new AddressWatch(
-            _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), static _ => true, _clock);
-        await watch.TurnAsync();
         _clock.Advance((long)AddressWatch.ForgetsAfter.TotalMilliseconds);
-        await watch.TurnAsync();
+        await _watchOfNobody.TurnAsync();
 
         Assert.That(_log.Tasks.Alerts.Incidents, Is.Empty);
         Assert.That(_log.Tasks.Alerts.Addresses, Is.Empty);
@@ -235,7 +232,7 @@ internal sealed class NodeWatchTests
         {
             _members[1] = down;
             await TurnAsync();
-            _clock.Advance((long)NodeWatch.GoneAfter.TotalMilliseconds);
+            _clock.Advance((long)NodeDetector.GoneAfter.TotalMilliseconds);
             Assert.That(await TurnAsync(), Is.EqualTo(["member_gone b:1: "]));
         }
 
