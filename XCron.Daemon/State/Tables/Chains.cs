@@ -17,7 +17,6 @@ internal sealed class Chains(StateTables tables)
     // The end of a follower's run can be passed on too. A queue instead of recursion, because chains can be long.
     private readonly Queue<(TaskId Task, FinishedRun Run, bool HadFailed, long DeadlineMs)> _ended = new();
     private readonly Queue<(TaskId Task, FinishedRun Skip)> _dismissed = new();
-    private bool _isPassingOn;
 
     // During a batch: the tasks from which watches are inherited when it ends.
     private List<TaskId>? _toRewatch;
@@ -95,7 +94,7 @@ internal sealed class Chains(StateTables tables)
     /// </summary>
     public void TimeDismissed(TaskId task, long timeMs, long nowMs)
     {
-        _dismissed.Enqueue((task, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, nowMs, 0)));
+        NoteDismissed(task, timeMs, nowMs);
         PassOn();
     }
 
@@ -130,7 +129,7 @@ internal sealed class Chains(StateTables tables)
 
     /// <summary>After in_order is switched off, a dismissed time that waited can be missed along with others.</summary>
     public void TimesMissed(TaskRecord before, FinishedRun skip) =>
-        NoteDismissed(before, ListedTimes(before).Where(timeMs => skip.Touches(timeMs, timeMs)), skip.EndMs);
+        NotePassed(before, ListedTimes(before).Where(timeMs => skip.Touches(timeMs, timeMs)), skip.EndMs);
 
     /// <summary>Tells the followers of the dismissed times that a command has just skipped.</summary>
     /// <param name="before">The task before the command.</param>
@@ -142,16 +141,13 @@ internal sealed class Chains(StateTables tables)
         if (before.Followers.IsEmpty || !tables.Version.Has(Rule.LastingDismissals))
             return;
         var times = ListedTimes(before).Union(named is null ? [] : DebtPlanner.TimesOf(named));
-        NoteDismissed(before, times.Where(timeMs => timeMs <= lastMs), nowMs);
+        NotePassed(before, times.Where(timeMs => timeMs <= lastMs), nowMs);
         PassOn();
     }
 
+    /// <summary>Changes the followers for all that was noted, and then their followers.</summary>
     public void PassOn()
     {
-        if (_ended.Count + _dismissed.Count == 0 || _isPassingOn)
-            return;
-
-        _isPassingOn = true;
         while (_ended.TryDequeue(out var ended))
         {
             foreach (var id in tables.Tasks.Find(ended.Task)!.Followers)
@@ -172,9 +168,9 @@ internal sealed class Chains(StateTables tables)
                 if (ended.DeadlineMs != 0 && follower.Ledger is not null)
                     changed = FollowerRules.Owe(follower, changed, ended.Run, ended.DeadlineMs);
                 if (changed is not null)
-                    tables.Change(follower, changed);
+                    tables.ChangeFollower(follower, changed);
                 if (ended.DeadlineMs != 0 && changed?.Skips(ended.Run.ScheduledMs) == true)
-                    TimeDismissed(id, ended.Run.ScheduledMs, ended.Run.EndMs);
+                    NoteDismissed(id, ended.Run.ScheduledMs, ended.Run.EndMs);
             }
         }
 
@@ -183,18 +179,19 @@ internal sealed class Chains(StateTables tables)
             foreach (var id in tables.Tasks.Find(dismissed.Task)!.Followers)
                 OweDismissed(tables.Tasks.Find(id)!, dismissed.Skip);
         }
-
-        _isPassingOn = false;
     }
 
     private static IEnumerable<long> ListedTimes(TaskRecord task) =>
         new RecordAccount(task).Debts.Select(static debt => debt.ScheduledMs);
 
-    private void NoteDismissed(TaskRecord before, IEnumerable<long> times, long nowMs)
+    private void NotePassed(TaskRecord before, IEnumerable<long> times, long nowMs)
     {
         foreach (var timeMs in times.Where(timeMs => before.IsStillDue(timeMs) && before.Skips(timeMs)))
-            _dismissed.Enqueue((before.Id, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, nowMs, 0)));
+            NoteDismissed(before.Id, timeMs, nowMs);
     }
+
+    private void NoteDismissed(TaskId task, long timeMs, long nowMs) =>
+        _dismissed.Enqueue((task, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, nowMs, 0)));
 
     /// <summary>A backfill opens the run itself. The debt stays if the backfill is cancelled before that.</summary>
     private void OweBackfilled(TaskRecord follower, FinishedRun run, long deadlineMs)
@@ -202,7 +199,7 @@ internal sealed class Chains(StateTables tables)
         if (deadlineMs == 0 || !follower.IsWatched || !FollowerRules.Takes(follower, run.ScheduledMs))
             return;
         var ledger = DebtRules.PassOn(follower, run, deadlineMs);
-        tables.Change(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
+        tables.ChangeFollower(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
     }
 
     private void OweDismissed(TaskRecord follower, FinishedRun skip)
@@ -222,7 +219,7 @@ internal sealed class Chains(StateTables tables)
     private void Owe(TaskRecord follower, FinishedRun skip)
     {
         var ledger = DebtRules.PassOn(follower, skip, skip.ScheduledMs + follower.Ledger!.Terms.WithinMs);
-        tables.Change(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
+        tables.ChangeFollower(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
     }
 
     /// <summary>

@@ -140,33 +140,19 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         TellRedefined(null, record);
     }
 
-    /// <summary>Stores what a rule has made of a task. This is the one place where a run ends.</summary>
+    /// <summary>Stores what a rule has made of a task, and passes the runs that have ended on to followers.</summary>
     /// <returns>The record as it is stored.</returns>
     public TaskRecord Change(TaskRecord before, TaskRecord changed)
     {
-        var change = RecordChange.Of(before, changed, Version, Failures);
-        var (after, ended) = (change.After, change.Ended);
-
-        Tasks.Put(after);
-        Counters.CountChanged(before, after, ended.AsSpan(), Version);
-        if (Queues.CountChanged(before, after))
-            observers.QueueChanged();
-        ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
-
-        if (!ended.IsEmpty)
-            TellEnded(before, change);
-        TellFailure(before, change);
-        TellDebts(before, after);
-        TellFailedAttempts(before, after);
-        Index(before, after);
-        if (after.Backfill is { FirstTask.Value: not 0 })
-            Backfills.StepChanged(before, after, ended.AsSpan());
-        observers.TaskChanged(after.Id, after);
-
+        var after = Store(before, changed);
         Chains.PassOn();
         Holds.TaskChanged(before, after);
         return after;
     }
+
+    /// <summary>For <see cref="Chains"/>, which goes on to the next followers by itself.</summary>
+    public void ChangeFollower(TaskRecord before, TaskRecord changed) =>
+        Holds.TaskChanged(before, Store(before, changed));
 
     /// <summary>Like <see cref="Change"/>, for a new definition.</summary>
     /// <param name="before">The record as it is.</param>
@@ -239,6 +225,30 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     /// <summary>Reserves the memory that tasks will need when they run.</summary>
     public void ExpectBytes(long bytes) => _bytesToCome += bytes;
+
+    /// <summary>The one place where a run ends. It changes no other task, and never calls itself.</summary>
+    private TaskRecord Store(TaskRecord before, TaskRecord changed)
+    {
+        var change = RecordChange.Of(before, changed, Version, Failures);
+        var (after, ended) = (change.After, change.Ended);
+
+        Tasks.Put(after);
+        Counters.CountChanged(before, after, ended.AsSpan(), Version);
+        if (Queues.CountChanged(before, after))
+            observers.QueueChanged();
+        ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
+
+        if (!ended.IsEmpty)
+            TellEnded(before, change);
+        TellFailure(before, change);
+        TellDebts(before, after);
+        TellFailedAttempts(before, after);
+        Index(before, after);
+        if (after.Backfill is { FirstTask.Value: not 0 })
+            Backfills.StepChanged(before, after, ended.AsSpan());
+        observers.TaskChanged(after.Id, after);
+        return after;
+    }
 
     /// <summary>
     /// One change can end several runs, because a new due time ends all runs that are waiting for retries.
