@@ -44,8 +44,8 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordA
     private ILookup<long, RunAccount> ByTime => field ??= Runs.ToLookup(static run => run.ScheduledMs);
 
     /// <summary>
-    /// Knows no failure that the history has dropped. The rules of the state that use it must keep it, because old log
-    /// entries replay through them. Elsewhere, it is for a question about what the record itself holds.
+    /// Knows no failure that the history has dropped. It is for the rules through which old log entries replay, and
+    /// for a record of another cluster. No answer to a client or an alert uses it.
     /// </summary>
     public static TaskAccount WithoutFailureLog(TaskRecord task) => new(task, IFailedRuns.None);
 

@@ -32,7 +32,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         // Only an import can have made a cycle.
         var (root, seen) = (first, new HashSet<(TaskId, long)>());
         while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs))
-            && (order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, order)) is { } earlier)
+            && (order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, state)) is { } earlier)
             root = earlier;
         if (root.IsBackfill)
             return null;
@@ -68,9 +68,9 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     /// The open run of an earlier step that this step waits for, or null. <see cref="Order.HoldOf"/> does not find it,
     /// because it belongs to the same time.
     /// </summary>
-    private static Hold? RunBefore(TaskRecord task, long timeMs, Order order) =>
-        task is { IsInOrder: true, IsFollower: true } && TaskAccount.WithoutFailureLog(task).At(timeMs).Latest is null
-        && order.Up(task).FirstOrDefault(step => step.Runs.FindAt(timeMs) is { HasOwnBody: false }) is { } before
+    private static Hold? RunBefore(TaskRecord task, long timeMs, ITaskReader state) =>
+        task is { IsInOrder: true, IsFollower: true } && new TaskAccount(task, state.Failures).At(timeMs).Latest is null
+        && state.Order.Up(task).FirstOrDefault(one => one.Runs.FindAt(timeMs) is { HasOwnBody: false }) is { } before
             ? new Hold(before.Definition.Name, before, timeMs, IsNeed: false)
             : null;
 }

@@ -1,7 +1,6 @@
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
@@ -105,13 +104,12 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
 
     private IEnumerable<string> OfDebts(TaskRecord task, ScheduleTerms terms, CalendarPlanner planner)
     {
-        var account = TaskAccount.WithoutFailureLog(task);
+        var account = state.AccountOf(task);
         if (account.DebtCount == 0 || task.Ordering.SendsEveryTime)
             yield break;
 
         var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
-        var replanned =
-            TaskAccount.WithoutFailureLog(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
+        var replanned = state.AccountOf(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
         var ended = task.Definition.Watch.OnlyLatest
             ? account.DebtCount - replanned.DebtCount
             : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);

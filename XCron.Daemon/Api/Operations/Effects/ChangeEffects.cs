@@ -101,7 +101,7 @@ internal sealed class ChangeEffects
             select (Task: id, Needed: name));
         return
         [
-            .. new RunComparison(task, after, old, next, _schedules, _state.Tasks.Journal.Entries).Warnings(isWatched),
+            .. new RunComparison(task, after, old, next, _schedules, _state).Warnings(isWatched),
             .. needs.Where(_comparedNeeds.Add).Select(need => OfNeed(need.Task, need.Needed)).OfType<string>()
                 .Take(MaxNamed),
         ];

@@ -1,4 +1,3 @@
-using System.Collections.Immutable;
 using System.Globalization;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
@@ -15,10 +14,10 @@ namespace XCron.Daemon.Api.Operations.Effects;
 /// <param name="old">Its timetable.</param>
 /// <param name="next">Its new one.</param>
 /// <param name="schedules">Counts.</param>
-/// <param name="journal">Tells of former zones.</param>
+/// <param name="state">Its journal tells of former zones.</param>
 internal sealed class RunComparison(
     TaskRecord task, TaskRecord changed, Timetable old, Timetable next, Timetables.Shared schedules,
-    ImmutableList<JournalEntry> journal)
+    StateAccess state)
 {
     private const long MaxZoneDifferenceMs = 26 * 3_600_000L;
 
@@ -97,7 +96,7 @@ internal sealed class RunComparison(
     /// </summary>
     private List<long> Used(TaskRecord record, Timetable table, DateOnly first, Period period)
     {
-        var account = TaskAccount.WithoutFailureLog(record);
+        var account = state.AccountOf(record);
         var (startMs, end) = (old.Zone.StartOf(first), period.After(first));
         var usedMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
         var untilMs = Math.Min(old.Zone.StartOf(end) - 1, usedMs);
@@ -123,6 +122,7 @@ internal sealed class RunComparison(
     private List<(long UntilMs, Zone Zone)> FormerZones(long sinceMs)
     {
         List<(long, Zone)> zones = [];
+        var journal = state.Tasks.Journal.Entries;
         for (var index = journal.Count - 1; index >= 0 && journal[index].Order >= sinceMs * 1000; index--)
         {
             if (journal[index].TaskId == old.First.Id.Value

@@ -77,8 +77,8 @@ internal sealed class EarlySweep(
         return oldestFirst;
     }
 
-    private static bool NeedsRepair(TaskFrame frame) =>
-        frame.MayHaveFailed && TaskAccount.WithoutFailureLog(frame.ToRecord(queue: null)).NextRepair is not null;
+    private bool NeedsRepair(TaskFrame frame) =>
+        frame.MayHaveFailed && new TaskAccount(frame.ToRecord(queue: null), tasks.Failures).NextRepair is not null;
 
     private readonly record struct Finished(long ExpireAtMs, TaskId Id, long Revision, long Bytes, ShardId Shard);
 }
