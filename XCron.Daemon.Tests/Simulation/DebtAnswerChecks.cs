@@ -1,16 +1,13 @@
 using System.Globalization;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Simulation;
 
-/// <summary>Whether clients and services were told what the log says about debts and retries.</summary>
+/// <summary>Whether right requests work, and no service gets a time under two ids unless somebody asked.</summary>
 internal sealed class DebtAnswerChecks(History history, DebtVerdict verdict)
 {
-    public const string ListOutstanding = "listRuns?status=outstanding&limit=1000&name=";
-
-    private const int MaxRows = 1000;
-
     public void Check()
     {
         foreach (var operation in history.Operations)
@@ -21,8 +18,6 @@ internal sealed class DebtAnswerChecks(History history, DebtVerdict verdict)
             if (operation is { Code: ApiCode.Defect }
                 or { Call: "createTask" or "import" or "import?paused=true" or "runFailed", Code: ApiCode.BadRequest })
                 verdict.Wrongs.Add($"a right request has failed: {operation}");
-            else if (operation.IsAcknowledged && operation.Call.StartsWith(ListOutstanding, StringComparison.Ordinal))
-                CheckList(operation, operation.Call[ListOutstanding.Length..]);
             else if (operation is { Call: "retryRun", IsAcknowledged: true, IsExisting: false }
                 && operation.Has("run_id")
                 && !operation.Body.Contains($"\"{operation.RunId}\"", StringComparison.Ordinal))
@@ -31,29 +26,44 @@ internal sealed class DebtAnswerChecks(History history, DebtVerdict verdict)
                 verdict.Count("refused before 0.4");
         }
 
+        foreach (var step in history.Steps.Where(static step => step.Version < ClusterVersion.V04))
+        {
+            if (step.Command is { Dismiss: not null } or { Retry: not null } or { Watch: not null }
+                || Array.Exists(step.Tasks, static task => task.Definition.DoneWithinMs != 0))
+                verdict.Wrongs.Add($"the log has something of 0.4 before the upgrade: {step}");
+        }
+
         var opened = history.Steps.SelectMany(static step => step.Tasks)
             .SelectMany(static task => task.Open.Select(run => (task.Id, run.Sequence, run.ScheduledMs))).ToHashSet();
         foreach (var call in history.Calls.Where(call => !opened.Contains((call.Task, call.Run, call.ScheduledMs))))
             verdict.Wrongs.Add($"a service saw an id that no run of this time has: {call}");
+        CheckSecondIds();
     }
 
     public static long MsOf(JsonElement row, string field) =>
         (long)(decimal.Parse(row.GetProperty(field).ToString(), CultureInfo.InvariantCulture) * 1000);
 
-    private void CheckList(ClientOperation operation, string name)
-    {
-        var listed = operation.Data.GetProperty("runs").EnumerateArray()
-            .Select(static row => (MsOf(row, "scheduled_time"), MsOf(row, "outstanding_since"))).ToList();
-        var views = history.Steps.TakeWhile(step => step.AtMs <= operation.EndedMs)
-            .SelectMany(step => step.Tasks.Where(task => task.Name == name).Select(task => (step.AtMs, Task: task)))
-            .ToList();
-        var first = Math.Max(0, views.FindLastIndex(view => view.AtMs < operation.InvokedMs));
+    private static bool Repeats(ClientOperation asked, long timeMs, List<string> runIds) =>
+        (asked.Has("again") || (asked.Call == "runFailed" && !asked.Has("same_id")))
+        && (runIds.Exists(asked.Body.Contains) || (asked.Has("since") && JsonElement.Parse(asked.Body) is var body
+            && MsOf(body, "since") <= timeMs && timeMs <= MsOf(body, "until")));
 
-        // With only_latest, which a follower inherits, the incident counts one time and the list shows the oldest.
-        if (!views.Skip(first).Any(view => listed.SequenceEqual(view.Task.Outstanding
-            .Take((int)Math.Min(view.Task.Incident ?? 0, MaxRows))
-            .Select(static debt => (debt.ScheduledMs, debt.DeadlineMs)))))
-            verdict.Wrongs.Add($"{name} never had the outstanding times [{string.Join(' ', listed)}]: {operation}");
-        verdict.Count("listed", listed.Count);
+    /// <summary>A follower of failures or ends gets a run for each of them.</summary>
+    private void CheckSecondIds()
+    {
+        var tasks = history.Steps.SelectMany(static step => step.Tasks)
+            .Where(static task => task.Definition.Format.Split(' ') is not ["@after", _, _])
+            .Select(static task => task.Id).ToHashSet();
+        foreach (var calls in history.Calls.Where(call => tasks.Contains(call.Task))
+            .GroupBy(static call => (call.Task, call.ScheduledMs)))
+        {
+            var (task, timeMs) = calls.Key;
+            if (calls.DistinctBy(static call => call.Run).ElementAtOrDefault(1) is not { } second)
+                continue;
+            var ids = calls.Select(static call => call.Run).Append(timeMs).Select(run => $"\"{task}-{run}\"").ToList();
+            if (!history.Operations.Exists(asked => asked.InvokedMs <= second.StartMs && Repeats(asked, timeMs, ids)))
+                verdict.Wrongs.Add($"a service saw a second id, which nobody has asked for: {second}");
+            verdict.Count("second ids");
+        }
     }
 }

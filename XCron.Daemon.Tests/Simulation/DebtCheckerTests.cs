@@ -38,6 +38,9 @@ internal sealed class DebtCheckerTests
 
     private static long MissedMs => RetriedMs + (2 * EveryMs);
 
+    private static long RetryMs =>
+        Right.Value.Cluster.History.Steps.Find(static step => step.Command.Retry is not null)!.AtMs;
+
     [Test]
     public void The_right_history_is_accepted()
     {
@@ -52,7 +55,7 @@ internal sealed class DebtCheckerTests
     [Test]
     public void A_paused_time_that_never_becomes_a_debt_is_found()
     {
-        Change(First, static task => WithDebts(task, task.Debts.Where(static debt => debt.ScheduledMs != MissedMs)));
+        ChangeLists(First, static runs => runs.Where(static run => run.TimeMs != MissedMs));
 
         AssertFinds("has missed the deadline");
     }
@@ -60,7 +63,7 @@ internal sealed class DebtCheckerTests
     [Test]
     public void A_follower_that_does_not_inherit_its_debt_is_found()
     {
-        Change(Follower, static task => WithDebts(task, []));
+        ChangeLists(Follower, static _ => []);
 
         AssertFinds("has missed the deadline");
     }
@@ -69,7 +72,7 @@ internal sealed class DebtCheckerTests
     public void An_outstanding_time_that_disappears_is_found_also_in_a_storm()
     {
         _history.Troubles.Add(new Trouble("storm", default, 0, _history.EndMs));
-        Change(First, static task => WithDebts(task, []), from: static step => step.Command.Retry is not null);
+        ChangeLists(First, static _ => [], fromMs: RetryMs);
 
         AssertFinds("has lost the outstanding time");
     }
@@ -77,7 +80,7 @@ internal sealed class DebtCheckerTests
     [Test]
     public void A_debt_that_outlives_its_success_is_found()
     {
-        Change(First, static task => WithDebt(task, RetriedMs), from: static step => step.Command.Retry is not null);
+        ChangeLists(First, static runs => runs.Append(Listed(RetriedMs)), fromMs: RetryMs);
 
         AssertFinds("it has succeeded");
     }
@@ -85,7 +88,7 @@ internal sealed class DebtCheckerTests
     [Test]
     public void A_debt_that_outlives_its_dismissal_is_found()
     {
-        Change(First, static task => WithDebt(task, DismissedMs), from: static step => step.Command.Retry is not null);
+        ChangeLists(First, static runs => runs.Append(Listed(DismissedMs)), fromMs: RetryMs);
 
         AssertFinds("it was dismissed");
     }
@@ -93,7 +96,7 @@ internal sealed class DebtCheckerTests
     [Test]
     public void A_debt_for_a_time_that_the_schedule_does_not_have_is_found()
     {
-        Change(First, static task => WithDebt(task, RetriedMs - 1000));
+        ChangeLists(First, static runs => runs.Append(Listed(RetriedMs - 1000)), fromMs: RetryMs);
 
         AssertFinds("it is no due time");
     }
@@ -101,8 +104,7 @@ internal sealed class DebtCheckerTests
     [Test]
     public void A_time_that_is_outstanding_before_its_deadline_is_found()
     {
-        Change(First, static task =>
-            WithDebts(task, task.Debts.Select(static debt => debt with { State = DebtState.Outstanding })));
+        ChangeLists(First, static runs => runs.Append(Listed(MissedMs)));
 
         AssertFinds("its deadline has not come");
     }
@@ -110,8 +112,7 @@ internal sealed class DebtCheckerTests
     [Test]
     public void A_wrong_deadline_is_found()
     {
-        Change(First, static task =>
-            WithDebts(task, task.Debts.Select(static debt => debt with { DeadlineMs = debt.DeadlineMs + 1 })));
+        ChangeLists(First, static runs => runs.Select(static run => run with { DeadlineMs = run.DeadlineMs + 1 }));
 
         AssertFinds("its deadline is");
     }
@@ -215,15 +216,24 @@ internal sealed class DebtCheckerTests
     }
 
     [Test]
-    public void A_list_that_lacks_an_outstanding_time_is_found()
+    public void A_second_id_that_nobody_has_asked_for_is_found()
     {
-        var list = _history.Operations.FindIndex(static operation => operation.Call.Contains('?'));
-        _history.Operations[list] = _history.Operations[list] with
-        {
-            Data = JsonElement.Parse("""{"runs":[]}"""),
-        };
+        _history.Calls.Add(_history.Calls[0] with { Run = 7 });
 
-        AssertFinds("never had the outstanding times");
+        AssertFinds("a second id");
+    }
+
+    [Test]
+    public void A_history_of_which_too_little_can_be_judged_is_refused()
+    {
+        // Each time is then near an edit of the schedule.
+        var edits = 0;
+        Change(First, task => task with
+        {
+            Definition = new(task.Definition) { Format = ++edits % 2 == 0 ? "*/10 * * * * *" : "0/10 * * * * *" },
+        });
+
+        AssertFinds("due times are left open");
     }
 
     [Test]
@@ -234,7 +244,7 @@ internal sealed class DebtCheckerTests
         {
             AtMs = _history.EndMs,
             Command = new TaskCommand { Restore = new() },
-            Tasks = [WithDebts(last.Tasks[0], [])],
+            Tasks = [WithDebts(last.Tasks[0], []) with { Incident = null }],
         });
 
         AssertFinds("was restored as");
@@ -255,6 +265,9 @@ internal sealed class DebtCheckerTests
         var hook = new AlertHook(cluster.World);
         hook.Begin();
         cluster.GoOn(21_000);
+        var auditor = new DebtAuditor(cluster.World);
+        for (var second = 1; second < 80; second++)
+            cluster.World.Agenda.After((second * 1000) + 100, () => auditor.Audit([First, Follower]));
         const string Options = ",\"keep_runs\":30,\"retry\":{\"max_attempts\":1}";
         var task = cluster.Create(
             "*/10 * * * * *", 1, $",\"name\":\"{First}\",\"timezone\":\"UTC\",\"done_within\":3{Options}", "failing0");
@@ -263,7 +276,6 @@ internal sealed class DebtCheckerTests
         cluster.GoOn(15_000);
         Ask("pauseTask", "", 30_000);
         var firstMs = cluster.History.Calls[0].ScheduledMs;
-        cluster.Ask(DebtAnswerChecks.ListOutstanding + First, 0, "");
         Ask("updateTask", ",\"callback\":{\"url\":\"http://ok0.test/1\"}", 500);
         Ask("resumeTask", "", 500);
         cluster.Ask("retryRun", 0, $$"""{"run_id":"{{RunId.Format(task.TaskId, firstMs)}}"}""");
@@ -279,16 +291,25 @@ internal sealed class DebtCheckerTests
         }
     }
 
-    /// <summary>The incident agrees with the debts, so that only the schedule can show what is wrong.</summary>
-    private static DebtView WithDebts(DebtView task, IEnumerable<Debt> debts)
-    {
-        task = task with { Debts = [.. debts] };
-        return task with { Incident = task.Outstanding.Count() is > 0 and var count ? count : null };
-    }
+    private static DebtView WithDebts(DebtView task, IEnumerable<Debt> debts) => task with { Debts = [.. debts] };
 
-    private static DebtView WithDebt(DebtView task, long timeMs) => WithDebts(task, task.Debts
-        .Append(new Debt(timeMs, timeMs + 3000) { State = DebtState.Outstanding, Status = RunStatus.Failed })
-        .DistinctBy(static debt => debt.ScheduledMs));
+    private static ListedRun Listed(long timeMs) => new(timeMs, timeMs + 3000, timeMs, 1);
+
+    /// <summary>Changes what the API has answered about outstanding runs.</summary>
+    private void ChangeLists(string name, Func<ListedRun[], IEnumerable<ListedRun>> change, long fromMs = 0)
+    {
+        foreach (var audit in DebtAuditor.AuditsOf(_history, name).Where(audit => audit.AskedMs > fromMs).ToList())
+        {
+            var index = _history.Operations.FindIndex(
+                asked => asked.InvokedMs == audit.AskedMs && asked.Call == DebtAuditor.ListOutstanding + name);
+            var rows = change(audit.Runs).Select(static run => $$"""
+                {"scheduled_time":{{UnixTime.Format(run.TimeMs)}},
+                "outstanding_since":{{UnixTime.Format(run.DeadlineMs)}} }
+                """);
+            var data = JsonElement.Parse($$"""{"runs":[{{string.Join(',', rows)}}],"next_cursor":null}""");
+            _history.Operations[index] = _history.Operations[index] with { Code = 0, Data = data };
+        }
+    }
 
     private void Change(string name, Func<DebtView, DebtView> change, Predicate<DebtStep>? from = null)
     {

@@ -1,124 +1,162 @@
-using XCron.Daemon.State.Runs;
-using XCron.Proto.Tasks;
+using static XCron.Daemon.Tests.Simulation.WatchedTask;
 
 namespace XCron.Daemon.Tests.Simulation;
 
-/// <summary>Whether a task has exactly the debts of its model, each outstanding from its deadline on.</summary>
-internal sealed class DebtChecks(FreeTimes quiet, SimulatedTimeouts timeouts, DebtVerdict verdict)
+/// <summary>
+/// xcron is silent about no run: every due time is done, dismissed, or listed as outstanding soon after its deadline.
+/// A listed time stays listed until it is done or dismissed, whatever fails.
+/// </summary>
+internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes quiet, DebtVerdict verdict)
 {
-    private const int MaxDebts = 1000;
+    public const string Debts = "debts";
+    public const string DebtsOfFollowers = "debts of followers";
+    public const string LeftOpen = "left open";
 
-    /// <summary>What "within seconds" means while nothing is wrong.</summary>
-    private long GraceMs => 4 * (long)timeouts.Look.TotalMilliseconds;
+    private readonly Dictionary<long, Audit> _listed = [];
+    private readonly HashSet<long> _judged = [];
 
-    /// <summary>Compares the task after a step with the model, which has followed that step.</summary>
-    public void Check(DebtModel model, DebtView task, DebtStep step)
+    public void Check()
     {
-        CheckOlder(model, task, step);
-        foreach (var debt in task.Debts.Where(static debt => debt.State != DebtState.Dismissed))
+        long[] times = [.. task.Times];
+        foreach (var audit in task.Audits)
         {
-            if (WhyFalse(model, debt, step) is { } why)
-                verdict.Wrong(task, $"owes {debt.ScheduledMs} falsely: {why}", step.AtMs);
-            else if (debt.State == DebtState.Outstanding)
-                BecomeOutstanding(model.Times[debt.ScheduledMs]);
+            foreach (var timeMs in times)
+                Check(timeMs, audit);
+            foreach (var run in audit.Runs.Where(run => run.Count > 1 && task.Predecessor is null))
+                CheckCount(run, audit);
         }
 
-        if (!model.OnlyLatest)
-            CheckKept(model, task, step);
-        var count = task.Outstanding.Sum(debt => task.Older.Count != 0 && debt == task.Debts[0] ? task.Older.Count : 1);
-        count = model.OnlyLatest ? Math.Min(count, 1) : count;
-        if (task.Incident != (count == 0 ? null : count))
-            verdict.Wrong(task, $"has {count} outstanding times, and its incident has {task.Incident ?? 0}", step.AtMs);
-        verdict.Count("dismissed", step.Command.Dismiss is null ? 0 : (int)step.Dismissed);
+        var open = times.Except(_judged).Where(timeMs => MayBeOwed(task, timeMs)).ToLookup(history.IsWrongTime);
+        verdict.Count(task.Predecessor is null ? Debts : DebtsOfFollowers, _judged.Count);
+        verdict.Count(LeftOpen, open[false].Count());
+        verdict.Count("left open by wrong clocks", open[true].Count());
+        verdict.Count("outstanding", _listed.Count);
+        verdict.Count("paid late", task.Confirmed.Count(run => _listed.ContainsKey(run.TimeMs)));
     }
 
-    /// <summary>Judges the task as it has been since its last change.</summary>
-    public void CheckDeadlines(DebtModel model, long nowMs)
+    private void Check(long timeMs, Audit audit)
     {
-        var task = model.View!;
-        var outstanding = task.Outstanding.Select(static debt => debt.ScheduledMs).ToHashSet();
-        foreach (var time in model.Times.Values)
+        var debt = FindDebt(task, timeMs, audit.AskedMs, audit.AnsweredMs);
+        if (debt is not null)
+            _judged.Add(timeMs);
+        if (audit.Lists(timeMs))
+            _listed[timeMs] = audit;
+        else if (debt is { } owed && IsOverdue(owed, audit) && !MayBeSettled(timeMs, owed.SinceMs, audit))
+            Wrong($"has missed the deadline of {DueTime.Show(timeMs)}, which is not outstanding");
+        else if (_listed.TryGetValue(timeMs, out var former) && MustStay(timeMs, former, audit)
+            && !MayBeSettled(timeMs, former.AskedMs, audit))
+            Wrong($"has lost the outstanding time {DueTime.Show(timeMs)}");
+
+        void Wrong(string what) => verdict.Wrong(task.View, what, audit.AskedMs);
+    }
+
+    private void CheckCount(ListedRun run, Audit audit)
+    {
+        var times = task.Between(run.TimeMs, run.LastMs).ToList();
+        var least = times.Count(time => FindDebt(task, time.Ms, audit.AskedMs, audit.AnsweredMs) is not null
+            && !MayBeSettled(time.Ms, time.Ms, audit));
+        if (run.Count < least || run.Count > times.Count)
+            verdict.Wrong(task.View, $"counts {run.Count} times; must be {least} to {times.Count}", audit.AskedMs);
+        verdict.Count("only counted");
+    }
+
+    /// <summary>Null unless a step certainly owes this time from one moment to the other, or has settled it.</summary>
+    private Owed? FindDebt(WatchedTask step, long timeMs, long fromMs, long toMs)
+    {
+        if (timeMs > toMs + MarginMs || step.WatchAt(toMs) is not { } watch || timeMs <= watch.LatestMs)
+            return null;
+        var terms = step.DefinitionsIn(history.IsWrongTime(timeMs) ? watch.AtMs : timeMs - MarginMs, toMs + MarginMs);
+        var withinMs = terms.Max(static one => one.DoneWithinMs);
+        if (step.Predecessor is not { } before)
         {
-            if (outstanding.Contains(time.Ms))
-            {
-                if (!time.IsShown && time.OffSinceMs < nowMs && quiet.HasRoom(time.OffSinceMs, nowMs, GraceMs))
-                    verdict.Wrong(task, $"owes {time} falsely: it is a day off", nowMs);
-            }
-            else if (model.Owes(time) == Surety.Yes && !IsStoodFor(time) && time.Deadline.LatestMs + GraceMs < nowMs
-                && quiet.HasRoom(Math.Max(time.Deadline.LatestMs, time.KnownMs), nowMs, GraceMs))
-            {
-                verdict.Wrong(task, $"has missed the deadline of {time}, which is not outstanding", nowMs);
-            }
+            return !step.DueTimes.TryGetValue(timeMs, out var time) ? null
+                : time.IsSure(fromMs, toMs) ? new(Math.Max(timeMs, time.Sure.FromMs), timeMs + withinMs)
+                : time.IsInSchedule && time.UsedMs < fromMs ? new(Math.Max(timeMs, time.UsedMs), timeMs + withinMs)
+                : null;
         }
 
-        bool IsStoodFor(DueTime time) => model.OnlyLatest
-            ? outstanding.Count > 0
-            : time.IsCounted && outstanding.Contains(task.Debts[0].ScheduledMs);
+        // A follower owes what its predecessor has paid. With only_latest, that is each success newer than all others.
+        if (before.Confirmed.Find(run => run.TimeMs == timeMs && run.HeardMs < toMs) is not { } success)
+            return null;
+        var saidMs = before.Successes.Where(one => one.TimeMs == timeMs).Min(static one => one.SaidMs);
+        var latest = terms.Count(static one => one.OnlyLatest);
+        var hasPaid = latest == terms.Count
+            ? !before.Successes.Exists(one => one.TimeMs > timeMs && one.SaidMs <= success.HeardMs)
+            : latest == 0 && FindDebt(before, timeMs, saidMs, success.HeardMs) is { } paid
+                && (paid.SinceMs <= saidMs || before.Predecessor is null);
+        if (!hasPaid || saidMs <= Math.Max(step.CreatedMs, watch.AtMs)
+            || MayBeDismissed(before, timeMs, success.HeardMs, latest > 0))
+            return null;
+
+        // After a late success, the follower gets the whole time again.
+        var endMs = success.EndMs + MarginMs;
+        var wasInTime = latest == 0 && endMs < timeMs + terms.Min(static one => one.DoneWithinMs)
+            && !history.IsWrongTime(success.EndMs);
+        var deadlineMs = (wasInTime ? timeMs : Math.Max(timeMs, endMs)) + withinMs;
+        return new(saidMs, Math.Max(deadlineMs, success.HeardMs - quiet.GraceMs));
     }
 
-    public void CheckVainDismissal(DebtModel model, DismissRun dismissal, DebtStep step)
+    /// <summary>Whether the schedule and the calendar in force made it due while the chain was watched.</summary>
+    private bool MayBeOwed(WatchedTask step, long timeMs) =>
+        step.CreatedMs < timeMs && timeMs < step.Audits.LastOrDefault()?.AskedMs && step.WatchAt(timeMs) is not null
+        && (step.Predecessor is { } before
+            ? MayBeOwed(before, timeMs)
+            : step.DueTimes.GetValueOrDefault(timeMs)?.Calendars.Contains(step.CalendarAt(timeMs).Number) == true);
+
+    private bool IsOverdue(Owed debt, Audit audit)
     {
-        if (model.Times.GetValueOrDefault(dismissal.ScheduledMs) is { IsCounted: false } time && !model.OnlyLatest
-            && model.Owes(time) == Surety.Yes && quiet.HasRoom(time.KnownMs, step.AtMs, GraceMs))
-            verdict.Wrong(model.View!, $"owes {time}, and its dismissal has no effect", step.AtMs);
+        var editedMs = task.Edits.FindLast(edit => edit.AtMs <= audit.AnsweredMs)!.AtMs;
+        return quiet.HadTime(task, Math.Max(Math.Max(debt.SinceMs, debt.DeadlineMs), editedMs), audit);
     }
 
-    public void CheckRemoval(DebtModel model, DebtView task, DebtStep step)
+    /// <summary>A calendar can take a time away that has had no run, and so can the correction of a clock.</summary>
+    private bool MustStay(long timeMs, Audit former, Audit audit) =>
+        former.AnsweredMs < audit.AskedMs && task.WatchAt(audit.AnsweredMs)?.AtMs < former.AskedMs
+        && !history.IsWrongTime(timeMs)
+        && (task.Predecessor is not null || task.DueTimes[timeMs].UsedMs < former.AskedMs
+            || task.CalendarAt(audit.AnsweredMs).SinceMs < former.AskedMs);
+
+    private bool MayBeSettled(long timeMs, long sinceMs, Audit audit)
     {
-        if (task.Incident is not null)
-            verdict.Wrong(task, "is gone, and its incident is open", step.AtMs);
-        if (step.Command.Claim is not null && model.Times.Values.Any(time => model.Owes(time) == Surety.Yes))
-            verdict.Wrong(task, "was removed although it has debts", step.AtMs);
+        var fromMs = history.IsWrongTime(timeMs) ? 0 : Math.Min(timeMs, sinceMs) - MarginMs;
+        var hadLatest = task.DefinitionsIn(fromMs, audit.AnsweredMs).Exists(static one => one.OnlyLatest);
+        var successes = task.Successes.Where(one => one.SaidMs <= audit.AnsweredMs);
+        if (successes.Any(one => one.TimeMs == timeMs) || MayBeDismissed(task, timeMs, audit.AnsweredMs, hadLatest))
+            return true;
+
+        // With only_latest, one listed time stands for all, and the others are not kept. Each success begins the wait
+        // again.
+        var owedMs = task.Predecessor is null ? timeMs : sinceMs;
+        return hadLatest && (audit.Runs.Length > 0
+            || task.DefinitionsIn(audit.AskedMs, audit.AnsweredMs).Exists(static one => !one.OnlyLatest)
+            || successes.Any(one =>
+                one.AnsweredMs + MarginMs >= owedMs || (one.TimeMs > timeMs && task.Predecessor is not null)));
     }
 
-    private static string? WhyFalse(DebtModel model, Debt debt, DebtStep step)
-    {
-        if (model.Times.GetValueOrDefault(debt.ScheduledMs) is not { IsDue: not Surety.No } time)
-            return "it is no due time";
-        if (model.Owes(time) == Surety.No)
-        {
-            return time.HasSucceeded ? "it has succeeded"
-                : time.Owes == Surety.No ? "it was not watched"
-                : "it was dismissed, or a later time has made up for it";
-        }
-
-        return debt.DeadlineMs < time.Deadline.EarliestMs || debt.DeadlineMs > time.Deadline.LatestMs
-            ? $"its deadline is {debt.DeadlineMs}; must be within {time.Deadline}"
-            : debt.State == DebtState.Outstanding && debt.DeadlineMs > step.ClockMs ? "its deadline has not come"
-            : null;
-    }
-
-    private void BecomeOutstanding(DueTime time)
-    {
-        verdict.Count("outstanding", time.WasOutstanding ? 0 : 1);
-        time.WasOutstanding = true;
-    }
-
-    /// <summary>No fault excuses that an outstanding time disappears, unless only a wrong clock had reached it.
+    /// <summary>
+    /// A later until takes back what an earlier one has said about the future. With only_latest, a dismissal stands for
+    /// all times that have come.
     /// </summary>
-    private void CheckKept(DebtModel model, DebtView task, DebtStep step)
+    private bool MayBeDismissed(WatchedTask step, long timeMs, long atMs, bool isLatest)
     {
-        var outstanding = task.Outstanding.Select(static debt => debt.ScheduledMs).ToHashSet();
-        foreach (var debt in model.View!.Outstanding.Where(debt => !outstanding.Contains(debt.ScheduledMs)))
-        {
-            if (model.Times.GetValueOrDefault(debt.ScheduledMs) is { IsCounted: false, WasOutstanding: true } time
-                && model.Owes(time) == Surety.Yes && time.Ms <= step.AtMs)
-                verdict.Wrong(task, $"has lost the outstanding time {time}", step.AtMs);
-        }
+        var asked = step.Dismissals.FindAll(one => one.AtMs <= atMs);
+        var plannedMs = history.IsWrongTime(timeMs) || step.RestoredMs <= atMs
+            ? 0
+            : asked.FindLast(one => one.Command.Dismiss.UntilMs != 0 && one.AtMs < timeMs - MarginMs)?.AtMs ?? 0;
+        return asked.Exists(one => one.Command.Dismiss is var dismissal && (dismissal.ScheduledMs == timeMs
+            || (timeMs <= dismissal.UntilMs && one.AtMs >= plannedMs)
+            || (isLatest && one.Dismissed > 0
+                && timeMs <= Math.Max(one.AtMs, Math.Max(dismissal.NowMs, dismissal.ScheduledMs)) + MarginMs)));
     }
 
-    private void CheckOlder(DebtModel model, DebtView task, DebtStep step)
-    {
-        if (task.Older == model.View!.Older)
-            return;
-        foreach (var time in model.Between(0, task.Older.UntilMs))
-            time.IsCounted |= model.Owes(time) != Surety.No;
-        var counted = model.Times.Values.Where(static time => time.IsCounted).Select(model.Owes).ToList();
-        var (least, most) = (counted.Count(static owes => owes == Surety.Yes), counted.Count);
-        if (task.Older.Count < least || task.Older.Count > most)
-            verdict.Wrong(task, $"counts {task.Older.Count} older times; must be {least} to {most}", step.AtMs);
-        if (task.Older.Count > model.View.Older.Count && task.Debts.Length < MaxDebts)
-            verdict.Wrong(task, $"only counts older times, and keeps just {task.Debts.Length} debts", step.AtMs);
-        verdict.Count("only counted", (int)(task.Older.Count - model.View.Older.Count));
-    }
+    /// <summary>Since when a time is owed, and its latest possible deadline.</summary>
+    private readonly record struct Owed(long SinceMs, long DeadlineMs);
+}
+
+/// <summary>The times without a fault, in which "within seconds" holds.</summary>
+internal sealed record QuietTimes(FreeTimes Free, long GraceMs)
+{
+    /// <summary>Whether xcron has had a quiet moment for the task between a time and an audit.</summary>
+    public bool HadTime(WatchedTask task, long sinceMs, Audit audit) =>
+        Free.HasRoom(Math.Max(sinceMs, task.RestoredMs < audit.AskedMs ? task.RestoredMs : 0), audit.AskedMs, GraceMs);
 }

@@ -26,6 +26,7 @@ internal sealed class DebtWitness(SimulationWorld world)
         var nowMs = world.History.NowMs;
         var aheadMs = world.Machines.Max(static machine => machine.Clock.MostAheadMs);
         _clockMs = Math.Max(Math.Max(_clockMs, nowMs), Math.Min(ClockOf(command), nowMs + aheadMs));
+        NoteWrongClock(ClockOf(command), nowMs);
         var changed = FindChanged(command, state);
         if (changed.Count == 0 && command is { SetCalendar: null, Raise: null, Dismiss: null, Retry: null })
             return;
@@ -46,12 +47,28 @@ internal sealed class DebtWitness(SimulationWorld world)
     ];
 
     private static long ClockOf(TaskCommand command) => command.Claim?.NowMs ?? command.Watch?.NowMs
-        ?? command.Update?.NowMs ?? command.Resume?.NowMs ?? command.Dismiss?.NowMs ?? command.Run?.NowMs
+        ?? (command.Update is { } update ? Math.Max(update.NowMs, update.CorrectedMs) : default(long?))
+        ?? command.Resume?.NowMs ?? command.Dismiss?.NowMs ?? command.Run?.NowMs
+        ?? command.Report?.NowMs ?? command.Finish?.Attempts.Max(static attempt => attempt.EndMs)
         ?? command.Batch?.Steps.Select(ClockOf).DefaultIfEmpty().Max() ?? 0;
 
     private static long EditedMsOf(TaskCommand command, TaskId task) => command.Update?.TaskId == task.Value
         ? command.Update.NowMs
         : command.Batch?.Steps.Select(step => EditedMsOf(step, task)).DefaultIfEmpty().Max() ?? 0;
+
+    private void NoteWrongClock(long clockMs, long nowMs)
+    {
+        const long MarginMs = 2000;
+        var spans = world.History.WrongTimes;
+        var behindMs = world.Machines.Max(static machine => machine.Clock.MostBehindMs);
+        var (fromMs, toMs) = (Math.Clamp(clockMs, nowMs - behindMs, nowMs), Math.Max(clockMs, nowMs));
+        if (clockMs == 0 || toMs - fromMs < MarginMs)
+            return;
+        if (spans is [.., var last] && fromMs <= last.ToMs && last.FromMs <= toMs)
+            spans[^1] = (Math.Min(last.FromMs, fromMs - MarginMs), Math.Max(last.ToMs, toMs + MarginMs));
+        else
+            spans.Add((fromMs - MarginMs, toMs + MarginMs));
+    }
 
     private List<DebtView> FindChanged(TaskCommand command, SchedulerState state)
     {

@@ -14,9 +14,11 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
     private const int Chains = 6;
     private const int Meddlings = 220;
     private const int Repairs = 100;
+    private const int Audits = 120;
 
     private readonly SimulatedClient _client = new(world);
     private readonly List<WatchedChain> _chains = [];
+    private readonly DebtAuditor _auditor = new(world);
 
     private Random Random => world.Random;
 
@@ -36,6 +38,9 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
         for (var i = 0; i < Meddlings; i++)
             world.Agenda.After(Random.NextInt64(plan.LengthMs * 95 / 100), Meddle);
         BeginRepairs();
+        var auditedMs = plan.LengthMs + (world.Timeouts.RecoveryMs * 3 / 2);
+        foreach (var audit in Enumerable.Range(1, Audits))
+            world.Agenda.After(auditedMs * audit / Audits, () => Audit(withFlood: audit % 10 == 0));
         world.Agenda.After(Random.NextInt64(plan.LengthMs / 3, plan.LengthMs * 8 / 10), () => BackUp(tries: 1));
         if (!StartsWatched)
             world.Agenda.After(plan.UpgradeMs + (plan.LengthMs / 20), () => _chains.ForEach(Update));
@@ -81,6 +86,10 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
         }
     }
 
+    /// <summary>The list of the flood is long, so it is read less often.</summary>
+    private void Audit(bool withFlood) =>
+        _auditor.Audit(_chains.Where(chain => withFlood || !chain.IsFlood).SelectMany(static chain => chain.Names));
+
     private void Meddle()
     {
         if (_chains.Count == 0)
@@ -103,7 +112,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
                 Update(chain);
                 break;
             case 6:
-                Ask("setCalendar", Calendar());
+                _client.Ask("setCalendar", 0, Calendar(), _ => Later(UnitMs / 4, false, Audit));
                 break;
             case 7 when Random.Next(3) == 0:
                 Ask("setQueue", Queue(isPaused: true));
@@ -113,7 +122,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
                 world.Target.Refuse(Any(WatchedChain.Hosts) + ".test", Random.NextInt64(30 * UnitMs));
                 break;
             case 8 or 9:
-                Ask(DebtAnswerChecks.ListOutstanding + task.Name, "");
+                _auditor.Audit([task.Name]);
                 break;
             default:
                 Settle(task, key, mayEndAll: !chain.IsFlood || Random.Next(8) == 0);

@@ -44,6 +44,9 @@ internal sealed class History(VirtualTime time)
     /// <summary>Those from which a deleted chain of watched tasks was restored.</summary>
     public List<ChainBackup> Backups { get; } = [];
 
+    /// <summary>Only with watched tasks: from each wrong clock that has reached the log to the truth.</summary>
+    public List<(long FromMs, long ToMs)> WrongTimes { get; } = [];
+
     public List<Survey> Surveys { get; } = [];
 
     public long StartMs { get; } = time.GetUtcNow().ToUnixTimeMilliseconds();
@@ -60,6 +63,9 @@ internal sealed class History(VirtualTime time)
     public IEnumerable<Census> CensusesDuring(ClientOperation operation) => Censuses
         .Skip(Censuses.FindLastIndex(census => census.AtMs < operation.InvokedMs))
         .TakeWhile(census => operation.Code is null || census.AtMs <= operation.EndedMs);
+
+    /// <summary>Whether a wrong clock has reached this time early, or has gone back behind it.</summary>
+    public bool IsWrongTime(long timeMs) => WrongTimes.Exists(span => span.FromMs <= timeMs && timeMs <= span.ToMs);
 
     public ChainBackup? BackupOf(string name) =>
         Backups.Find(backup => name.StartsWith(backup.Prefix, StringComparison.Ordinal));

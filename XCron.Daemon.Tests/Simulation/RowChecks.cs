@@ -7,73 +7,36 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Whether the history of a task has each due time, tells the truth about what its service saw, and keeps the id of a
 /// run that is retried.
 /// </summary>
-internal sealed class RowChecks(History history, DebtVerdict verdict)
+internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, WatchedTask> tasks, DebtVerdict verdict)
 {
     private readonly ILookup<(TaskId, long ScheduledMs), TargetCall> _calls =
         history.Calls.Where(static call => !call.IsRefused).ToLookup(static call => (call.Task, call.ScheduledMs));
 
-    private readonly Dictionary<TaskId, long> _restoredMs = [];
+    private readonly Dictionary<TaskId, DebtView> _known = [];
+    private readonly HashSet<(TaskId, long ScheduledMs)> _succeeded = [];
+    private readonly Dictionary<(TaskId, long Sequence), long> _openedMs = [];
 
-    /// <summary>A follower gets a run for each success that it follows, and the same row for missed times.</summary>
-    public static void CheckFollower(DebtModel follower, FinishedRun row, DebtStep step, DebtVerdict verdict)
-    {
-        var task = Array.Find(step.Tasks, task => task.Id == follower.View!.Id) ?? follower.View!;
-        if (row.Status == RunStatus.Skipped && !Array.Exists(task.Rows, own => own.Status == RunStatus.Skipped
-            && (own.ScheduledMs, own.Missed, own.MissedUntilMs) == (row.ScheduledMs, row.Missed, row.MissedUntilMs)))
-            verdict.Wrong(task, $"lacks the row of its predecessor for {row.ScheduledMs}", step.AtMs);
-        if (row.Status == RunStatus.Ok && !RunsOf(task).Any(run => run.ScheduledMs == row.ScheduledMs)
-            && follower.Times.GetValueOrDefault(row.ScheduledMs) is not { HasSucceeded: true }
-            && !task.Definition.Format.EndsWith(" fails", StringComparison.Ordinal))
-            verdict.Wrong(task, $"has no run after the success of {row.ScheduledMs}", step.AtMs);
-    }
+    // The earlier release kept no rows for missed times.
+    private readonly long _rowsSinceMs = history.Steps[0].Version >= ClusterVersion.V04
+        ? 0
+        : history.Steps.Find(static step => step.Version >= ClusterVersion.V04)!.ClockMs + WatchedTask.MarginMs;
 
-    /// <summary>Tells the model what a step has added to the task, and returns the new rows, oldest first.</summary>
-    public FinishedRun[] Follow(DebtModel model, DebtView task, DebtStep step)
+    /// <summary>Also notes in each due time when it got its run or its row.</summary>
+    public void Check(List<DebtStep> steps)
     {
-        var before = model.View!;
-        var known = before.Rows.Select(KeyOf).ToList();
-        FinishedRun[] added = [.. Enumerable.Reverse(task.Rows).Where(row => !known.Remove(KeyOf(row)))];
-        foreach (var run in task.Open.ExceptBy(before.Open.Select(static run => run.Sequence), run => run.Sequence))
-            Show(model, task, run.ScheduledMs, run.ScheduledMs, run.IsFromSchedule, step);
-        foreach (var row in added)
+        foreach (var step in steps)
         {
-            Show(model, task, row.ScheduledMs, row.LastScheduledMs, row.Sequence == 0, step);
-            CheckRow(model, task, row, step);
-
-            // A row of 0.3 names only the first of the times that were missed.
-            if (step.Version < ClusterVersion.V04 && row.Sequence == 0 && task.NextDueMs != 0)
-                model.Show(row.ScheduledMs, task.NextDueMs - 1, isFromSchedule: false);
+            foreach (var task in step.Tasks)
+            {
+                Follow(tasks[task.Id], _known.GetValueOrDefault(task.Id) ?? new(task.Id, task.Definition), task, step);
+                _known[task.Id] = task;
+            }
         }
 
-        if (step.Version < ClusterVersion.V04)
-            return added;
-        if (model.Predecessor is null)
-            CheckShown(model, task, model.UsedMs, step.AtMs);
-        CheckIds(before, task, step);
-        CheckForgotten(before, task, step);
-        CheckDebts(before, task, step);
-        return added;
-    }
-
-    /// <summary>Each due time up to the given one has had a run or a row, or is the next to get one.</summary>
-    public void CheckShown(DebtModel model, DebtView task, long untilMs, long? atMs = null)
-    {
-        // After a new schedule or a corrected clock, the next due time can be before one that was used.
-        untilMs = task.NextDueMs == 0 ? untilMs : Math.Min(untilMs, task.NextDueMs - 1);
-        if (model.Between(0, untilMs).FirstOrDefault(
-            time => time is { IsDue: Surety.Yes, IsShown: false } && time.Ms != task.QueuedMs) is { } vanished)
-            verdict.Wrong(task, $"has passed {vanished} without a run or a row", atMs ?? history.EndMs);
-    }
-
-    public void CheckRestore(DebtModel model, DebtView task)
-    {
-        if (_restoredMs.ContainsKey(task.Id))
-            return;
-        var atMs = _restoredMs[task.Id] = history.Steps.Find(step => step.Tasks.Contains(task))!.AtMs;
-        if (model.View!.Content() != task.Content())
-            verdict.Wrong(task, $"was restored as {task.Content()}; must be {model.View.Content()}", atMs);
-        verdict.Count("restored tasks");
-        verdict.Count("restored debts", task.Debts.Length);
+        // A task whose restore has failed is lost.
+        foreach (var task in tasks.Values.Where(static task =>
+            !task.View.IsGone && (task.BackedUpMs == long.MaxValue || task.RestoredMs != long.MaxValue)))
+            CheckShown(task, task.View, history.EndMs, history.EndMs);
     }
 
     public static (long, long, int, RunStatus, long) KeyOf(FinishedRun row) =>
@@ -83,35 +46,118 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
         .Where(static row => row.Status != RunStatus.Skipped).Select(static row => (row.Sequence, row.ScheduledMs))
         .Concat(task.Open.Select(static run => (run.Sequence, run.ScheduledMs)));
 
-    private void Show(DebtModel model, DebtView task, long firstMs, long lastMs, bool isFromSchedule, DebtStep step)
+    private void Follow(WatchedTask watched, DebtView before, DebtView task, DebtStep step)
     {
-        isFromSchedule &= model.Predecessor is null;
-        if (isFromSchedule && !(MayBeDue(firstMs) && MayBeDue(lastMs)))
-            verdict.Wrong(task, $"has a run or a row from {firstMs} to {lastMs}, which are not due", step.AtMs);
-        model.Show(firstMs, lastMs, isFromSchedule);
+        CheckIncident(task, step);
+        if (task.IsGone)
+            return;
+        if (step.Command.Restore is not null && step.AtMs == watched.RestoredMs)
+            CheckRestore(before, task, step);
+        verdict.Count("dismissed", (int)step.Dismissed);
 
-        bool MayBeDue(long timeMs) => model.Times.GetValueOrDefault(timeMs) is { IsDue: not Surety.No };
+        var known = before.Rows.Select(KeyOf).ToList();
+        var usedMs = 0L;
+        foreach (var run in task.Open.ExceptBy(before.Open.Select(static run => run.Sequence), run => run.Sequence))
+        {
+            _openedMs[(task.Id, run.Sequence)] = step.AtMs;
+            Show(run.ScheduledMs, run.ScheduledMs, run.IsFromSchedule);
+        }
+
+        foreach (var row in Enumerable.Reverse(task.Rows).Where(row => !known.Remove(KeyOf(row))))
+        {
+            Show(row.ScheduledMs, row.LastScheduledMs, row.Sequence == 0);
+            CheckRow(watched, task, row, step);
+            foreach (var next in tasks.Values.Where(one => one.Predecessor == watched && one.CreatedMs < step.AtMs))
+                CheckFollower(next.View.Id, row, step);
+        }
+
+        if (step.Version < ClusterVersion.V04)
+            return;
+        CheckShown(watched, task, usedMs, step.AtMs);
+        CheckIds(before, task, step);
+        CheckForgotten(before, task, step);
+        CheckDebts(before, task, step);
+
+        void Show(long firstMs, long lastMs, bool isFromSchedule)
+        {
+            if (watched.Predecessor is not null)
+                return;
+            if (isFromSchedule && !(watched.DueTimes.ContainsKey(firstMs) && watched.DueTimes.ContainsKey(lastMs)))
+                verdict.Wrong(task, $"has a run or a row from {firstMs} to {lastMs}, which are not due", step.AtMs);
+            usedMs = isFromSchedule ? Math.Max(usedMs, lastMs) : usedMs;
+            foreach (var time in watched.Between(firstMs, lastMs))
+            {
+                time.ShownMs = Math.Min(time.ShownMs, step.AtMs);
+                if (isFromSchedule && (time.Ms == firstMs || time.Ms == lastMs || time.IsSure(step.AtMs, step.AtMs)))
+                    time.UsedMs = Math.Min(time.UsedMs, step.AtMs);
+            }
+        }
     }
 
-    private void CheckRow(DebtModel model, DebtView task, FinishedRun row, DebtStep step)
+    private void CheckIncident(DebtView task, DebtStep step)
     {
-        if (row.Missed > 0 && model.Predecessor is null)
-        {
-            var times = model.Between(row.ScheduledMs, row.LastScheduledMs).ToList();
-            var least = times.Count(static time => time.IsDue == Surety.Yes);
-            var most = times.Count(static time => time.IsDue != Surety.No);
+        var count = task.Outstanding.Sum(debt => task.Older.Count != 0 && debt == task.Debts[0] ? task.Older.Count : 1);
+        count = task.IsGone ? 0 : task.Watch.OnlyLatest ? Math.Min(count, 1) : count;
+        if (task.Incident != (count == 0 ? null : count))
+            verdict.Wrong(task, $"has {count} outstanding times, and its incident has {task.Incident ?? 0}", step.AtMs);
+    }
 
+    /// <summary>A follower gets a run for each success that it follows, and the same row for missed times.</summary>
+    private void CheckFollower(TaskId follower, FinishedRun row, DebtStep step)
+    {
+        var task = Array.Find(step.Tasks, task => task.Id == follower) ?? _known[follower];
+        if (task.IsGone)
+            return;
+        if (row.Status == RunStatus.Skipped && !Array.Exists(task.Rows, own => own.Status == RunStatus.Skipped
+            && (own.ScheduledMs, own.Missed, own.MissedUntilMs) == (row.ScheduledMs, row.Missed, row.MissedUntilMs)))
+            verdict.Wrong(task, $"lacks the row of its predecessor for {row.ScheduledMs}", step.AtMs);
+        if (row.Status == RunStatus.Ok && !RunsOf(task).Any(run => run.ScheduledMs == row.ScheduledMs)
+            && !_succeeded.Contains((follower, row.ScheduledMs))
+            && !task.Definition.Format.EndsWith(" fails", StringComparison.Ordinal))
+            verdict.Wrong(task, $"has no run after the success of {row.ScheduledMs}", step.AtMs);
+    }
+
+    /// <summary>Each due time up to the given one has had a run or a row, or is the next to get one.</summary>
+    private void CheckShown(WatchedTask watched, DebtView task, long untilMs, long atMs)
+    {
+        // After a new schedule or a corrected clock, the next due time can be before one that was used.
+        untilMs = task.NextDueMs == 0 ? untilMs : Math.Min(untilMs, task.NextDueMs - 1);
+        if (watched.Between(_rowsSinceMs, untilMs).FirstOrDefault(
+            time => time.IsSure(atMs, atMs) && time.ShownMs > atMs && time.Ms != task.QueuedMs) is { } vanished)
+            verdict.Wrong(task, $"has passed {DueTime.Show(vanished.Ms)} without a run or a row", atMs);
+    }
+
+    private void CheckRestore(DebtView backedUp, DebtView task, DebtStep step)
+    {
+        if (backedUp.Content() != task.Content())
+            verdict.Wrong(task, $"was restored as {task.Content()}; must be {backedUp.Content()}", step.AtMs);
+        verdict.Count("restored tasks");
+        verdict.Count("restored debts", task.Debts.Length);
+    }
+
+    private void CheckRow(WatchedTask watched, DebtView task, FinishedRun row, DebtStep step)
+    {
+        if (row.Status == RunStatus.Ok)
+            _succeeded.Add((task.Id, row.ScheduledMs));
+        if (row.Missed > 0 && watched.Predecessor is null)
+        {
             // After a corrected clock, the span can have times of an earlier schedule.
-            if ((row.Missed < least && !history.HadClockFaults) || row.Missed > most)
+            var times = watched.Between(row.ScheduledMs, row.LastScheduledMs).ToList();
+            var least = times.Count(time => time.IsSure(step.AtMs, step.AtMs) && !history.IsWrongTime(time.Ms));
+            if (row.Missed < least || row.Missed > times.Count)
                 verdict.Wrong(task, $"has missed {row.Missed} from {row.ScheduledMs}; must be {least}", step.AtMs);
             verdict.Count("times in rows", (int)row.Missed);
         }
 
         var calls = CallsOf(task, row.ScheduledMs).Where(call => call.Run == row.Sequence).ToList();
-        if (row.Status == RunStatus.Ok && calls.Count == 0 && !_restoredMs.ContainsKey(task.Id))
+        if (row.Status == RunStatus.Ok && calls.Count == 0 && step.AtMs < watched.RestoredMs)
             verdict.Wrong(task, $"says that run {row.Sequence} is done, and no service saw it", step.AtMs);
         if (row.Work != Work.NotStarted && row is not { Status: RunStatus.Skipped, Work: Work.None, Sequence: not 0 })
             return;
+
+        // After a wrong clock, a run that was sent early and forgotten begins anew with the same id.
+        if (history.IsWrongTime(row.ScheduledMs))
+            calls.RemoveAll(call => call.StartMs < _openedMs.GetValueOrDefault((task.Id, row.Sequence)));
 
         // A node that was paused can send an attempt after the run has ended.
         if (step.Version >= ClusterVersion.V04 && calls.Find(call => call.Attempt <= row.Attempt
@@ -125,22 +171,15 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
         step.AtMs > ended.AtMs && step.AtMs <= untilMs && Array.Exists(
             step.Tasks, task => task.Id == id && Array.Exists(task.Open, run => run.Sequence == row.Sequence)));
 
-    /// <summary>After a clock is corrected, a time is new again if the task has forgotten its early run.</summary>
-    private bool IsDueAgain(DebtView task, TargetCall call, long atMs) => history.HadClockFaults
-        && history.Steps.Exists(step => call.StartMs < step.AtMs && step.AtMs <= atMs
-            && step.Command.Update is { CorrectedMs: not 0 } update && update.TaskId == task.Id.Value
-            && update.CorrectedMs < call.ScheduledMs
-            && !step.Tasks.Any(one => one.Id == task.Id && RunsOf(one).Any(run => run.Sequence == call.Run)));
-
     /// <summary>A debt remembers the work of its runs, which the history may have forgotten.</summary>
     private void CheckDebts(DebtView before, DebtView task, DebtStep step)
     {
         foreach (var debt in task.Debts.Where(static debt => debt.Status is null
             || debt.Work == Work.NotStarted || debt is { Status: RunStatus.Skipped, Work: Work.None }))
         {
-            if (debt.State != DebtState.Dismissed
-                && CallsOf(task, debt.ScheduledMs).FirstOrDefault(call => call.StartMs < step.AtMs
-                    && !IsDueAgain(task, call, step.AtMs)) is { } seen
+            // After a clock is corrected, a time is new again if the task has forgotten its early run.
+            if (debt.State != DebtState.Dismissed && !history.IsWrongTime(debt.ScheduledMs)
+                && CallsOf(task, debt.ScheduledMs).FirstOrDefault(call => call.StartMs < step.AtMs) is { } seen
                 && !Array.Exists(task.Open, run => run.ScheduledMs == debt.ScheduledMs)
                 && !(before.Debts.Contains(debt) && before.Open.Length == 0))
                 verdict.Wrong(task, $"says not_started of its debt {debt.ScheduledMs}, despite {seen}", step.AtMs);
@@ -148,11 +187,8 @@ internal sealed class RowChecks(History history, DebtVerdict verdict)
     }
 
     /// <summary>A backup cannot know what was sent after it.</summary>
-    private IEnumerable<TargetCall> CallsOf(DebtView task, long scheduledMs) =>
-        history.BackupOf(task.Name) is { } backup
-            ? _calls[(task.Id, scheduledMs)].Where(call =>
-                call.StartMs <= backup.TakenMs || call.StartMs > _restoredMs.GetValueOrDefault(task.Id, long.MaxValue))
-            : _calls[(task.Id, scheduledMs)];
+    private IEnumerable<TargetCall> CallsOf(DebtView task, long scheduledMs) => _calls[(task.Id, scheduledMs)]
+        .Where(call => call.StartMs <= tasks[task.Id].BackedUpMs || call.StartMs > tasks[task.Id].RestoredMs);
 
     private void CheckForgotten(DebtView before, DebtView task, DebtStep step)
     {

@@ -29,6 +29,13 @@ internal sealed class MachineClock(VirtualTime time)
         private set;
     }
 
+    /// <summary>The most that it has ever been behind.</summary>
+    public long MostBehindMs
+    {
+        get => Math.Max(field, -AheadMs);
+        private set;
+    }
+
     /// <summary>How much the monotonic clock has gained in all the times in which it ran fast.</summary>
     public long GainedMs => _gainedMs + (long)Math.Ceiling((time.NowMs - _baseTrueMs) * Math.Max(0, _rate - 1));
 
@@ -39,7 +46,7 @@ internal sealed class MachineClock(VirtualTime time)
     /// <summary>Somebody sets the wall clock.</summary>
     public void Set(long aheadMs)
     {
-        MostAheadMs = Math.Max(MostAheadMs, aheadMs);
+        (MostAheadMs, MostBehindMs) = (Math.Max(MostAheadMs, aheadMs), Math.Max(MostBehindMs, -aheadMs));
         _offsetMs += aheadMs - AheadMs;
     }
 
