@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
@@ -47,6 +48,19 @@ internal sealed class RunFailedEndpointTests
             Assert.That(open.Select(static run => run.Attempt), Is.All.Zero, "each waits for its turn");
             Assert.That(_state.FindByName("b")!.Runs, Is.Empty, "of another queue");
         }
+    }
+
+    [Test]
+    public async Task With_full_memory_a_task_gets_one_open_run_and_the_others_wait_for_it()
+    {
+        await FailAsync("a", "http://a.test/x", "pay", times: 2);
+        _host.NoMemory = new ApiError(ApiCode.Overloaded, "full");
+
+        var answer = _host.PostAsync(Call, """{"queue":"pay"}""");
+        Assert.That((_state.FindByName("a")!.Runs.Count, answer.IsCompleted), Is.EqualTo((1, false)));
+
+        _host.NoMemory = null;
+        Assert.That(Counts(await answer), Is.EqualTo((2, 0, 0)));
     }
 
     [Test]
