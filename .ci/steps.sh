@@ -16,6 +16,7 @@ passed=0
 failed=0
 work="$(mktemp -d)"
 server=""
+building_aot=""
 
 stop_server() {
   if [ -n "$server" ]; then
@@ -79,6 +80,54 @@ missing_for_java() {
   for package in $(bash .ci/java --packages); do
     dpkg -s "$package" > /dev/null 2>&1 || echo "$package"
   done
+}
+
+has_aot_tools() {
+  command -v clang > /dev/null && echo '#include <zlib.h>' | clang -x c -fsyntax-only - > /dev/null 2>&1
+}
+
+install_tools() {
+  local tool missing=()
+  has_aot_tools || missing+=(clang zlib1g-dev)
+  for tool in curl chromium npm faketime nginx socat shellcheck; do
+    command -v "$tool" > /dev/null || missing+=("$tool")
+  done
+  command -v go > /dev/null || missing+=(golang-go)
+  mapfile -t -O "${#missing[@]}" missing < <(missing_for_java)
+  install_packages "${missing[@]}"
+}
+
+# A provider of OpenID Connect and a mail server, for the tests in XCron.Daemon.Tests/Peers.
+install_peers() {
+  npm install --silent --no-audit --no-fund --prefix artifacts/peers \
+    oidc-provider@9.16.1 smtp-server@3.21.7 mailparser@3.15.2 || return 1
+}
+
+# Without a browser, the tests of the web console are skipped.
+has_browser() {
+  command -v chromium || { echo "chromium is missing"; return 1; }
+}
+
+# The NativeAOT binary takes minutes, so it is built with the processor time that other steps leave.
+begin_aot() {
+  if ! has_aot_tools; then return; fi
+  { copy_sources "$work/aot" && RunAnalyzers=false nice -n 10 bash "$work/aot/build.sh" --aot; } \
+    > "$work/aot.log" 2>&1 &
+  building_aot=$!
+}
+
+# The following tests use this binary, because it is what users run.
+end_aot() {
+  local code=0
+  if [ -z "$building_aot" ]; then
+    echo "NOT RUN: clang and the zlib headers are not here"
+    return
+  fi
+  wait "$building_aot" || code=1
+  cat "$work/aot.log"
+  [ "$code" -eq 0 ] || return 1
+  export XCRON_TEST_SERVER="$work/aot/xcron_server"
+  serves "$XCRON_TEST_SERVER"
 }
 
 # run_tests OPTION...: runs dotnet test, and counts its tests.

@@ -7,6 +7,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// <summary>Types the recipes of docs/operate/backup.md, against real nodes.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Parallelizable(ParallelScope.All)]
 internal sealed class BackupRecipeTests : DaemonFixture

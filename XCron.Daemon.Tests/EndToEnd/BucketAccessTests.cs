@@ -10,6 +10,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// <summary>How a real node addresses a bucket, and where it gets its keys. All of the cloud is on loopback.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class BucketAccessTests : DaemonFixture
 {
     private const string Expiration = "2099-01-01T00:00:00Z";

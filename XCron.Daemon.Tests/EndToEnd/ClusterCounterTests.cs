@@ -6,6 +6,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 
 /// <summary>Prometheus takes a counter that falls for a reset, and then counts all its events again.</summary>
 [Category("Slow")]
+[Category("Release")]
 [Category("EndToEnd")]
 internal sealed class ClusterCounterTests : DaemonFixture
 {

@@ -8,6 +8,7 @@ internal sealed class DamageTests : DaemonFixture
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
 
     [Test]
+    [Category("Release")]
     public async Task A_member_with_a_flipped_byte_repairs_itself_from_the_others_and_keeps_the_damaged_file()
     {
         await Daemons.StartThreeAsync();
@@ -45,6 +46,7 @@ internal sealed class DamageTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task Without_a_majority_a_damaged_member_stays_in_quarantine_and_throws_nothing_away()
     {
         await Daemons.StartThreeAsync();
@@ -99,6 +101,7 @@ internal sealed class DamageTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task A_survivor_of_a_lost_quorum_goes_on_alone_under_a_new_epoch_and_the_old_side_is_refused()
     {
         await Daemons.StartThreeAsync();

@@ -8,6 +8,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Category("EndToEnd")]
 [Platform("Linux", Reason = "prlimit(1) is Linux's.")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class DescriptorTests : DaemonFixture
 {
     private const int UsualSoftLimit = 1024;

@@ -59,6 +59,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("receiver.mjs", "node")]
     [TestCase("receiver.py", "python3")]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_receiver_takes_signed_callbacks_and_no_others(
         string file, string program, params string[] arguments)
     {
@@ -118,6 +119,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("worker.go", "go", "run", "worker.go")]
     [TestCase("worker.sh", "socat", "TCP-LISTEN:9003,bind=127.0.0.1,fork,reuseaddr", "EXEC:bash worker.sh,nofork")]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_worker_reports_through_a_restart_and_stops_when_told(
         string file, string program, params string[] arguments)
     {
@@ -162,6 +164,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("worker.mjs", "exec node worker.mjs")]
     [TestCase("worker.go", "go build worker.go && exec ./worker")]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_worker_gives_up_and_lets_its_jobs_finish_when_it_stops(string file, string command)
     {
         // Skips the test on a machine without this language.
@@ -206,6 +209,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("worker.mjs", "node")]
     [TestCase("worker.go", "go", "run")]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_worker_refuses_a_replayed_callback(string file, string program, params string[] arguments)
     {
         (var port, _isFull) = ($"{FreePorts.Take(1)[0]}", true);

@@ -35,6 +35,7 @@ internal sealed class DrainTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task A_running_node_is_removed_only_after_its_callback_has_ended()
     {
         await Daemons.StartThreeAsync();
@@ -51,6 +52,7 @@ internal sealed class DrainTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task All_nodes_stopped_at_once_record_what_is_under_way()
     {
         await Daemons.StartThreeAsync();
@@ -71,6 +73,7 @@ internal sealed class DrainTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task Idle_nodes_that_are_stopped_first_keep_the_majority_until_the_last_one_has_recorded_its_callback()
     {
         await Daemons.StartThreeAsync();
@@ -124,6 +127,7 @@ internal sealed class DrainTests : DaemonFixture
 
     [TestCase("TERM")]
     [TestCase("KILL")]
+    [Category("Release")]
     public async Task What_is_sent_at_most_once_and_is_cut_off_has_failed_and_is_not_sent_again(string signal)
     {
         var daemon = await Daemons.StartOneAsync();

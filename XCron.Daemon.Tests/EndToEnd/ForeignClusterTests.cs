@@ -4,6 +4,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// </summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class ForeignClusterTests : DaemonFixture
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(30);

@@ -6,6 +6,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// <summary>A real daemon whose file system has no block left.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class FullDiskTests : DaemonFixture
 {
     private const int Orders = 20;

@@ -3,6 +3,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// <summary>Three nodes that first started alone, and then get peer_hosts.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class LoneNodesTests : DaemonFixture
 {
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);

@@ -3,6 +3,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// <summary>Daemons that are started again at other addresses, with the data they had.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class MovedClusterTests : DaemonFixture
 {
     [Test]

@@ -86,6 +86,7 @@ internal sealed class OperatorTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task A_shared_secret_is_replaced_without_a_restart_and_a_node_can_restart_at_each_step()
     {
         await Task.WhenAll(Enumerable.Range(0, 3).Select(place => WriteAsync($"{place}", "old")));
@@ -113,6 +114,7 @@ internal sealed class OperatorTests : DaemonFixture
 
     [Test]
     [Platform("Linux")]
+    [Category("Release")]
     public async Task Systemd_hears_why_a_node_waits_and_then_that_it_is_ready()
     {
         using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
@@ -135,6 +137,7 @@ internal sealed class OperatorTests : DaemonFixture
 
     [Test]
     [Platform("Linux")]
+    [Category("Release")]
     public async Task A_check_reads_the_certificates_as_a_user_without_a_home_and_starts_nothing()
     {
         using var authority = TestAuthority.Create(_folder.FullName, "own");
@@ -155,6 +158,7 @@ internal sealed class OperatorTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task A_forced_recovery_has_one_line_in_the_journal_also_after_a_crash()
     {
         var node = await Daemons.StartOneAsync();

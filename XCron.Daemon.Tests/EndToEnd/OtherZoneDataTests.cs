@@ -8,6 +8,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// </summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class OtherZoneDataTests : DaemonFixture
 {
     private const string ZoneData = "/usr/share/zoneinfo";

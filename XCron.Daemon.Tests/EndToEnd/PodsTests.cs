@@ -10,6 +10,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Category("EndToEnd")]
 [NonParallelizable]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class PodsTests : DaemonFixture
 {
     private const int Pods = 3;

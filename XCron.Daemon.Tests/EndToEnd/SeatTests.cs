@@ -11,6 +11,7 @@ internal sealed class SeatTests : DaemonFixture
     private const int Tasks = 20;
 
     [Test]
+    [Category("Release")]
     public async Task An_original_that_starts_again_retires_and_can_rejoin()
     {
         var (a, b, original) = await StartThreeAsync();
@@ -41,6 +42,7 @@ internal sealed class SeatTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task An_old_copy_beside_a_node_that_is_behind_loses_nothing()
     {
         var (a, b, original) = await StartThreeAsync();
@@ -60,6 +62,7 @@ internal sealed class SeatTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task A_first_node_with_an_empty_disk_is_no_second_cluster_in_silence()
     {
         var first = await Daemons.StartOneAsync();
@@ -111,6 +114,7 @@ internal sealed class SeatTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task A_former_leader_keeps_lost_changes_and_status_says_how_to_save_them()
     {
         var (a, b, c) = await StartThreeAsync();
@@ -143,6 +147,7 @@ internal sealed class SeatTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task The_old_volume_of_a_replaced_node_says_how_to_rejoin()
     {
         var (a, _, c) = await StartThreeAsync();
@@ -161,6 +166,7 @@ internal sealed class SeatTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task Status_names_a_clone()
     {
         var (a, _, original) = await StartThreeAsync();

@@ -40,6 +40,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task All_reports_count_and_stay_within_the_limit_however_long_their_messages_are()
     {
         const int Jobs = 4000;
@@ -73,6 +74,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task What_was_acknowledged_without_a_limit_starts_under_one()
     {
         var node = await Daemons.StartOneAsync();
@@ -88,6 +90,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task The_member_with_the_least_memory_decides_for_the_cluster_and_none_dies()
     {
         await Daemons.StartThreeAsync(prepare: static (node, place) =>
@@ -106,6 +109,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task Completed_tasks_make_room_for_new_ones_before_their_retention_is_over()
     {
         Receiver.Remembers = false;
@@ -126,6 +130,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
 
     [TestCase(200_000, 1, 54_000_000)]
     [TestCase(1, 500, 3_000_000)]
+    [Category("Release")]
     public async Task Tasks_that_fill_the_memory_can_all_fail_at_once_with_long_responses(
         int bodyChars, int batch, int limitBytes)
     {
@@ -151,6 +156,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task Small_tasks_that_fill_the_memory_can_all_be_due_at_once()
     {
         var node = await Daemons.StartOneAsync(TwoFifths, LimitHeap);
@@ -176,6 +182,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task Many_slow_clients_with_large_requests_take_no_more_memory_than_there_is([Values] bool inHeaders)
     {
         const int Clients = 1000;
@@ -206,6 +213,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task Many_clients_can_list_the_tasks_that_fill_the_memory()
     {
         var node = await Daemons.StartOneAsync(TwoFifths, LimitHeap);
@@ -224,6 +232,7 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Release")]
     public async Task Clients_that_never_finish_their_bodies_keep_neither_connections_nor_memory_from_others()
     {
         var node = await Daemons.StartOneAsync(prepare: LimitHeap);

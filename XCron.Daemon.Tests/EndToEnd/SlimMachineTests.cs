@@ -6,6 +6,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Category("EndToEnd")]
 [Platform("Linux", Reason = "Other systems bring both.")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class SlimMachineTests : DaemonFixture
 {
     private DirectoryInfo _directory = null!;

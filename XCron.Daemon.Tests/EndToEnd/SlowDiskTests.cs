@@ -7,6 +7,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Parallelizable(ParallelScope.None | ParallelScope.Children)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class SlowDiskTests : DaemonFixture
 {
     private const int FlushMs = 600;

@@ -3,6 +3,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// <summary>A real daemon in a control group that allows no thread beyond those that there are.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class ThreadLimitTests : DaemonFixture
 {
     private const int Tasks = 500;

@@ -5,6 +5,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// <summary>Real daemons whose wall clock somebody sets wrong.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class WrongClockTests : DaemonFixture
 {
     private const long HourMs = 3_600_000;

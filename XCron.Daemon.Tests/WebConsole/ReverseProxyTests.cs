@@ -8,6 +8,7 @@ namespace XCron.Daemon.Tests.WebConsole;
 /// <summary>The console and the API behind a real nginx.</summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed class ReverseProxyTests : DaemonFixture
 {
     private const string Plain = "location / { proxy_pass http://127.0.0.1:8000; }";

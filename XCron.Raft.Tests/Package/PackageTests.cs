@@ -7,6 +7,7 @@ namespace XCron.Raft.Tests.Package;
 /// </summary>
 [Category("EndToEnd")]
 [Category("Slow")]
+[Category("Release")]
 internal sealed partial class PackageTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
