@@ -325,6 +325,30 @@ internal sealed class MemberChangesTests
         Assert.That(again.Status, Is.EqualTo(MemberReply.Types.Status.Done));
     }
 
+    [TestCase(Suffrage.Voter, false)]
+    [TestCase(Suffrage.Learner, true)]
+    public async Task An_old_request_does_not_bring_back_a_voter_that_a_former_leader_has_removed(
+        Suffrage suffrage, bool isTakenIn, CancellationToken cancellationToken)
+    {
+        _raft.Become(Of(1, "a:1"), Of(2, "b:1"), Of(4, "d:1", suffrage));
+        _raft.Become(Of(1, "a:1"), Of(2, "b:1"));
+
+        var late = await _changes.AnswerAsync(TakeIn(4, "d:1"), cancellationToken);
+
+        Assert.That(late.Status == MemberReply.Types.Status.Done, Is.EqualTo(isTakenIn));
+    }
+
+    [Test]
+    public async Task A_node_that_a_former_leader_has_added_again_is_a_member(CancellationToken cancellationToken)
+    {
+        _raft.Become(Of(1, "a:1"), Of(2, "b:1"));
+        _raft.Become(Of(1, "a:1"), Of(2, "b:1"), Of(3, "c:1", Suffrage.Learner));
+
+        var asked = await _changes.AnswerAsync(TakeIn(3, "c:1"), cancellationToken);
+
+        Assert.That(asked.Status, Is.EqualTo(MemberReply.Types.Status.Done));
+    }
+
     [Test]
     public async Task Elsewhere_the_change_is_passed_on_to_the_leader_once(CancellationToken cancellationToken)
     {

@@ -7,7 +7,7 @@ internal sealed class Removals(IMemberAccess raft, TimeProvider timeProvider)
 {
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
 
-    public RemovedNodes Removed { get; } = new();
+    public RemovedNodes Removed { get; } = RemovedNodes.Watch(raft);
 
     public Task<MemberReply> RemoveAsync(string host, CancellationToken cancellationToken) =>
         raft.Membership.FindAt(host) is { } member
@@ -41,9 +41,9 @@ internal sealed class Removals(IMemberAccess raft, TimeProvider timeProvider)
 }
 
 /// <summary>
-/// The nodes that this leader removed most recently. Their old requests to join must not bring them back: a node may
-/// have asked before it was removed, or may not know that it was a member. Thread-safe and bounded. The next leader
-/// does not know this list, but a node that knows it was a member does not ask again anyway.
+/// The nodes that were removed most recently. Their old requests to join must not bring them back: a node may have
+/// asked before it was removed, or may not know that it was a member. Each node keeps this list, because a request can
+/// wait in a paused node until another one leads. Thread-safe and bounded.
 /// </summary>
 internal sealed class RemovedNodes
 {
@@ -51,6 +51,17 @@ internal sealed class RemovedNodes
 
     private readonly Lock _gate = new();
     private readonly List<NodeId> _ids = [];
+    private Membership _seen;
+
+    private RemovedNodes(Membership seen) => _seen = seen;
+
+    /// <summary>Follows the membership for as long as the node runs.</summary>
+    public static RemovedNodes Watch(IMemberAccess raft)
+    {
+        var removed = new RemovedNodes(raft.Membership);
+        raft.Changed += () => removed.Follow(raft);
+        return removed;
+    }
 
     public void Add(NodeId id)
     {
@@ -74,5 +85,18 @@ internal sealed class RemovedNodes
     {
         lock (_gate)
             return _ids.Contains(id);
+    }
+
+    /// <summary>A learner can also vanish because a new leader has undone its addition, and may ask again.</summary>
+    private void Follow(IMemberAccess raft)
+    {
+        lock (_gate)
+        {
+            var (former, now) = (_seen, raft.Membership);
+            _seen = now;
+            foreach (var member in former.Members.Where(one => former.IsVoter(one.Id) && now.Find(one.Id) is null))
+                Add(member.Id);
+            _ids.RemoveAll(id => former.Find(id) is null && now.Find(id) is not null);
+        }
     }
 }
