@@ -114,7 +114,8 @@ internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes q
         former.AnsweredMs < audit.AskedMs && task.WatchAt(audit.AnsweredMs)?.AtMs < former.AskedMs
         && !history.IsWrongTime(timeMs)
         && (task.Predecessor is not null || task.DueTimes[timeMs].UsedMs < former.AskedMs
-            || task.CalendarAt(audit.AnsweredMs).SinceMs < former.AskedMs);
+            || (task.CalendarAt(audit.AnsweredMs) is var (number, sinceMs) && sinceMs < former.AskedMs
+                && task.DueTimes[timeMs].Calendars.Contains(number)));
 
     private bool MayBeSettled(long timeMs, long sinceMs, Audit audit)
     {

@@ -73,6 +73,10 @@ internal sealed class FalseDebtChecks(WatchedTask task, History history, QuietTi
                 .Any(later => later.Command.Dismiss.UntilMs != 0 && later.AtMs < timeMs + MarginMs);
         }
 
+        // The dismissal of a follower's extra run does not cover the run that its predecessor starts later.
+        if (task.Predecessor?.Confirmed.Exists(run => run.TimeMs == timeMs && run.HeardMs < step.AtMs) == false)
+            return false;
+
         // Before 0.6, a day that was off in between lost its dismissal.
         return dismissal.ScheduledMs == timeMs && !MayBeForgotten(timeMs, step.AtMs, audit)
             && (step.Version >= ClusterVersion.V06 || task.CalendarAt(audit.AnsweredMs).SinceMs < step.AtMs);
