@@ -110,6 +110,27 @@ internal sealed class InOrderTests : IDisposable
         Assert.That(Booked, Is.EqualTo("job 20, job 30"));
     }
 
+    [Test]
+    public async Task A_needed_time_whose_early_run_has_failed_and_is_forgotten_needs_a_person()
+    {
+        await _world.CreateAsync("job", Every10, """ "done_within": 5, "misfire": "skip" """);
+        await _world.CreateAsync("check", "@after job", """ "keep_runs": 1, "retry": {"max_attempts": 1} """);
+        await _world.CreateAsync("month", Every30, $"{Nightly}, \"needs\": [\"check\"]");
+        await _world.OnJobAsync("pauseTask");
+        _down.Add("check");
+        await _world.PassAsync(12);
+        await _world.DoAsync("runTask", $$"""{"name": "check", "scheduled_time": {{At(10)}} }""");
+        await _world.PassAsync(1);
+        await _world.OnJobAsync("resumeTask");
+        await OnTimeAsync("retryRun", 10);
+        await _world.PassAsync(1);
+        await _world.OnJobAsync("pauseTask");
+
+        await MendAsync(25);
+
+        Assert.That(await NextRepairAsync("month"), Is.EqualTo("check 10 late, 1 wait, person True"));
+    }
+
     [TestCase("retryRun", "job 10, job 20, job 30")]
     [TestCase("dismissRun", "job 20, job 30")]
     public async Task A_run_that_has_ended_for_good_waits_for_a_person(string call, string booked)

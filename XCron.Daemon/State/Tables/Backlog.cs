@@ -19,7 +19,9 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     {
         null or DebtCause.Paused or DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled => true,
         DebtCause.Running => false,
-        _ => Root.Task!.Queue is { Limits.IsPaused: true },
+
+        // A time can be owed although it never had a run, and none is to come.
+        _ => Repair.For(Time!) is Repair.Retry or Repair.MakeUp || Root.Task!.Queue is { Limits.IsPaused: true },
     };
 
     /// <summary>Null if the task is not in order, if nothing waits or has gone wrong, or behind a backfill.</summary>
