@@ -14,6 +14,26 @@ internal sealed class RareDebtTests
 {
     private const string Watched = """ "done_within": 5, "retry": {"max_attempts": 1} """;
 
+    [TestCase(ClusterVersion.V06, new[] { 10, 20, 30 })]
+    [TestCase(ClusterVersion.V07, new[] { 10 })]
+    public async Task A_new_schedule_ends_the_future_debts_that_a_wrong_clock_has_named(ClusterVersion version, int[] owed)
+    {
+        using var world = new JobWorld(version);
+        await world.CreateAsync("job", Every10, "\"done_within\": 1");
+        await world.OnJobAsync("pauseTask");
+        var task = world.Tasks.FindByName("job")!;
+        var times = new OwedTimes { Times = { new EvenTimes { FirstMs = Ms(10), StepMs = 10_000, More = 2 } } };
+        var watch = new WatchTask { TaskId = task.Id.Value, Revision = task.Revision, Owed = times };
+        await world.Proposer.ProposeAsync(TaskCommands.EncodeWatch(new() { NowMs = Ms(35), Tasks = { watch } }));
+        world.Clock.Advance(12_000);
+
+        await world.OnJobAsync("updateTask", "\"format\": \"@hourly\"");
+
+        Assert.That(
+            world.Tasks.FindByName("job")!.Ledger!.Debts.Select(static debt => debt.ScheduledMs),
+            Is.EqualTo(owed.Select(static seconds => Ms(seconds))));
+    }
+
     [Test]
     public async Task With_only_latest_a_dismissal_does_not_settle_the_times_up_to_one_that_a_wrong_clock_has_named()
     {

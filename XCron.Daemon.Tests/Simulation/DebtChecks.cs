@@ -115,7 +115,7 @@ internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes q
         && !history.IsWrongTime(timeMs)
         && (task.Predecessor is not null || task.DueTimes[timeMs].UsedMs < former.AskedMs
             || (task.CalendarAt(audit.AnsweredMs) is var (number, sinceMs) && sinceMs < former.AskedMs
-                && task.DueTimes[timeMs].Calendars.Contains(number)));
+                && task.DueTimes[timeMs] is { IsInSchedule: true } time && time.Calendars.Contains(number)));
 
     private bool MayBeSettled(long timeMs, long sinceMs, Audit audit)
     {

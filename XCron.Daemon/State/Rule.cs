@@ -171,4 +171,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>In order, the oldest time can be repaired even if later ones fill the open runs.</summary>
     public static Rule SpareRoom => new(ClusterVersion.V06);
+
+    /// <summary>A new schedule ends the debts of future times, which only a wrong clock can have named.</summary>
+    public static Rule FutureDebtsEnd => new(ClusterVersion.V07);
 }

@@ -145,7 +145,14 @@ internal static class UpdateTaskHandler
         if (version.Has(Rule.FormerUrls)
             && definition.Url != record.Definition.Url)
             after = MarkUrlChanged(after);
-        return command.ReplacesDue ? ReplaceDue(after, command) : after;
+        if (!command.ReplacesDue)
+            return after;
+
+        after = ReplaceDue(after, command);
+        return version.Has(Rule.FutureDebtsEnd) && command.NowMs != 0
+            && after is { IsFollower: false, Ledger.Debts: [.., var last] } && last.ScheduledMs > command.NowMs
+            ? DebtRules.EndSchedule(after, command.NowMs, command.NowMs, version)
+            : after;
     }
 
     private static TaskRecord ReplaceDue(TaskRecord task, UpdateTask command)

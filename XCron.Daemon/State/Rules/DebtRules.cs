@@ -89,8 +89,8 @@ internal static class DebtRules
     }
 
     /// <summary>
-    /// After the last of max_runs, later times that were named in a pause will never be due. A calendar can bring a
-    /// dismissed time back, so <see cref="Carry"/> decides when to drop a dismissal.
+    /// Later times that were named in a pause, or by a wrong clock, will never be due. A calendar can bring a dismissed
+    /// time back, so <see cref="Carry"/> decides when to drop a dismissal.
     /// </summary>
     public static TaskRecord EndSchedule(TaskRecord task, long lastMs, long nowMs, ClusterVersion version)
     {
