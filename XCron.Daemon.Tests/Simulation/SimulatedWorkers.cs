@@ -15,7 +15,8 @@ internal sealed class SimulatedWorkers(SimulationWorld world)
 
     public const int TimeoutUnits = 24;
 
-    private const int MaxFinalReports = 100;
+    /// <summary>More than the longest storm takes, because the checker expects a worker to keep reporting.</summary>
+    private const int MaxFinalReports = 300;
 
     private readonly SimulatedClient _client = new(world);
 
