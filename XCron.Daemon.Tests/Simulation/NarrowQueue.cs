@@ -18,6 +18,9 @@ internal sealed class NarrowQueue(
     private const int Burst = 20;
     private const int Pauses = 2;
 
+    // It also ends a pause that a long storm has delayed.
+    private long _lastResumeMs = long.MaxValue;
+
     private long RequestMs => (long)world.Timeouts.Request.TotalMilliseconds;
 
     public void Begin()
@@ -30,7 +33,11 @@ internal sealed class NarrowQueue(
         });
 
         // After the last fault, when no request for a pause can be left on its way.
-        world.Agenda.After(plan.LengthMs + (3 * RequestMs), () => Set("\"paused\":false", static _ => { }));
+        world.Agenda.After(plan.LengthMs + (3 * RequestMs), () =>
+        {
+            _lastResumeMs = world.History.NowMs;
+            Set("\"paused\":false", static _ => { });
+        });
     }
 
     private void CreateBurst()
@@ -50,7 +57,7 @@ internal sealed class NarrowQueue(
     private void Pause(int pauses) => Set("\"paused\":true", paused =>
         world.Agenda.After(world.Random.NextInt64(plan.LengthMs / 10), () =>
         {
-            world.History.QueuePauses.Add((paused.EndedMs, world.History.NowMs));
+            world.History.QueuePauses.Add((paused.EndedMs, Math.Min(world.History.NowMs, _lastResumeMs)));
             Set("\"paused\":false", _ => PauseLater(pauses - 1));
         }));
 
