@@ -97,7 +97,7 @@ internal sealed class DebtChecks(WatchedTask task, History history, QuietTimes q
     }
 
     /// <summary>Whether the schedule and the calendar in force made it due while the chain was watched.</summary>
-    private bool MayBeOwed(WatchedTask step, long timeMs) =>
+    private static bool MayBeOwed(WatchedTask step, long timeMs) =>
         step.CreatedMs < timeMs && timeMs < step.Audits.LastOrDefault()?.AskedMs && step.WatchAt(timeMs) is not null
         && (step.Predecessor is { } before
             ? MayBeOwed(before, timeMs)

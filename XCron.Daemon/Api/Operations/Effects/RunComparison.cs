@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Effects;

@@ -3,7 +3,6 @@ using Microsoft.Extensions.ObjectPool;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.State.Commands;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
