@@ -16,7 +16,7 @@ internal sealed class RareDebtTests
 
     [TestCase(ClusterVersion.V06, new[] { 10, 20, 30 })]
     [TestCase(ClusterVersion.V07, new[] { 10 })]
-    public async Task A_new_schedule_ends_the_future_debts_that_a_wrong_clock_has_named(ClusterVersion version, int[] owed)
+    public async Task A_new_schedule_ends_future_debts_that_a_wrong_clock_has_named(ClusterVersion version, int[] owed)
     {
         using var world = new JobWorld(version);
         await world.CreateAsync("job", Every10, "\"done_within\": 1");

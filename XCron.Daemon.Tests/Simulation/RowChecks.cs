@@ -122,8 +122,8 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
     {
         // After a new schedule or a corrected clock, the next due time can be before one that was used.
         untilMs = task.NextDueMs == 0 ? untilMs : Math.Min(untilMs, task.NextDueMs - 1);
-        if (watched.Between(_rowsSinceMs, untilMs).FirstOrDefault(
-            time => time.IsSure(atMs, atMs) && time.ShownMs == long.MaxValue && time.Ms != task.QueuedMs) is { } vanished)
+        if (watched.Between(_rowsSinceMs, untilMs).FirstOrDefault(time =>
+            time.IsSure(atMs, atMs) && time.ShownMs == long.MaxValue && time.Ms != task.QueuedMs) is { } vanished)
             verdict.Wrong(task, $"has passed {DueTime.Show(vanished.Ms)} without a run or a row", atMs);
     }
 
