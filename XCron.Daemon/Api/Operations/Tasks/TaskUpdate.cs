@@ -73,12 +73,12 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
                 : FindDue(ref task, record, isSameGrid, nowMs);
         }
 
-        if (!task.IsSame(TaskFields.Format, in before))
-        {
-            // The same interval in other words moves no run, but can name another zone.
-            error ??= (isChanged || task.IsOneShot ? null : CheckBegun(ref task, record))
-                ?? TaskValidator.CheckNewFormat(in task);
-        }
+        // The same interval in other words or in another zone moves no run, but its zone must be checked.
+        var hasNewFormat = !task.IsSame(TaskFields.Format, in before);
+        if (!isChanged && !task.IsOneShot && (hasNewFormat || !task.IsSame(TaskFields.Timezone, in before)))
+            error ??= CheckBegun(ref task, record);
+        if (hasNewFormat)
+            error ??= TaskValidator.CheckNewFormat(in task);
 
         error ??= validator.CompleteRest(ref task);
         if (error is not null)
