@@ -23,7 +23,7 @@ internal sealed class CreateTaskEndpoint(
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId)
     {
         using var batch = new CreateBatch(budget);
-        var flow = _flow;
+        var isDryRun = false;
         using (var body = await RequestBody.ReadAsync(context.Request, settings.MaxRequestBytes))
         {
             var (json, note) = (body.Json, "");
@@ -31,11 +31,12 @@ internal sealed class CreateTaskEndpoint(
                 ?? ChangeNote.Take(ref json, out note);
             if (error is not null)
                 return error;
-            if (!flow.TryRead(json, batch))
+            if (!_flow.TryRead(json, batch))
             {
                 if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
                     return WriteOutcome.OfBarrier;
-                (flow = _dryRun).TryRead(json, batch);
+                isDryRun = true;
+                _dryRun.TryRead(json, batch);
             }
             else if (batch.NeedsAuthor)
             {
@@ -43,11 +44,11 @@ internal sealed class CreateTaskEndpoint(
             }
         }
 
-        var audit = isAudited && flow == _flow ? AuditTrail.NotesOf(context) : null;
-        var (outcomes, failure) = await flow.RunAsync(batch, audit, CancellationToken.None);
+        var audit = isAudited && !isDryRun ? AuditTrail.NotesOf(context) : null;
+        var (outcomes, failure) = await (isDryRun ? _dryRun : _flow).RunAsync(batch, audit, CancellationToken.None);
         if ((failure ?? outcomes![0].Error) is { } refusal)
             return refusal;
-        await RespondAsync(context, requestId, outcomes![0], isDryRun: flow == _dryRun);
+        await RespondAsync(context, requestId, outcomes![0], isDryRun);
         return null;
     }
 
