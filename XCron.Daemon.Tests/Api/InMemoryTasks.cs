@@ -27,6 +27,8 @@ internal sealed class InMemoryTasks : ITaskReader
 
     public StartTable Start { get; } = new();
 
+    public DroppedFailures Dropped { get; } = new();
+
     public TaskIndex Sets { get; } = TaskIndex.BySet();
 
     public TaskIndex Unlinked { get; } = TaskIndex.ByPredecessor();

@@ -15,6 +15,7 @@ internal sealed class OpenApiTests
         "type! format! callback! callback.url! callback.method callback.body callback.headers callback.timeout name " +
         "callback.text callback.expect callback.ok_status " +
         "calendar day_off working_days title set done_within only_latest in_order needs " +
+        "retry.for " +
         "timezone retry retry.max_attempts retry.min_backoff retry.max_backoff misfire tags deadline overlap jitter " +
         "start_at end_at max_runs paused alert queue async async.timeout! async.heartbeat async.must_report " +
         "keep_runs if_exists if_past";
@@ -154,6 +155,7 @@ internal sealed class OpenApiTests
                 "order! time! action kind name former_name task_id run_sequence scheduled_time until by user note "
                     + "debts summary count task_ids names before after") +
             "paused note pause " + Within("pause", "time by user note until") + "open_runs.held " +
+            "kept_until " + Within("open_runs", "failing_since retry_since unreported") +
             "backfill " + Within("backfill", "first_task_id stopped_run delayed_until all") +
             Within("backfill.stopped_run", FinishedRun) + Within(
                 "backfill.stopped_run.deciding_attempt", DecidingAttempt) +

@@ -53,7 +53,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
         });
         const id: string = created.data!.data.task_id;
         const found = await xcron.GET("/xcron/queryTask", { params: { query: { task_id: id } } });
-        const attempts: number = found.data!.data.retry.max_attempts;
+        const attempts: number | undefined = found.data!.data.retry.max_attempts;
         const deleted = await xcron.POST("/xcron/deleteTask", { body: { task_id: id } });
         const running: boolean = deleted.data!.data.running;
         console.log(`${found.data!.data.callback.url} ${attempts} ${running}`);

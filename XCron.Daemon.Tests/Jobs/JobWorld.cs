@@ -148,6 +148,17 @@ internal sealed class JobWorld : IDisposable
     public async Task<string?> StateAsync(string name) =>
         (await GetAsync($"queryTask?name={name}")).GetProperty("state").GetString();
 
+    /// <summary>The problems and notices of status, without those of the cluster that the test host makes up.</summary>
+    public async Task<JsonElement[]> FindingsAsync()
+    {
+        var status = await GetAsync("status");
+        return
+        [
+            .. status.GetProperty("problems").EnumerateArray().Concat(status.GetProperty("notices").EnumerateArray())
+                .Where(static found => found.GetProperty("kind").GetString() is not ("clock_wrong" or "node_down")),
+        ];
+    }
+
     public List<Call> CallsOf(string name) => Calls.FindAll(call => call.Task == name);
 
     public Task StepWithoutWatchAsync() => _node.FollowAndStepAsync(6);

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.Node.Firing.Station;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.Node.Firing;
@@ -65,6 +66,10 @@ internal sealed class VirtualFiring : IDisposable
     public int Waiting => _firing.Dispatcher.Waiting;
 
     public int InFlight => _firing.Dispatcher.InFlight;
+
+    public long OldestOverdueMs => _firing.OldestOverdueMs;
+
+    public Endpoints Endpoints => _firing.Endpoints;
 
     public int ResultsWaiting => _firing.Results.Waiting;
 

@@ -29,7 +29,7 @@ internal sealed class TaskGrowthTests
         var log = new SchedulerState();
         using var inbox = new TimingInbox(Self);
         var loop = new TimingLoop(
-            log, Self, new FiringOptions(), inbox, new DueQueue(), new AttemptInbox(TimeProvider.System),
+            log, Self, new FiringOptions(), inbox, new DueQueue(), Sample.Inbox(TimeProvider.System),
             new ManualClock(StartMs), NullLogger.Instance);
         Apply(log, Sessions.Renew(Self));
         var withoutTasks = ReachableBytes.From(log) - log.TaskBytes;

@@ -47,6 +47,9 @@ internal static class MeterWiring
             "xcron.run.oldest_overdue", "s", "How long the oldest unsent run has been due.",
             () => (double?)(firing.OldestOverdueMs / 1000.0));
         metrics.ObserveByTag(
+            "xcron.endpoints.in_trouble", "{endpoint}", "Endpoints at which this node holds runs with retry.for back.",
+            "state", () => EndpointsByState(firing.Endpoints.CountInTrouble()));
+        metrics.ObserveByTag(
             "xcron.run.waiting", "{run}", "Due runs that wait for their queue.", "queue",
             () => tasks.Queues.All.Select(static queue => (queue.Name, queue.Waiting)));
         metrics.ObserveByTag(
@@ -108,6 +111,10 @@ internal static class MeterWiring
             "xcron.problems", "{problem}", "The problems that xcron status shows, without their consequences.", () =>
                 status.CountProblems());
         metrics.ObserveGauge(
+            "xcron.runs.retrying", "{run}",
+            "Runs of one-time tasks with alerts that count for runs_retrying. The same on every node.",
+            () => status.CountRetrying());
+        metrics.ObserveGauge(
             "xcron.cluster.can_lose", "{node}", "How many more voters may fail.", () => cluster.Read().CanLose);
         metrics.ObserveGauge(
             "xcron.up_to_date", "{node}", "0 while the state of this node can be stale, otherwise 1.",
@@ -143,6 +150,9 @@ internal static class MeterWiring
         var most = FileDescriptors.OfThisProcess().Limit;
         metrics.ObserveGauge("xcron.process.descriptors.limit", "{descriptor}", "Limit of open files.", () => most);
     }
+
+    private static IEnumerable<(string State, long Count)> EndpointsByState((int Limited, int Down) counts) =>
+        [("limited", counts.Limited), ("down", counts.Down)];
 
     private static IEnumerable<(string Status, long Count)> RunsByStatus(StateCounters counters) =>
     [

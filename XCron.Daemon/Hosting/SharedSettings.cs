@@ -68,6 +68,7 @@ internal sealed class SharedSettings(XCronOptions started)
         Add(Settings.Deny.Label, options.Get(Settings.Deny).Select(static network => network.ToString()));
         Add(Settings.ProxyHosts.Label, options.Get(Settings.ProxyHosts).Select(static host => host.Text));
         Add(Settings.HandOver.Label, [options.Get(Settings.HandOver).ToString()]);
+        Add(Settings.DefaultRetryFor.Label, [options.Get(Settings.DefaultRetryFor).ToString()]);
         AddSecret(Settings.AlertsTo.Label, options.Alerts.To.Select(static to => $"{to.Hash} {to.Secret}"));
         AddSecret(Settings.HeartbeatUrl.Label, [options.Alerts.HeartbeatUrl]);
         return new(secret, digests);

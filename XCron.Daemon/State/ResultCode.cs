@@ -116,6 +116,12 @@ internal static class ResultCode
     /// <summary>The command would get in the way of a backfill that has not ended.</summary>
     public const int InBackfill = 54;
 
+    /// <summary>RunTask: the task has retry.for, and its run is still open.</summary>
+    public const int StillRetrying = 55;
+
+    /// <summary>RunTask: the task has retry.for, and its time has come. The run has not begun.</summary>
+    public const int WaitsForService = 56;
+
     /// <summary>Restore: another task that must be written together with this one was refused.</summary>
     public const int ChainRefused = 60;
 

@@ -174,4 +174,10 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A new schedule ends the debts of future times, which only a wrong clock can have named.</summary>
     public static Rule FutureDebtsEnd => new(ClusterVersion.V07);
+
+    /// <summary>One-time tasks can have retry.for, and their runs store since when they fail.</summary>
+    public static Rule RetryWindows => new(ClusterVersion.V07);
+
+    /// <summary>A failed one-time task outlasts completed_retention, and its removal is counted.</summary>
+    public static Rule KeptFailures => new(ClusterVersion.V07);
 }

@@ -16,6 +16,7 @@ tests:
       - {series: 'xcron_raft_fsync_duration_seconds_bucket{job="xcron", instance="b:9910", le="0.1"}', values: '0x20'}
       - {series: 'xcron_raft_fsync_duration_seconds_bucket{job="xcron", instance="b:9910", le="1"}', values: '0+30x20'}
       - {series: 'xcron_raft_fsync_duration_seconds_bucket{job="xcron", instance="b:9910", le="+Inf"}', values: '0+30x20'}
+      - {series: 'xcron_runs_retrying{job="xcron", instance="b:9910"}', values: '40x20'}
       - {series: 'xcron_task_memory_used_bytes{job="xcron", instance="b:9910"}', values: '90x20'}
       - {series: 'xcron_task_memory_limit_bytes{job="xcron", instance="b:9910"}', values: '100x20'}
       - {series: 'xcron_certificate_expiry_seconds{job="xcron", instance="b:9910", file="http_cert"}', values: '86400x20'}
@@ -28,6 +29,7 @@ tests:
           - {labels: '{alertname="XcronProblems"}', value: 1}
           - {labels: '{alertname="XcronRunsLate"}', value: 1}
           - {labels: '{alertname="XcronRunsOutstanding"}', value: 1}
+          - {labels: '{alertname="XcronRunsRetrying"}', value: 1}
           - {labels: '{alertname="XcronRunsFailed"}', value: 1}
           - {labels: '{alertname="XcronDiskNearlyFull"}', value: 1}
           - {labels: '{alertname="XcronDiskSlow"}', value: 1}

@@ -54,6 +54,12 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | printf \"%.0f\" }} runs are outstanding. xcron runs --status outstanding says why."
+      - alert: XcronRunsRetrying
+        expr: max by (job) (xcron_runs_retrying{job="xcron"} unless on (instance) (xcron_raft_has_leader{job="xcron"} == 0 or xcron_up_to_date{job="xcron"} == 0)) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value | printf \"%.0f\" }} runs are late because their service fails. xcron status names the service."
       - alert: XcronRunsFailed
         expr: max by (job) (increase(xcron_runs_total{job="xcron", status="failed"}[10m])) > 0
         labels: {severity: warning}

@@ -33,6 +33,7 @@ internal sealed class TaskFieldsTests
         """{"type":1,"format":"0 1 25 * *","calendar":"cn","day_off":"next","callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"0 1 * * *","calendar":"cn","working_days":[2,-1],"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@daily","callback":{"url":"http://a.test/","ok_status":[300,409,499]}}""",
+        """{"type":2,"format":"+1h","retry":{"for":86400.5},"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@manual","async":{"timeout":9,"must_report":true},"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@daily","done_within":2678400,"only_latest":true,"callback":{"url":"http://a.test"}}""",
         """{"type":1,"format":"@daily","done_within":9,"in_order":true,"callback":{"url":"http://a.test"}}""",

@@ -96,7 +96,9 @@ internal sealed class MessagePageTests
         Of("outage"), Of("calendar_ending", "2026-12-31", "cn"), Of("queue_paused", name: "bank"),
         Of("times_waiting") with { WaitsFor = Runs[0] }, Of("runs_outstanding") with { Run = Runs[10] },
         Of("tasks_failing") with { Run = Runs[1] }, Of("needs_broken"), Of("predecessor_missing"),
-        Of("restore_unfinished"),
+        Of("runs_retrying", "HTTP 503", "order/*/cancel") with { Endpoint = "http://shop/orders/*/cancel" },
+        Of("runs_retrying", name: null) with { Endpoint = "http://shop/orders/*/cancel" },
+        Of("tasks_failing", "order/"), Of("failures_dropped"), Of("restore_unfinished"),
         Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),
         Of("backfill_stopped") with { Backfill = Backfill with { StoppedBy = "run", Run = Runs[1] } },
         .. ((string[])["run", "pause", "http_410", "restore"]).Select(

@@ -1,3 +1,4 @@
+using XCron.Daemon.Node.Firing.Sending;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Node.Firing;
@@ -25,4 +26,8 @@ internal static class Sample
         definition.Misfire = misfire;
         return definition;
     }
+
+    public static AttemptInbox Inbox(TimeProvider time) => new(new Endpoints(maxPerHost: 64, time), time);
+
+    public static Lane Lane() => new CallbackEndpoint(default, isShared: false, maxAtOnce: 64).Plain;
 }

@@ -30,7 +30,7 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
         var logger = NullLogger.Instance;
         var metrics = new CountingMetrics();
         _timingInbox = new TimingInbox(Self);
-        Attempts = new AttemptInbox(clock);
+        Attempts = Sample.Inbox(clock);
         Timing = new TimingLoop(replica.Tasks, Self, options, _timingInbox, _due, Attempts, clock, logger);
         maySend ??= static () => true;
         Claims = new ClaimBatcher(
@@ -44,7 +44,7 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
         var check = new SendCheck(replica.Tasks, proposer, maySend, Self, clock);
         _sender = new CallbackSender(target, options.Sender, clock, logger);
         var results = new AttemptResults(replica.Tasks, new RetryPolicy(new Random(seed)), options, clock);
-        _maker = new AttemptMaker(check, Attempts, _sender, results, Results, clock, metrics);
+        _maker = new AttemptMaker(check, Attempts, _sender, results, Results, clock, metrics, logger);
         replica.Observe(this);
     }
 

@@ -120,6 +120,9 @@ internal struct TaskDraft
     /// <summary>Whether the request has a value for the field.</summary>
     public readonly bool Has(TaskField field) => (_given & ~_reset & Bit(field)) != 0;
 
+    /// <summary>Whether an update has null for the field.</summary>
+    public readonly bool IsReset(TaskField field) => (_reset & Bit(field)) != 0;
+
     /// <summary>Whether something is stored for the field.</summary>
     public readonly bool IsSet(TaskField field) => Number(field) != 0 || !_values[field.Index].Bytes.IsEmpty;
 

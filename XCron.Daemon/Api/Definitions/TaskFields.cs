@@ -219,7 +219,6 @@ internal static class TaskFields
         Doc = "The highest number of attempts for each run.",
         Default = 5,
         StoresDefault = true,
-        IsAlwaysShown = true,
     };
 
     public static readonly SecondsField MinBackoff = new("min_backoff", MinBackoffMsFieldNumber, 100, DayMs)
@@ -227,7 +226,6 @@ internal static class TaskFields
         Doc = "The wait before the first retry.",
         Default = SecondMs,
         StoresDefault = true,
-        IsAlwaysShown = true,
     };
 
     public static readonly SecondsField MaxBackoff =
@@ -236,15 +234,21 @@ internal static class TaskFields
             Doc = "The longest wait before a retry.",
             Default = 300 * SecondMs,
             StoresDefault = true,
-            IsAlwaysShown = true,
         };
 
-    public static readonly ObjectField Retry =
-        new("retry", "an object of max_attempts, min_backoff and max_backoff", MaxAttempts, MinBackoff, MaxBackoff)
-        {
-            Doc = "How often and when a failed attempt is repeated. The wait doubles each time.",
-            IsAlwaysShown = true,
-        };
+    public static readonly SecondsField RetryFor = new("for", RetryForMsFieldNumber, SecondMs, 30 * DayMs, " (30 days)")
+    {
+        Doc = "For type 2, in place of the other fields: xcron keeps trying for this long after the first attempt. It "
+            + "chooses the waits itself, and spares a service that is down or overloaded.",
+    };
+
+    public static readonly ObjectField Retry = new(
+        "retry", "an object of for, or of max_attempts, min_backoff and max_backoff",
+        MaxAttempts, MinBackoff, MaxBackoff, RetryFor)
+    {
+        Doc = "How a failed attempt is repeated: for a time, or a number of times with a wait that doubles.",
+        IsAlwaysShown = true,
+    };
 
     public static readonly SecondsField JobTimeout =
         new("timeout", AsyncTimeoutMsFieldNumber, SecondMs, 7 * DayMs, " (a week)")

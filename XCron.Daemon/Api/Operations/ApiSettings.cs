@@ -22,6 +22,9 @@ internal sealed record ApiSettings
     /// <summary>How long a finished task can be queried.</summary>
     public required TimeSpan CompletedRetention { get; init; }
 
+    /// <summary>The retry.for of new one-time tasks without retry. Zero for none.</summary>
+    public TimeSpan DefaultRetryFor { get; init; }
+
     /// <summary>How late a run can start before it counts as missed.</summary>
     public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromMinutes(1);
 

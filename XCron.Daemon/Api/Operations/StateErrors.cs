@@ -66,6 +66,14 @@ internal static class StateErrors
         ResultCode.RunGoingOn => Conflict(
             "a run of the task is in progress; wait until it has ended",
             ApiReason.RunInProgress),
+        ResultCode.StillRetrying => Conflict(
+            "xcron is still trying to send the run of this task (retry.for), so another run could do its work twice; "
+            + "to send the next attempt now, call retryRun",
+            ApiReason.RunInProgress),
+        ResultCode.WaitsForService => Conflict(
+            "the run of this task is due, and xcron sends it as soon as its service and its queue take it; another "
+            + "run would do its work twice",
+            ApiReason.RunInProgress),
         ResultCode.StillDue => Conflict(
             "the schedule has yet to send this run, as set by misfire or in_order; if the task is paused, this "
             + "happens after you resume it"),

@@ -9,7 +9,7 @@ internal static class TaskStates
 {
     public const string Waiting = "waiting";
 
-    /// <summary>The state of a task in the API, including whether it is waiting for its queue now.</summary>
+    /// <summary>The state of a task in the API, including whether it is waiting for its queue or its service.</summary>
     public static string Of(TaskRecord task, TimeProvider time) => task switch
     {
         { HasOnlyHeldRuns: true } => Of(TaskPhase.Paused, isRunning: false),
@@ -37,7 +37,7 @@ internal static class TaskStates
     {
         var isWaiting = !isRunning && phase == TaskPhase.Scheduled && nextRunMs != 0
             && nextRunMs <= time.GetUtcNow().ToUnixTimeMilliseconds()
-            && (!definition.Queue.IsEmpty || definition.IsInOrder);
+            && (!definition.Queue.IsEmpty || definition.IsInOrder || definition.RetryForMs != 0);
         return isWaiting ? Waiting : Of(phase, isRunning);
     }
 

@@ -50,6 +50,9 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     public CalendarTable Calendars => calendars ?? state.Tasks.Calendars;
 
+    private long DefaultRetryForMs =>
+        state.Tasks.Version.Has(Rule.RetryWindows) ? (long)settings.DefaultRetryFor.TotalMilliseconds : 0;
+
     /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
     public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>
         Complete(ref task, nowMs) ?? CheckNewFormat(in task) ?? state.Guard?.RefuseTask(task.Encode())
@@ -120,7 +123,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     public ApiError? CompleteRest(ref TaskDraft task) =>
         CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CheckUpdatedFollower(in task)
         ?? ManualOptions.Check(in task) ?? CheckWatch(in task) ?? OrderOptions.Check(in task)
-        ?? CheckMustReport(in task) ?? CompleteRetry(ref task);
+        ?? CheckMustReport(in task) ?? RetryOptions.Complete(ref task, DefaultRetryForMs);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
@@ -334,24 +337,4 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         : task.IsSet(TaskFields.Set) ? ApiError.BadRequest("set is given, but name is not; give the task a name")
         : task.IsSet(TaskFields.IfExists) ? ApiError.BadRequest("if_exists is \"replace\", but name is not given")
         : null;
-
-    /// <summary>If a create gives only one limit, the default of the other one is adapted to it.</summary>
-    private static ApiError? CompleteRetry(ref TaskDraft task)
-    {
-        var (minMs, maxMs) = (task.Number(TaskFields.MinBackoff), task.Number(TaskFields.MaxBackoff));
-        if (maxMs >= minMs)
-            return null;
-        if (task.IsUpdate || (task.Has(TaskFields.MinBackoff) && task.Has(TaskFields.MaxBackoff)))
-        {
-            return ApiError.BadRequest(
-                $"retry.max_backoff is {SecondsField.Text(maxMs)}; must not be less than retry.min_backoff, " +
-                SecondsField.Text(minMs));
-        }
-
-        if (task.Has(TaskFields.MinBackoff))
-            task.Set(TaskFields.MaxBackoff, minMs);
-        else
-            task.Set(TaskFields.MinBackoff, maxMs);
-        return null;
-    }
 }

@@ -11,7 +11,10 @@ internal static class BackupLines
     public const string Name = "xcron-backup";
 
     /// <summary>Raise this when a release writes something that the release before it cannot read.</summary>
-    public const int Version = 4;
+    public const int Version = 5;
+
+    /// <summary>A cluster writes this version until all its nodes have 0.7.</summary>
+    public const int VersionOf06 = 4;
 
     /// <summary>A cluster writes this version until all its nodes have 0.6.</summary>
     public const int VersionOf05 = 3;

@@ -54,7 +54,8 @@ internal static class Family
         return buffer[..length];
     }
 
-    private static int OriginBytes(ReadOnlySpan<byte> url)
+    /// <summary>The length of the scheme, the host and the port.</summary>
+    public static int OriginBytes(ReadOnlySpan<byte> url)
     {
         var host = url.IndexOf("//"u8) is >= 0 and var slashes ? slashes + 2 : 0;
         return url[host..].IndexOfAny("/?#"u8) is >= 0 and var end ? host + end : url.Length;

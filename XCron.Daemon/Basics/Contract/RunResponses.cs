@@ -27,6 +27,9 @@ internal record RunResponse
     [Description("One of ok, failed, skipped, cancelled, running, waiting and due.")]
     public required string Status { get; init; }
 
+    [Description("For a run that waits for another attempt: when that begins at the earliest.")]
+    public Moment? NextAttemptTime { get; init; }
+
     [Description("In listRuns, what the row needs: retry, make_up, wait or none. retryRun does the first two.")]
     public string? Repair { get; init; }
 

@@ -31,11 +31,14 @@ internal sealed record Finding
     [Description("The kind of the problem that causes this one. It is then no problem of its own.")]
     public string? CausedBy { get; init; }
 
-    [Description("The node, queue, calendar or alert address that it is about.")]
+    [Description("The node, queue, calendar, family or alert address that it is about.")]
     public string? Name { get; init; }
 
     [Description("For link_broken: the node that cannot be reached.")]
     public string? Peer { get; init; }
+
+    [Description("For runs_retrying: the URL of the last failed attempt, without its query and with * for ids.")]
+    public string? Endpoint { get; init; }
 
     [Description("The cause or error, the names of settings, or a number.")]
     public string? Detail { get; init; }
@@ -43,7 +46,8 @@ internal sealed record Finding
     [Description("When it began.")]
     public Moment? Since { get; init; }
 
-    [Description("When an outage has ended, a certificate ends, or the last backup of lost tasks was made.")]
+    [Description("When an outage has ended, a certificate ends, the last backup of lost tasks was made, "
+        + "or the last failed task was removed.")]
     public Moment? Until { get; init; }
 
     [Description("For certificate_expiring: whether until has passed.")]
@@ -184,8 +188,17 @@ internal static class FindingKinds
     /// <summary>With tasks and count.</summary>
     public const string PredecessorMissing = "predecessor_missing";
 
-    /// <summary>With count, and with since unless the key has a prefix.</summary>
+    /// <summary>
+    /// With count, and with since unless the key has a prefix. If the latest are one-time tasks whose names begin
+    /// alike, that beginning is the detail.
+    /// </summary>
     public const string TasksFailing = "tasks_failing";
+
+    /// <summary>With the family as name, count, since, tasks, endpoint, and the last error as detail.</summary>
+    public const string RunsRetrying = "runs_retrying";
+
+    /// <summary>A notice with count, since, until, and the latest tasks.</summary>
+    public const string FailuresDropped = "failures_dropped";
 
     /// <summary>A notice with tasks and count.</summary>
     public const string TasksPaused = "tasks_paused";

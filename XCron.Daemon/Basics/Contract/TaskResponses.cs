@@ -134,6 +134,9 @@ internal sealed record TaskResponse
     [Description("When it runs next; null if nothing is planned.")]
     public required Moment? NextRunTime { get; init; }
 
+    [Description("If a run waits for another attempt: when that begins at the earliest.")]
+    public Moment? NextAttemptTime { get; init; }
+
     /// <summary>The callback and the options by their names. In JSON, each is a field of the task itself.</summary>
     [JsonIgnore]
     public Dictionary<string, RawJson> Options { get; } = [];

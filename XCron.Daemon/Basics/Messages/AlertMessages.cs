@@ -136,6 +136,7 @@ internal static class AlertMessages
                 new($"Node {name} no longer presents the old {found.Detail}", $"节点 {name} 已不再使用旧的 {found.Detail}"),
             FindingKinds.WritesRefused => new("New tasks are accepted again", "已可以重新创建任务"),
             FindingKinds.WritesFailing => new("Writes succeed again", "写入已恢复"),
+            FindingKinds.RunsRetrying => RetryMessages.TitleOfEnd(name),
             _ => new("The problem has ended", "问题已结束"),
         };
         return new(title, new($"The problem began on {began.English}.", $"问题开始于 {began.Chinese}。"));

@@ -39,8 +39,12 @@ internal static partial class CommandLines
     public static string Rewind(IEnumerable<FoundTask> tasks) =>
         $"xcron update {string.Join(' ', tasks.Select(static task => TargetOf(task.Name, task.TaskId)))} --rewind";
 
-    public static string Restore(string path) =>
-        $"xcron restore {(PlainPath().IsMatch(path) ? path : $"'{path.Replace("'", "'\\''")}'")} --paused";
+    public static string Restore(string path) => $"xcron restore {Quoted(path)} --paused";
+
+    public static string RetryAll(string prefix) =>
+        $"xcron retry --prefix{(prefix.StartsWith('-') ? '=' : ' ')}{Quoted(prefix)}";
+
+    private static string Quoted(string text) => PlainPath().IsMatch(text) ? text : $"'{text.Replace("'", "'\\''")}'";
 
     private static string Exact(long timeMs, Zone zone) =>
         zone.ToLocal(timeMs).ToString("yyyy-MM-ddTHH:mm:ss.FFFzzz", CultureInfo.InvariantCulture);

@@ -27,7 +27,7 @@ internal static class FindingMessages
     /// <param name="found">A kind that this version does not know keeps the message that it has.</param>
     /// <param name="zone">For times that belong to no task.</param>
     public static Message Of(Finding found, Zone zone) => OfNode(found, zone) ?? OfCluster(found, zone)
-        ?? OfTasks(found)
+        ?? OfTasks(found) ?? RetryMessages.Of(found, NamesOf(found), zone)
         ?? new(Phrase.Same(found.Message ?? $"{found.Kind}: {found.Name} {found.Detail}".Trim()), Phrase.None);
 
     private static Message? OfNode(Finding found, Zone zone)
@@ -299,7 +299,10 @@ internal static class FindingMessages
         }
 
         var run = RunMessages.Of(found.Run);
-        return run with { Title = title, Body = Phrase.Sentences(run.Title.WithFullStop(), run.Body) };
+        var message = run with { Title = title, Body = Phrase.Sentences(run.Title.WithFullStop(), run.Body) };
+        return found.Detail is { } prefix && run.Next?.Action == NextActions.Retry
+            ? RetryMessages.AdviseAll(message, prefix)
+            : message;
     }
 
     private static Message Say(string english, string chinese, Phrase? body = null) =>

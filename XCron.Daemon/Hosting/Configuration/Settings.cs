@@ -85,6 +85,11 @@ internal static class Settings
         "completed_retention", TimeSpan.FromDays(1), ValueKinds.Seconds(0, 31_536_000),
         "How many seconds you can query a finished task before it is removed.");
 
+    public static readonly TypedKey<TimeSpan> FailedRetention = Add(
+        "failed_retention", TimeSpan.FromDays(14), ValueKinds.Seconds(0, 31_536_000),
+        "How many seconds a failed one-time task stays if nobody retries or dismisses it. After completed_retention, "
+        + "it is removed as soon as its name, its queue or its memory is needed.");
+
     public static readonly TypedKey<TimeSpan> MisfireThreshold = Add(
         "misfire_threshold", TimeSpan.FromMinutes(1), ValueKinds.Seconds(1, 86_400),
         "How many seconds late a run may start before it counts as missed. Tasks with misfire = skip drop missed runs. "
@@ -152,6 +157,11 @@ internal static class Settings
         "callback.max_per_host", 64, ValueKinds.WholeNumber(1, 65_536),
         "How many of these callbacks go to the same host and port. This way, a slow service does not delay callbacks "
         + "to others. At most max_concurrent.");
+
+    public static readonly TypedKey<TimeSpan> DefaultRetryFor = Add(
+        "callback.default_retry_for", TimeSpan.Zero, ValueKinds.SecondsOrZero(1, 2_592_000),
+        "The retry.for of new one-time tasks without retry, such as \"24h\": xcron then keeps trying for so long, and "
+        + "spares a service that is down. It applies once every node has 0.7. 0: such tasks get five attempts.");
 
     public static readonly TypedKey<bool> HandOver = Add("callback.hand_over", true, ValueKinds.Flag(),
         "Whether this node gives its work to others if it cannot reach a service that they reach.");

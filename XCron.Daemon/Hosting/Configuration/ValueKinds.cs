@@ -61,6 +61,14 @@ internal static partial class ValueKinds
                 : null,
             span => span.TotalSeconds.ToString(CultureInfo.InvariantCulture));
 
+    public static ValueKind<TimeSpan> SecondsOrZero(decimal min, decimal max) =>
+        OfStruct<TimeSpan>(
+            string.Create(CultureInfo.InvariantCulture, $"0, or a number of seconds from {min} to {max}{OrDuration}"),
+            raw => SecondsOf(raw) is { } seconds && (seconds == 0 || (seconds >= min && seconds <= max))
+                ? new TimeSpan((long)(seconds * TimeSpan.TicksPerSecond))
+                : null,
+            span => span.TotalSeconds.ToString(CultureInfo.InvariantCulture));
+
     public static ValueKind<TimeSpan> Milliseconds(int min, int max)
     {
         var whole = WholeNumber(min, max);

@@ -19,6 +19,9 @@ internal sealed class FindingDetector(
     /// <summary>A problem must last this long for an alert, and be gone this long for the news of its end.</summary>
     private static readonly TimeSpan MustLast = TimeSpan.FromMinutes(1);
 
+    /// <summary>Retrying runs have been so for late_after already. A takeover hides them only briefly.</summary>
+    private static readonly TimeSpan RetriesMustBeGone = TimeSpan.FromSeconds(10);
+
     private static readonly TimeSpan OutageIsShownFor = TimeSpan.FromDays(1);
 
     public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
@@ -39,7 +42,9 @@ internal sealed class FindingDetector(
         foreach (var gone in reported.Values)
         {
             var isOutage = gone.Kind == FindingKinds.Outage;
-            if (!isOutage || Math.Abs(nowMs - gone.Until!.Value.UnixMs) > OutageIsShownFor.TotalMilliseconds)
+            if (gone.Kind == FindingKinds.RunsRetrying)
+                yield return ReadingOf(gone) with { Begins = false, Ends = true, MustLast = RetriesMustBeGone };
+            else if (!isOutage || Math.Abs(nowMs - gone.Until!.Value.UnixMs) > OutageIsShownFor.TotalMilliseconds)
                 yield return ReadingOf(gone) with { Begins = false, Ends = true, IsQuiet = isOutage };
         }
     }
@@ -47,7 +52,8 @@ internal sealed class FindingDetector(
     public static Reading ReadingOf(Finding found) =>
         new(IncidentKind.Finding, StoredFindings.SubjectOf(found), Begins: true, Ends: false)
         {
-            Detail = StoredFindings.DetailOf(found), MustLast = MustLast,
+            Detail = StoredFindings.DetailOf(found),
+            MustLast = found.Kind == FindingKinds.RunsRetrying ? TimeSpan.Zero : MustLast,
         };
 
     private static Phrase TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Overview;
 using XCron.Proto.Tasks;
@@ -46,6 +47,12 @@ internal static class WebhookFormat
             json.WriteString("command"u8, command);
         if (details is not null)
             WriteTask(json, incident, details);
+        if (found.Kind == FindingKinds.RunsRetrying)
+        {
+            json.WriteNumber("count"u8, found.Count);
+            json.WriteString("endpoint"u8, found.Endpoint ?? "");
+        }
+
         if (incident.Outstanding > 0)
             json.WriteNumber("outstanding"u8, incident.Outstanding);
         if (incident.Count > 0)

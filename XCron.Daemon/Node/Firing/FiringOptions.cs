@@ -17,6 +17,12 @@ internal sealed class FiringOptions
     /// <summary>When to remove a task that finishes at this time.</summary>
     public long ExpireAtMs(long endMs) => endMs + (long)CompletedRetention.TotalMilliseconds;
 
+    /// <summary>How long a failed one-time task stays that nobody retries or dismisses.</summary>
+    public TimeSpan FailedRetention { get; init; } = TimeSpan.FromDays(14);
+
+    /// <summary>When to remove a one-time task that has failed at this time.</summary>
+    public long KeptUntilMs(long endMs) => endMs + (long)FailedRetention.TotalMilliseconds;
+
     /// <summary>The highest number of concurrent attempts. In measurements, more connections were not faster.</summary>
     public int MaxConcurrent { get; init; } = 256;
 

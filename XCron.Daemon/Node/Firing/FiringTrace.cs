@@ -54,6 +54,14 @@ internal static partial class FiringTrace
         this ILogger logger, TaskId task, string name, string run, string scheduledTime, string status, int attempts,
         string error, string at);
 
+    [LoggerMessage(3041, LogLevel.Warning,
+        "Many runs in a row have failed at {Endpoint}: {Error}. Runs with retry.for now wait, and about one a second "
+        + "is sent as a trial.")]
+    public static partial void EndpointDown(this ILogger logger, string endpoint, string error);
+
+    [LoggerMessage(3042, LogLevel.Information, "{Endpoint} works again. The runs that have waited are sent now.")]
+    public static partial void EndpointBack(this ILogger logger, string endpoint);
+
     [LoggerMessage(3009, LogLevel.Critical, "The {Loop} loop failed. This node must stop.")]
     public static partial void LoopFailed(this ILogger logger, Exception exception, string loop);
 }

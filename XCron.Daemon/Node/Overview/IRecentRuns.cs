@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 
@@ -15,6 +16,8 @@ internal interface IRecentRuns
     FailingTask[]? ReadFailingTasks();
 
     TaskId[] FindAheadOfClock();
+
+    Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting);
 
     long ForgottenUntilMs(bool onlyFailed);
 

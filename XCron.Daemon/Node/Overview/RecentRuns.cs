@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
@@ -38,6 +39,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private int _replaced;
     private long _latestScheduledMs;
     private EarlyTasks? _early;
+    private RetryingRuns? _retrying;
 
     // The latest end of a run that is not in _latest, and of a failed one that is not in _failed.
     private long _forgottenUntilMs;
@@ -160,6 +162,14 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         lock (_lock)
             (latestMs, _early) = (_latestScheduledMs, _early ?? new(tasks, Time));
         return _early.Find(latestMs);
+    }
+
+    /// <inheritdoc cref="RetryingRuns.Find"/>
+    public Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting)
+    {
+        lock (_lock)
+            _retrying ??= new(tasks, Time);
+        return _retrying.Find(lateAfter, team, onlyAlerting);
     }
 
     /// <summary>Whether all open runs are kept.</summary>

@@ -41,7 +41,8 @@ internal static class StoredFindings
         {
             FindingKinds.Outage => $"{found.Kind} {found.Until?.UnixMs}",
             FindingKinds.CertificateExpiring => $"{found.Kind} {found.Name} {found.Detail}",
-            FindingKinds.DataLost or FindingKinds.NodeCloned => $"{found.Kind} {found.Name}",
+            FindingKinds.DataLost or FindingKinds.NodeCloned or FindingKinds.RunsRetrying =>
+                $"{found.Kind} {found.Name}",
             FindingKinds.BackfillStopped => $"{found.Kind} {found.Backfill!.TaskId}",
             _ => found.Kind,
         };
@@ -72,8 +73,10 @@ internal static class StoredFindings
             team.Covers(backfill.Name ?? "")
                 ? found with { Backfill = backfill with { Step = null, Run = null } }
                 : null,
+        FindingKinds.RunsRetrying when found.Name is { } family && team.Covers(family)
+            && found.Tasks!.All(task => team.Covers(task.Name ?? "")) => found,
         _ when found.Tasks?.Where(task => team.Covers(task.Name ?? "")).ToArray() is [_, ..] own =>
-            found with { Tasks = own, Count = own.Length },
+            found with { Tasks = own, Count = own.Length, Detail = null, Endpoint = null },
         _ => null,
     };
 }

@@ -129,7 +129,7 @@ internal static class BatchHandler
     /// <summary>The new task takes the place of one with its name, and inherits its followers.</summary>
     private static StepResult Create(StateTables tables, CreateTask task)
     {
-        var former = tables.FindByName(task.Definition.View.Name);
+        var former = tables.FindHolder(task.Definition.View.Name);
         if (former is not null)
             tables.Delete(former);
         var entry = new CreateEntry

@@ -47,8 +47,7 @@ internal static class ClaimHandler
             if (!ClaimRules.MaySweep(record, nowMs) || tables.Order.IsNeeded(record))
                 return false;
 
-            tables.SweptDueMs = SweptTimes.After(tables, record, nowMs);
-            tables.Sweep(record);
+            tables.Retire(record, nowMs);
             return true;
         }
 

@@ -169,15 +169,17 @@ internal static class CreateTasksHandler
         if (type is not (TaskType.Periodic or TaskType.OneShot))
             throw new InvalidDataException($"This version does not know the task type {(int)type}.");
 
-        if (name.Length > 0 && tables.Names.Find(name) is { } holder)
+        var holder = name.Length > 0 && tables.Names.Find(name) is { } holderId ? tables.Tasks.Find(holderId) : null;
+        if (holder is { GivesWay: false })
         {
-            var isSame = tables.Tasks.Find(holder)!.Definition.Bytes.SequenceEqual(entry.Definition.Bytes);
-            return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder, isSame);
+            var isSame = holder.Definition.Bytes.SequenceEqual(entry.Definition.Bytes);
+            return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder.Id, isSame);
         }
 
         if (Refuse(tables, entry, isChecked ? null : tables.Order, out var links) is not ResultCode.Ok and var code)
             return new(code, default, false);
 
+        tables.Displace(holder, entry.CreateTimeMs);
         var (queue, plan, predecessor) = links;
         var hasFuture = entry.FirstDueMs != 0 || predecessor != default || entry.Definition.IsManual;
         var id = tables.NewId(entry.CreateTimeMs);

@@ -28,6 +28,10 @@ internal static class DismissHandler
         if (!ReferenceEquals(after, before))
         {
             after = record.Ordering.DismissalStopsSending ? OrderRules.EndDismissed(after, command) : after;
+            after = record.RetriesForTime ? RetryWindow.EndDismissed(after, command) : after;
+
+            // The person who has dismissed an old failure may still want to look at it.
+            after = record.KeptUntilMs != 0 ? after with { ExpireAtMs = command.ExpireAtMs } : after;
             after = tables.Change(record, after with { Revision = record.Revision + 1 });
             PassOn(tables, record.IsFollower ? record : before, after, command.NowMs);
         }

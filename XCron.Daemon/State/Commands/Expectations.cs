@@ -34,7 +34,7 @@ internal static class Expectations
 
     public static bool Holds(Expectation expected, ITaskLookup state) => expected.Equals(expected.SubjectCase switch
     {
-        Expectation.SubjectOneofCase.Task => OfTask(expected.Task, state.FindByName(expected.Task)),
+        Expectation.SubjectOneofCase.Task => OfTask(expected.Task, state.FindHolder(expected.Task)),
         Expectation.SubjectOneofCase.Queue => OfQueue(expected.Queue, state.Queues.Find(expected.Queue)?.Limits),
         Expectation.SubjectOneofCase.Calendar => OfCalendar(expected.Calendar, state.Calendars.Find(expected.Calendar)),
         Expectation.SubjectOneofCase.Set => OfSet(expected.Set, state.Sets.Of(expected.Set)),

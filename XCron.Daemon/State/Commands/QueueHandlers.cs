@@ -47,8 +47,10 @@ internal static class QueueHandlers
     {
         if (tables.Queues.Find(command.Name) is not { } queue)
             return new ApplyResult(ResultCode.NoSuchQueue);
-        if (queue.Tasks > 0 || queue.Running > 0)
+        if (queue.Tasks > tables.KeptInQueues.CountOf(queue.Name) || queue.Running > 0)
             return new ApplyResult(ResultCode.QueueInUse);
+        foreach (var kept in tables.KeptInQueues.Of(queue.Name))
+            tables.Displace(tables.Find(kept));
 
         tables.Queues.Remove(queue);
         Note(tables, command.Name, queue.Limits, null);

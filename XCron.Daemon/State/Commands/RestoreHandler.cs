@@ -68,7 +68,12 @@ internal static class RestoreHandler
             throw new InvalidDataException($"Task {id} is of the type {(int)type}, unknown to this version.");
         if (tables.Tasks.Find(id) is { } known)
             return Compare(task, known);
-        if (name.Length > 0 && tables.Names.Find(name) is not null)
+        var holder = name.Length > 0 && tables.Names.Find(name) is { } holderId ? tables.Tasks.Find(holderId) : null;
+
+        // A failure that would give way to the holder must not be the reason why a restore fails.
+        if (holder is not null && task.KeptUntilMs != 0)
+            return ResultCode.Unchanged;
+        if (holder is { GivesWay: false })
             return ResultCode.NameTaken;
         if (!tables.Queues.TryFind(task.Definition.Span, out var queue))
             return ResultCode.NoSuchQueue;
@@ -89,6 +94,7 @@ internal static class RestoreHandler
         var links = ChainLinks.Of(
             comesLater ? record.Predecessor : predecessor,
             record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id));
+        tables.Displace(holder);
         tables.Create(record with { Links = links, Plan = plan }, name);
         if (!ReferenceEquals(record, backedUp))
             RestoredFailures.PassOn(tables, backedUp, record);

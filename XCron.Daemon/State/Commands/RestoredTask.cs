@@ -60,6 +60,8 @@ internal static class RestoredTask
             return "the task is finished; must have no due_time, queued_time or open_runs";
         if (task.Phase != (int)TaskPhase.Paused && Array.Exists(OpenRunsOf(task), static run => run.Held))
             return "open_runs has a run that is held; state must be paused";
+        if (task.KeptUntilMs != 0 && task.Phase != (int)TaskPhase.Failed)
+            return "kept_until is given; state must be failed";
         if (task.OpenFailure is { Status: not (int)RunStatus.Failed })
             return "open_failure.status must be failed";
         if (task.TakenTimes.Count > 0 && !TakenTimes.AreValid(task.TakenTimes))

@@ -59,7 +59,7 @@ internal static class PauseHandler
 
         var pause = tables.Changes.Pause;
         var untilMs = TakesEnd(record) ? command.UntilMs : 0;
-        if (untilMs != 0)
+        if (untilMs != 0 || record.RetriesForTime)
             (pause ??= new()).UntilMs = untilMs;
         if (changesTask)
             tables.Change(

@@ -47,6 +47,8 @@ internal static class UpdateTaskHandler
         // A follower has no option of its own. Its chain decides whether it stays watched.
         if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
             after = DebtRules.Watch(after, definition.Watch, command.NowMs);
+        if (!name.IsEmpty && !name.SequenceEqual(record.Definition.Utf8Name))
+            tables.Displace(tables.FindByName(definition.Name));
         tables.Redefine(record, OrderRules.Switch(record, WaitForEnds(after)), name);
         if (command is { ReplacesDue: true, Skipped: { } skipped })
             tables.Chains.TimesPassed(record, command.Owed, skipped.LastMs, command.NowMs);
@@ -68,7 +70,7 @@ internal static class UpdateTaskHandler
             return own == ResultCode.TimeIsOver ? new(own, record.ToChangeResult().Encode()) : new ApplyResult(own);
 
         EncodedDefinition definition = command.Definition;
-        if (definition.Name is not "" and var name && state.FindByName(name) is { } holder && holder.Id != record.Id)
+        if (definition.Name is not "" and var name && state.FindHolder(name) is { } holder && holder.Id != record.Id)
             return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder.Id, 0).Encode());
         var code = !state.Queues.TryFind(definition, out _) ? ResultCode.NoSuchQueue
             : !state.Calendars.TryPlan(definition, null, out _) ? ResultCode.NoSuchCalendar

@@ -51,6 +51,12 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     public int MaxAttempts => NumberAt(DefinitionTag.MaxAttempts);
 
+    /// <summary>0 for a task that counts its attempts.</summary>
+    public long RetryForMs => LongAt(DefinitionTag.RetryForMs);
+
+    /// <summary>0 for none.</summary>
+    public long DeadlineMs => LongAt(DefinitionTag.DeadlineMs);
+
     /// <summary>Whether to send no alerts when the task fails.</summary>
     public bool IsWithoutAlert => NumberAt(DefinitionTag.NoAlert) != 0;
 
@@ -261,8 +267,9 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     private ReadOnlySpan<byte> BytesAt(uint tag) =>
         Find(tag) is { AtEnd: false } value ? value.ReadBytes() : [];
 
-    private int NumberAt(uint tag) =>
-        Find(tag) is { AtEnd: false } value ? (int)value.ReadVarint() : 0;
+    private int NumberAt(uint tag) => (int)LongAt(tag);
+
+    private long LongAt(uint tag) => Find(tag) is { AtEnd: false } value ? (long)value.ReadVarint() : 0;
 
     /// <summary>Returns a reader at the value of a field, or at the end if the definition does not have it.</summary>
     private WireReader Find(uint wanted)
@@ -324,6 +331,7 @@ internal static class DefinitionTag
     public const uint Url = (TaskDefinition.UrlFieldNumber << 3) | WireTag.Bytes;
     public const uint Body = (TaskDefinition.BodyFieldNumber << 3) | WireTag.Bytes;
     public const uint MaxAttempts = (TaskDefinition.MaxAttemptsFieldNumber << 3) | WireTag.Varint;
+    public const uint RetryForMs = (TaskDefinition.RetryForMsFieldNumber << 3) | WireTag.Varint;
     public const uint Misfire = (TaskDefinition.MisfireFieldNumber << 3) | WireTag.Varint;
     public const uint DeadlineMs = (TaskDefinition.DeadlineMsFieldNumber << 3) | WireTag.Varint;
     public const uint Overlap = (TaskDefinition.OverlapFieldNumber << 3) | WireTag.Varint;

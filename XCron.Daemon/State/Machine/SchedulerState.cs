@@ -87,6 +87,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public StartTable Start => _tables.Start;
 
+    public DroppedFailures Dropped => _tables.Dropped;
+
     public Journal Journal => _tables.Journal;
 
     public TargetWaits TargetWaits => _tables.TargetWaits;

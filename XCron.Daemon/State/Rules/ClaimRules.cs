@@ -18,7 +18,7 @@ internal static class ClaimRules
 
     public static void RequireKnown(ClaimRun claim)
     {
-        if (claim.Action is < ClaimAction.Start or > ClaimAction.SkipWaiting)
+        if (claim.Action is < ClaimAction.Start or > ClaimAction.KeepFailed)
             throw new InvalidDataException($"This version does not know the claim action {(int)claim.Action}.");
         if (claim.Reason is < SkipReason.Unspecified or > SkipReason.Dismissed)
             throw new InvalidDataException($"This version does not know the reason {(int)claim.Reason} to skip.");
@@ -44,7 +44,8 @@ internal static class ClaimRules
 
     /// <summary>Whether the next attempt of a run is due, and would be made if no pause held it back.</summary>
     public static bool IsSentNow(TaskRecord record, OpenRun run, long nowMs) =>
-        run.WaitsForSending(nowMs) && (run.State != RunState.GivenBack || MaySendAgain(record, run));
+        run.WaitsForSending(nowMs) && (run.State != RunState.GivenBack || MaySendAgain(record, run))
+        && !(record.RetriesForTime && RetryWindow.LastStartMs(record, run) < nowMs);
 
     /// <summary>
     /// Whether a run can be sent again after its sender was lost. The outcome of the last attempt will never be known.
@@ -71,6 +72,10 @@ internal static class ClaimRules
             ClaimAction.Expire => JobRules.Expire(record, RunOf(record, claim), nowMs, claim.ExpireAtMs, version),
             ClaimAction.Finish => FollowerRules.Finish(record, nowMs, claim.ExpireAtMs),
             ClaimAction.SkipWaiting => SkipWaiting(record, claim, session, nowMs),
+            ClaimAction.EndRetries => RetryWindow.End(record, claim, owners, nowMs, version),
+            ClaimAction.KeepFailed => record.IsUnrepairedOneTime && MaySweep(record, nowMs)
+                ? record with { Revision = record.Revision + 1, KeptUntilMs = claim.ExpireAtMs }
+                : null,
             _ => throw new UnreachableException($"{claim.Action} is no claim that changes a record."),
         };
 

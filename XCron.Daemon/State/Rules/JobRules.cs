@@ -14,7 +14,7 @@ namespace XCron.Daemon.State.Rules;
 /// </summary>
 internal static class JobRules
 {
-    /// <summary>A run in order can have any number of attempts. It keeps its first token and the latest ones.</summary>
+    /// <summary>A run without a limit of attempts keeps its first token and the latest ones.</summary>
     public const int MaxSecretsBytes = 100 * ReportToken.SecretBytes;
 
     /// <summary>Gives the attempt that was just claimed its token, which is new unless a worker may have one.</summary>
@@ -34,7 +34,8 @@ internal static class JobRules
             {
                 null => secret,
                 { IsRevoked: true } earlier =>
-                    Append(earlier.Secrets.Span, secret.Span, record.Ordering.HasEndlessRetries),
+                    Append(
+                        earlier.Secrets.Span, secret.Span, record.Ordering.HasEndlessRetries || record.RetriesForTime),
                 var same => same.Secrets,
             },
             TimeoutMs = timeoutMs,
@@ -96,7 +97,8 @@ internal static class JobRules
         const int Steps = 1000;
         var chance = (double)Jitter.DelayMs(record.Id.Value, nowMs, Steps) / Steps;
         var retryAtMs = mayRetry
-            ? RetryTime.Of(EncodedDefinition.Decode(record.DefinitionBytes), record, run, nowMs, chance)
+            ? RetryTime.Of(
+                EncodedDefinition.Decode(record.DefinitionBytes), record, run, new(run.ClaimedMs, nowMs), chance)
             : 0;
         return retryAtMs != 0
             ? record.WithRun(WorkRules.Fail(run, failure).AwaitRetry(retryAtMs, mayBeAccepted: false))

@@ -43,8 +43,9 @@ internal static class OrderRules
 
     /// <summary>Whether retryRun can bring the next attempt of an open run forward, or give it a new body.</summary>
     public static bool CanHasten(TaskRecord task, OpenRun run, ClusterVersion version) =>
-        task.Ordering.RetriesUntilDone(run)
+        (task.Ordering.RetriesUntilDone(run) || task.RetriesForTime)
         && (run.IsHeldBy(task.Phase == TaskPhase.Paused) || run is { RetryAtMs: not 0, State: not RunState.NotBegun }
+            || (task.RetriesForTime && run.IsRetrying)
             || (version.Has(Rule.RetriesTakeNewBodies) && HasFormerBody(task, run)));
 
     /// <summary>
@@ -63,6 +64,7 @@ internal static class OrderRules
         Body = version.Has(Rule.RetriesTakeNewBodies) ? null : run.Body,
         IsHeld = false,
         RetryAtMs = Math.Min(run.RetryAtMs, nowMs),
+        RetrySinceMs = 0,
 
         // A pause also holds the runs of a follower that nobody has asked for.
         IsByHand = run.IsByHand || run.State == RunState.NotBegun,

@@ -4,20 +4,41 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
 
-/// <summary>The time of the next attempt: exponential backoff with jitter. A pure function.</summary>
+/// <summary>The time of the next attempt, with jitter. A pure function.</summary>
 internal static class RetryTime
 {
     private const double Jitter = 0.2;
 
+    // With retry.for, a run waits this share of its age, within these limits.
+    private const double ShareOfAge = 0.1;
+    private const long MinWaitMs = 1000;
+    private const long MaxWaitMs = 300_000;
+
+    /// <summary>The last attempt within retry.for is planned this long before its end, to have time to begin.</summary>
+    private const long LastAttemptLeadMs = 250;
+
     /// <param name="definition">The task's.</param>
     /// <param name="record">The current record of the task.</param>
     /// <param name="run">The run whose attempt has failed.</param>
-    /// <param name="endMs">When it ended.</param>
+    /// <param name="failed">That attempt.</param>
     /// <param name="chance">From 0 to 1: selects the jitter.</param>
-    /// <param name="leastWaitMs">The shortest wait that the service has asked for.</param>
     /// <returns>0 if no attempt is left, or if the next due time comes first.</returns>
-    public static long Of(
-        TaskDefinition definition, TaskRecord record, OpenRun run, long endMs, double chance, long leastWaitMs = 0)
+    public static long Of(TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed, double chance)
+    {
+        var retryAtMs = definition.RetryForMs != 0
+            ? WithinWindow(record, run, failed, chance)
+            : ByBackoff(definition, record, run, failed, chance);
+
+        // The next due time of a paused task starts no run, and that of a task in order waits. A backfill goes on
+        // beside the schedule.
+        var nextRunMs = record.Phase == TaskPhase.Paused || record.Ordering.RetriesPastNextTime || run.IsOfBackfill
+            ? 0
+            : record.NextRunMs;
+        return nextRunMs != 0 && retryAtMs >= nextRunMs ? 0 : retryAtMs;
+    }
+
+    private static long ByBackoff(
+        TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed, double chance)
     {
         var failures = run.Failures + 1;
         if (failures >= definition.MaxAttempts
@@ -28,18 +49,28 @@ internal static class RetryTime
         var waitMs = (double)Math.Max(1, definition.MinBackoffMs);
         for (var i = 1; i < failures && waitMs < maxMs; i++)
             waitMs *= 2;
+        waitMs = Math.Max(Vary(waitMs, maxMs, chance), Math.Min(failed.RetryAfterMs, maxMs));
+        return failed.EndMs + Math.Max(1, (long)waitMs);
+    }
 
-        // Even the longest wait varies, so that runs that failed together are not retried together.
+    private static long WithinWindow(TaskRecord record, OpenRun run, Attempt failed, double chance)
+    {
+        var sinceMs = run.RetrySinceMs != 0 ? run.RetrySinceMs : failed.StartMs;
+        var waitMs = Vary(Math.Max(MinWaitMs, ShareOfAge * (failed.EndMs - sinceMs)), MaxWaitMs, chance);
+        var leftMs = RetryWindow.LastStartMs(record, run, sinceMs) - LastAttemptLeadMs - failed.EndMs;
+        return leftMs < Math.Max(failed.RetryAfterMs, MinWaitMs / 2)
+            ? 0
+            : failed.EndMs + Math.Clamp((long)waitMs, failed.RetryAfterMs, leftMs);
+    }
+
+    /// <summary>Even the longest wait varies, so that runs that failed together are not retried together.</summary>
+    private static double Vary(double waitMs, long maxMs, double chance)
+    {
         waitMs = Math.Min(waitMs, maxMs);
         var (leastMs, mostMs) = (waitMs * (1 - Jitter), Math.Min(waitMs * (1 + Jitter), maxMs));
-        waitMs = Math.Max(leastMs + ((mostMs - leastMs) * chance), Math.Min(leastWaitMs, maxMs));
-        var retryAtMs = endMs + Math.Max(1, (long)waitMs);
-
-        // The next due time of a paused task starts no run, and that of a task in order waits. A backfill goes on
-        // beside the schedule.
-        var nextRunMs = record.Phase == TaskPhase.Paused || record.Ordering.RetriesPastNextTime || run.IsOfBackfill
-            ? 0
-            : record.NextRunMs;
-        return nextRunMs != 0 && retryAtMs >= nextRunMs ? 0 : retryAtMs;
+        return leastMs + ((mostMs - leastMs) * chance);
     }
+
+    /// <summary>When an attempt began and ended, and the shortest wait that the service has asked for.</summary>
+    public readonly record struct Attempt(long StartMs, long EndMs, long RetryAfterMs = 0);
 }

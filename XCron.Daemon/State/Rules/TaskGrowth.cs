@@ -55,6 +55,9 @@ internal static class TaskGrowth
             record.Ledger?.Debts.Length ?? 0);
         bytes += Math.Max(0, later - (record.IsFollower ? WaitingRun * record.Runs.Count : 0));
 
+        // Its entry among the tasks that give way when their queue is deleted.
+        bytes += record is { KeptUntilMs: not 0, Queue: not null } ? TableEntry : 0;
+
         // A pause works when memory is full. It lives on what is reserved for the runs that it holds back.
         return record.Pause is { } pause
             ? Math.Max(Timer, bytes - pause.CalculateSize() - PauseTag) + (pause.UntilMs == 0 ? 0 : PauseEnd)

@@ -37,9 +37,11 @@ internal static class WorkRules
         // An accepted run is sent again only after an attempt that has failed without a response.
         if (run.Work is Work.None or Work.InDoubt || run.IsWithWorker || OfAbandoned(run) == Work.NotStarted)
             return run;
-        var attempt = run.EndedAs(RunStatus.Failed, nowMs) with { Error = Lost, Work = Work.Unknown };
-        return run with { Work = Work.Unknown, DecidingAttempt = attempt };
+        return run with { Work = Work.Unknown, DecidingAttempt = LostAttemptOf(run, nowMs) };
     }
+
+    public static FinishedRun LostAttemptOf(OpenRun run, long nowMs) =>
+        run.EndedAs(RunStatus.Failed, nowMs) with { Error = Lost, Work = Work.Unknown };
 
     /// <summary>The work of the current attempt, if the run goes on or ends without its result.</summary>
     public static Work OfAbandoned(OpenRun run) => run.State switch

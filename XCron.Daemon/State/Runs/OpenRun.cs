@@ -88,12 +88,36 @@ internal sealed record OpenRun
     public bool IsUrlChanged { get; init; }
 
     /// <summary>
-    /// Whether it gets no further attempt for now, because it was restored paused or is in order. Invariant: its task
-    /// is paused.
+    /// Whether it gets no further attempt for now, because it was restored paused, is in order or has retry.for.
+    /// Invariant: its task is paused.
     /// </summary>
     public bool IsHeld { get; init; }
 
     public RunMarks Marks { get; init; }
+
+    /// <summary>For a one-time task: when its first failed attempt began, or 0.</summary>
+    public long FailingSinceMs { get; init; }
+
+    /// <summary>The same, but a retry by hand sets it back to 0. retry.for counts from here.</summary>
+    public long RetrySinceMs { get; init; }
+
+    /// <summary>For a one-time task: how many responses must_report has refused.</summary>
+    public int Unreported { get; init; }
+
+    /// <summary>For a one-time task: whether a person has asked for its current or next attempt.</summary>
+    public bool IsAskedFor => RetrySinceMs == 0 && (IsByHand || Failures > 0);
+
+    /// <summary>The same, if retryRun has brought that attempt forward. It waits for no pace.</summary>
+    public bool IsHastened => RetrySinceMs == 0 && Failures > 0;
+
+    /// <summary>Whether it waits for an attempt, now or later.</summary>
+    public bool HasAttemptToCome => WaitsForSending(long.MaxValue);
+
+    /// <summary>Whether an attempt has failed, and the next one has not begun.</summary>
+    public bool IsRetrying => State == RunState.AwaitingRetry || (State == RunState.GivenBack && Failures > 0);
+
+    /// <summary>The earliest time of the next attempt of a retrying run. 0 also while a pause holds it.</summary>
+    public long NextAttemptMs => !IsRetrying || IsHeld ? 0 : RetryAtMs != 0 ? RetryAtMs : ClaimedMs;
 
     public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
 

@@ -116,6 +116,9 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     /// <summary>A run that <see cref="OpenRun.MayBeAtWork"/>, or null.</summary>
     public OpenRun? FindAtWork() => Array.Find(All, static run => run.MayBeAtWork);
 
+    /// <summary>A run of which an attempt has failed, or null.</summary>
+    public OpenRun? FindFailing() => Array.Find(All, static run => run.Failures > 0 || run.FailingSinceMs != 0);
+
     public int CountNotBegun() => All.Count(static run => run.State == RunState.NotBegun);
 
     /// <summary>The run whose worker must report first, or null if no worker has one.</summary>

@@ -44,6 +44,7 @@ internal static class SnapshotLoader
         tables.Failures.Load(header);
         tables.Journal.Load(header);
         tables.Start.Load(header);
+        tables.Dropped.Load(header.Dropped);
         tables.TargetWaits.Put(header.TargetWaits);
         foreach (var queue in header.Queues)
             QueueFormat.Load(tables.Queues, queue);

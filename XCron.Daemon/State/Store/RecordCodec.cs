@@ -67,6 +67,7 @@ internal static class RecordCodec
             Write(ref fields, TaskRecordMessage.OwnBodiesFieldNumber, own);
         if (record.Backfill is { } backfill)
             fields.PresentBytes(TaskRecordMessage.BackfillFieldNumber, backfill.ToMessage().ToByteArray());
+        fields.Number(TaskRecordMessage.KeptUntilMsFieldNumber, record.KeptUntilMs);
         fields.End(start);
         return fields.Length;
     }
@@ -136,6 +137,7 @@ internal static class RecordCodec
                 ? BackfillState.Of(
                     BackfillStateMessage.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.BackfillFieldNumber)))
                 : null,
+            KeptUntilMs = fields.Number(TaskRecordMessage.KeptUntilMsFieldNumber),
         };
         fields.RequireEnd("a task");
         return record;
@@ -171,6 +173,9 @@ internal static class RecordCodec
         fields.Flag(OpenRunMessage.UrlChangedFieldNumber, run.IsUrlChanged);
         fields.Flag(OpenRunMessage.HeldFieldNumber, run.IsHeld);
         fields.Number(OpenRunMessage.MarksFieldNumber, (int)run.Marks);
+        fields.Number(OpenRunMessage.FailingSinceMsFieldNumber, run.FailingSinceMs);
+        fields.Number(OpenRunMessage.RetrySinceMsFieldNumber, run.RetrySinceMs);
+        fields.Number(OpenRunMessage.UnreportedFieldNumber, run.Unreported);
         fields.End(start);
     }
 
@@ -225,6 +230,9 @@ internal static class RecordCodec
             IsUrlChanged = fields.Flag(OpenRunMessage.UrlChangedFieldNumber),
             IsHeld = fields.Flag(OpenRunMessage.HeldFieldNumber),
             Marks = StoredMarks.Read(fields.Number(OpenRunMessage.MarksFieldNumber)),
+            FailingSinceMs = fields.Number(OpenRunMessage.FailingSinceMsFieldNumber),
+            RetrySinceMs = fields.Number(OpenRunMessage.RetrySinceMsFieldNumber),
+            Unreported = (int)fields.Number(OpenRunMessage.UnreportedFieldNumber),
             State = StoredRunState.StateOf(session, isReopened ? claimedMs != 0 || failures != 0 : attempt != 0),
         };
         fields.RequireEnd("an open run");

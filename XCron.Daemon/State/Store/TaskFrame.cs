@@ -21,6 +21,7 @@ internal readonly ref struct TaskFrame
     private const uint FailCountTag = (TaskRecordMessage.FailCountFieldNumber << 3) | WireTag.Varint;
     private const uint OpenRunTag = (TaskRecordMessage.OpenRunFieldNumber << 3) | WireTag.Bytes;
     private const uint FollowersTag = (TaskRecordMessage.FollowersFieldNumber << 3) | WireTag.Bytes;
+    private const uint KeptUntilTag = (TaskRecordMessage.KeptUntilMsFieldNumber << 3) | WireTag.Varint;
     private const uint NextDelayTag = (TaskRecordMessage.NextDelayMsFieldNumber << 3) | WireTag.Varint;
 
     private readonly ReadOnlySpan<byte> _message;
@@ -78,6 +79,10 @@ internal readonly ref struct TaskFrame
                     reader.ReadBytes();
                     IsNew = false;
                     break;
+                case KeptUntilTag:
+                    IsKeptFailure = reader.ReadVarint() != 0;
+                    IsNew = false;
+                    break;
                 case var other:
                     reader.Skip(other);
                     IsNew = false;
@@ -118,6 +123,9 @@ internal readonly ref struct TaskFrame
     public bool IsNew { get; } = true;
 
     public bool HasFollowers { get; }
+
+    /// <summary>Whether it has a <see cref="TaskRecord.KeptUntilMs"/>.</summary>
+    public bool IsKeptFailure { get; }
 
     /// <summary>Whether a run is open.</summary>
     public bool IsRunning { get; }

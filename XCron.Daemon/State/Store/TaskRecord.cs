@@ -89,21 +89,30 @@ internal sealed record TaskRecord
     public TakenTimes? Taken
     {
         get => _rare?.Taken;
-        init => _rare = RareFields.Of(Pause, value, OwnBodies, Backfill);
+        init => _rare = RareFields.Of(Pause, value, OwnBodies, Backfill, KeptUntilMs);
     }
 
     /// <summary>Null unless runTask has given a run a body of its own.</summary>
     public OwnBodies? OwnBodies
     {
         get => _rare?.OwnBodies;
-        init => _rare = RareFields.Of(Pause, Taken, value, Backfill);
+        init => _rare = RareFields.Of(Pause, Taken, value, Backfill, KeptUntilMs);
     }
 
     /// <summary>Null unless the task takes or took part in a backfill.</summary>
     public BackfillState? Backfill
     {
         get => _rare?.Backfill;
-        init => _rare = RareFields.Of(Pause, Taken, OwnBodies, value?.OrNull);
+        init => _rare = RareFields.Of(Pause, Taken, OwnBodies, value?.OrNull, KeptUntilMs);
+    }
+
+    /// <summary>
+    /// When a failed one-time task is removed that has outlasted completed_retention. 0 for any other task.
+    /// </summary>
+    public long KeptUntilMs
+    {
+        get => _rare?.KeptUntilMs ?? 0;
+        init => _rare = RareFields.Of(Pause, Taken, OwnBodies, Backfill, value);
     }
 
     /// <summary>Null unless the task is watched.</summary>
@@ -113,7 +122,7 @@ internal sealed record TaskRecord
     public PauseMessage? Pause
     {
         get => _rare?.Pause;
-        init => _rare = RareFields.Of(value, Taken, OwnBodies, Backfill);
+        init => _rare = RareFields.Of(value, Taken, OwnBodies, Backfill, KeptUntilMs);
     }
 
     /// <summary>
@@ -133,6 +142,15 @@ internal sealed record TaskRecord
     public bool IsInOrder => Ledger is not null && Definition.IsInOrder;
 
     public Ordering Ordering => new(this);
+
+    /// <summary>Whether it has retry.for. See <c>RetryWindow</c>.</summary>
+    public bool RetriesForTime => Definition.RetryForMs != 0;
+
+    /// <summary>Whether it is a finished one-time task that has failed, and that nobody has dismissed.</summary>
+    public bool IsUnrepairedOneTime => IsFinished && HasFailed && Definition.Type == TaskType.OneShot;
+
+    /// <summary>Whether it is removed as soon as something needs its name, its queue or its memory.</summary>
+    public bool GivesWay => KeptUntilMs != 0 && !IsNeverSwept;
 
     /// <summary>Whether a due time gets no run, because it was dismissed while the task was in order.</summary>
     public bool Skips(long timeMs) =>
@@ -168,7 +186,7 @@ internal sealed record TaskRecord
     {
         Runs.IsEmpty: true, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
-        ForgottenMs: 0, Taken: null, OwnBodies: null, Backfill: null,
+        ForgottenMs: 0, Taken: null, OwnBodies: null, Backfill: null, KeptUntilMs: 0,
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -227,7 +245,7 @@ internal sealed record TaskRecord
 
     /// <summary>Whether a pause would hold back a run.</summary>
     public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs.FindNotBegun() is { IsByHand: false }
-        || (!Runs.IsEmpty && Ordering.HasEndlessRetries);
+        || (!Runs.IsEmpty && (Ordering.HasEndlessRetries || RetriesForTime));
 
     /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
     public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs.AreHeldByPause;
@@ -341,16 +359,16 @@ internal sealed record TaskRecord
     private long EndOrSweepMs() =>
         IsFollower && !IsFinished ? FollowerEndMs(Definition.Terms)
         : IsNeverSwept ? 0
-        : ExpireAtMs;
+        : Math.Max(ExpireAtMs, KeptUntilMs);
 
     private sealed record RareFields(
-        PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies, BackfillState? Backfill)
+        PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies, BackfillState? Backfill, long KeptUntilMs)
     {
         public static RareFields? Of(
-            PauseMessage? pause, TakenTimes? taken, OwnBodies? ownBodies, BackfillState? backfill) =>
-            pause is null && taken is null && ownBodies is null && backfill is null
+            PauseMessage? pause, TakenTimes? taken, OwnBodies? ownBodies, BackfillState? backfill, long keptUntilMs) =>
+            pause is null && taken is null && ownBodies is null && backfill is null && keptUntilMs == 0
                 ? null
-                : new(pause, taken, ownBodies, backfill);
+                : new(pause, taken, ownBodies, backfill, keptUntilMs);
     }
 }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
 
@@ -15,6 +16,9 @@ internal sealed class CounterTally
 
     // The tasks whose pause holds all their runs. Snapshots count them as running, but users see them as paused.
     private long _held;
+
+    // Follows from the tasks, so it is not in snapshots.
+    private long _retrying;
 
     public void CountCreated(TaskRecord record)
     {
@@ -87,18 +91,18 @@ internal sealed class CounterTally
     /// <summary>For a task of a snapshot. Several threads may call this.</summary>
     public void CountLoaded(TaskRecord record)
     {
-        if (!record.HasOnlyHeldRuns)
+        if (record.Runs.IsEmpty)
             return;
         lock (_lock)
-            _held++;
+            CountRuns(record, 1);
     }
 
     public StateCounters Read()
     {
         long[] counts;
-        long held;
+        long held, retrying;
         lock (_lock)
-            (counts, held) = ([.. _counts], _held);
+            (counts, held, retrying) = ([.. _counts], _held, _retrying);
         return new StateCounters
         {
             Scheduled = counts[(int)Counter.Scheduled],
@@ -108,6 +112,7 @@ internal sealed class CounterTally
             Failed = counts[(int)Counter.Failed],
             Expired = counts[(int)Counter.Expired],
             WithOpenRuns = counts[(int)Counter.Running],
+            Retrying = retrying,
             Created = counts[(int)Counter.Created],
             Deleted = counts[(int)Counter.Deleted],
             RunsOk = counts[(int)Counter.RunsOk],
@@ -136,7 +141,13 @@ internal sealed class CounterTally
     private void CountState(TaskRecord record, int tasks)
     {
         _counts[(int)GaugeOf(record)] += tasks;
+        CountRuns(record, tasks);
+    }
+
+    private void CountRuns(TaskRecord record, int tasks)
+    {
         _held += record.HasOnlyHeldRuns ? tasks : 0;
+        _retrying += record.Runs.FindFailing() is not null && record.Definition.Type == TaskType.OneShot ? tasks : 0;
     }
 }
 

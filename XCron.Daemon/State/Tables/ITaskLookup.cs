@@ -27,3 +27,10 @@ internal interface ITaskLookup
 
     TaskRecord? FindByName(string name);
 }
+
+internal static class TaskLookups
+{
+    /// <summary>The task that keeps others from taking a name, or null.</summary>
+    public static TaskRecord? FindHolder(this ITaskLookup state, string name) =>
+        state.FindByName(name) is { GivesWay: false } holder ? holder : null;
+}

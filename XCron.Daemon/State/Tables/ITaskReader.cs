@@ -58,6 +58,8 @@ internal interface ITaskReader : ITaskLookup
 
     StartTable Start { get; }
 
+    DroppedFailures Dropped { get; }
+
     /// <summary>It sees all tasks, also for a key with a prefix.</summary>
     Order Order { get; }
 

@@ -58,7 +58,7 @@ internal sealed class ManualRunCheck(StateTables tables)
         if (command is { ScheduledMs: 0, Again: "" })
         {
             return command.Body.IsEmpty || task.TakesOwnBodies
-                ? OfNewRun(task, FreeTime(account, command, tables.Version), "", command.Body, command.Waits, opening)
+                ? OfNewRun(task, FreeTime(account, command, tables.Version), "", command.Body, command, opening)
                 : new Refused(ResultCode.TakesNoBody);
         }
 
@@ -89,7 +89,7 @@ internal sealed class ManualRunCheck(StateTables tables)
             && (timeMs == task.NextDueMs || timeMs == task.QueuedDueMs));
         return !hasOwnBody && !isOffSchedule && task.IsStillDue(timeMs)
             ? new Refused(IsBehind(task, timeMs) ? ResultCode.EarlierTimeOpen : ResultCode.StillDue)
-            : OfNewRun(task, timeMs, former?.AfterRun ?? "", body ?? ByteString.Empty, command.Waits, opening);
+            : OfNewRun(task, timeMs, former?.AfterRun ?? "", body ?? ByteString.Empty, command, opening);
     }
 
     /// <summary>Whether the task can open a run for this time, after so many others.</summary>
@@ -132,14 +132,19 @@ internal sealed class ManualRunCheck(StateTables tables)
 
     /// <summary>Runs that wait for a retry also wait until the new run has ended, unless runs may overlap.</summary>
     private SendVerdict OfNewRun(
-        TaskRecord task, long timeMs, string afterRun, ByteString body, bool mayWait, int opening)
+        TaskRecord task, long timeMs, string afterRun, ByteString body, RunTask command, int opening)
     {
+        var (mayWait, nowMs) = (command.Waits, command.NowMs);
         if (Backfills.HasYetToDo(task, timeMs, tables))
             return new Refused(ResultCode.InBackfill);
 
         // The repair of a debt waits for the earlier ones. A person who asks for a run is told of them.
         if (IsBehind(task, timeMs) && !(mayWait && task.Ledger!.Owes(timeMs)))
             return new Refused(ResultCode.EarlierTimeOpen);
+
+        // xcron is still at work on the only run of the task. A second one would do that work twice.
+        if (task.RetriesForTime && (!task.Runs.IsEmpty || IsDue(task, nowMs)))
+            return new Refused(task.Runs.IsEmpty ? ResultCode.WaitsForService : ResultCode.StillRetrying);
 
         // A long job gets its token from a claim.
         var waits = mayWait || task.Queue is not null || task.Definition.IsAsync
@@ -155,6 +160,9 @@ internal sealed class ManualRunCheck(StateTables tables)
             ? new Open(timeMs, afterRun, body, owner)
             : new Refused(ResultCode.TooManyRuns);
     }
+
+    private static bool IsDue(TaskRecord task, long nowMs) =>
+        task is { NextDueMs: not 0, Phase: TaskPhase.Scheduled } && task.NextRunMs <= nowMs;
 
     private bool IsLeftToBackfill(TaskRecord task, RunAccount run) =>
         task.Backfill?.StoppedRun?.Sequence != run.Sequence && Backfills.HasYetToDo(task, run.ScheduledMs, tables);

@@ -23,13 +23,16 @@ internal readonly record struct RecordChange(
             after = FailureRules.Carry(before, after);
         if (after is { Pause: not null, Phase: not TaskPhase.Paused })
             after = after with { Pause = null };
+        if (after is { KeptUntilMs: not 0 } and ({ IsUnrepairedOneTime: false } or { IsNeverSwept: true }))
+            after = after with { KeptUntilMs = 0 };
 
         // 2. The marks of new runs and skipped times. This reads dismissals that pass 5 removes.
         if (version.Has(Rule.StoredDismissals))
             after = MarkRules.Carry(before, FormerRules.KeepDismissalsOf04(before, after, failures));
 
-        // 3. In order, a run that fails stays open, so pass 1 has missed it. A pause holds such runs.
-        after = OrderRules.Carry(before, after);
+        // 3. In order, a run that fails stays open, so pass 1 has missed it. A pause holds such runs, and those
+        // with retry.for.
+        after = RetryWindow.Carry(before, OrderRules.Carry(before, after), version);
 
         // 4. Whether a due time had to wait for a backfill. This depends on no other pass.
         after = BackfillRules.Carry(before, after);

@@ -22,6 +22,9 @@ internal sealed record StateCounters
     /// <summary>The running tasks, and the paused ones whose runs wait.</summary>
     public long WithOpenRuns { get; init; }
 
+    /// <summary>The one-time tasks with an open run of which an attempt has failed.</summary>
+    public long Retrying { get; init; }
+
     /// <summary>Since the cluster was formed. The same applies to the following counters.</summary>
     public long Created { get; init; }
 

@@ -71,6 +71,11 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public TaskIndex Unlinked { get; } = TaskIndex.ByPredecessor();
 
+    /// <summary>The tasks that give way when their queue is deleted.</summary>
+    public TaskIndex KeptInQueues { get; } = TaskIndex.ByQueue();
+
+    public DroppedFailures Dropped { get; } = new();
+
     public StateObservers Observers => observers;
 
     public long SweptDueMs
@@ -215,9 +220,29 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Remove(record);
     }
 
+    /// <summary>Like <see cref="Sweep"/>, for a task whose time is over or that gives way.</summary>
+    public void Retire(TaskRecord record, long nowMs)
+    {
+        SweptDueMs = SweptTimes.After(this, record, nowMs);
+        if (record.IsUnrepairedOneTime && Version.Has(Rule.KeptFailures))
+            Dropped.Add(record, nowMs);
+        Sweep(record);
+    }
+
+    /// <summary>Removes a task that <see cref="TaskRecord.GivesWay"/>. A create has a time, but no author.</summary>
+    public void Displace(TaskRecord? kept, long nowMs = 0)
+    {
+        if (kept is { GivesWay: true })
+            Retire(kept, Math.Max(Math.Max(nowMs, Changes.TimeMs), kept.ExpireAtMs));
+    }
+
     /// <summary>Null means that the task is new, or gone.</summary>
     public void Index(TaskRecord? before, TaskRecord? after)
     {
+        if (before is { GivesWay: true })
+            KeptInQueues.Remove(before);
+        if (after is { GivesWay: true })
+            KeptInQueues.Add(after);
         PauseEnds.TaskChanged(before, after);
         Backfilling.TaskChanged(before, after);
         _openSteps.TaskChanged(before, after);

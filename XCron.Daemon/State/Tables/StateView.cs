@@ -21,6 +21,7 @@ internal sealed record StateView(SnapshotHeader Header, FrozenTasks Tasks) : IDi
         tables.Failures.WriteTo(header);
         tables.Journal.WriteTo(header);
         tables.Start.WriteTo(header);
+        header.Dropped = tables.Dropped.Read();
         header.TargetWaits.Add(tables.TargetWaits.All);
         header.LastTaskId = tables.Ids.Last;
         header.SweptDueMs = tables.SweptDueMs;

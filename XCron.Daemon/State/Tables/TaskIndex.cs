@@ -29,6 +29,9 @@ internal sealed class TaskIndex
     public static TaskIndex BySet() =>
         new(static definition => definition.Set is [_, ..] set ? [Encoding.UTF8.GetString(set)] : []);
 
+    public static TaskIndex ByQueue() =>
+        new(static definition => definition.Queue is [_, ..] queue ? [Encoding.UTF8.GetString(queue)] : []);
+
     public static TaskIndex ByNeeds() => new(static definition => definition.Needs);
 
     public static TaskIndex ByPredecessor() =>

@@ -30,7 +30,7 @@ interface TaskCallback {
 }
 
 interface TaskRetry {
-  max_attempts: number; min_backoff: number; max_backoff: number;
+  max_attempts?: number; min_backoff?: number; max_backoff?: number; for?: number;
 }
 
 interface TaskAsync {
@@ -39,11 +39,12 @@ interface TaskAsync {
 
 interface TaskLastRun {
   run_id: string | null; scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number;
-  status: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean; in_doubt?: boolean; work?: string;
-  work_detail?: string; missed?: number; missed_until?: string; outstanding_since?: string; cause?: string;
-  url_changed?: boolean; http_status?: number | null; error?: string | null; address?: string; answer?: string;
-  warning?: string; node?: string | null; accept_time?: string; heartbeat_time?: string; progress?: number;
-  message?: string; worker?: string; log?: string; log_url?: string; own_body?: boolean; after_run_id?: string;
+  status: string; next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean;
+  in_doubt?: boolean; work?: string; work_detail?: string; missed?: number; missed_until?: string;
+  outstanding_since?: string; cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null;
+  address?: string; answer?: string; warning?: string; node?: string | null; accept_time?: string;
+  heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string; log_url?: string;
+  own_body?: boolean; after_run_id?: string;
 }
 
 interface TaskSlowdown {
@@ -52,13 +53,13 @@ interface TaskSlowdown {
 
 interface Task {
   task_id: string; create_time: string; type: number; format: string; description: string; state: string;
-  run_count: number; fail_count: number; next_run_time: string | null; callback: TaskCallback; name?: string;
-  title?: string; set?: string; timezone?: string; misfire?: string; overlap?: string; deadline?: number;
-  jitter?: number; start_at?: string; end_at?: string; max_runs?: number; calendar?: string; day_off?: string;
-  working_days?: number[]; done_within?: number; only_latest?: boolean; in_order?: boolean; needs?: string[];
-  alert?: boolean; queue?: string; retry: TaskRetry; async?: TaskAsync; keep_runs?: number;
-  tags?: Record<string, string>; paused?: boolean; paused_by?: string; pause_time?: string; pause_user?: string;
-  pause_note?: string; paused_until?: string; backfill?: Backfill; last_run: TaskLastRun | null;
+  run_count: number; fail_count: number; next_run_time: string | null; next_attempt_time?: string;
+  callback: TaskCallback; name?: string; title?: string; set?: string; timezone?: string; misfire?: string;
+  overlap?: string; deadline?: number; jitter?: number; start_at?: string; end_at?: string; max_runs?: number;
+  calendar?: string; day_off?: string; working_days?: number[]; done_within?: number; only_latest?: boolean;
+  in_order?: boolean; needs?: string[]; alert?: boolean; queue?: string; retry: TaskRetry; async?: TaskAsync;
+  keep_runs?: number; tags?: Record<string, string>; paused?: boolean; paused_by?: string; pause_time?: string;
+  pause_user?: string; pause_note?: string; paused_until?: string; backfill?: Backfill; last_run: TaskLastRun | null;
   open_failure?: TaskLastRun; next_repair?: TaskTime; waits_for?: TaskTime; watched?: boolean; outstanding?: number;
   dismissed_until?: string; current_run?: TaskLastRun; predecessor?: string; predecessor_missing?: boolean;
   followers?: string[]; recent: string[]; slowdown?: TaskSlowdown; owner: string | null;
@@ -67,12 +68,12 @@ interface Task {
 interface Run {
   task_id: string; name?: string; title?: string; type: number; url: string; queue?: string; run_id: string | null;
   scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number; status: string;
-  repair?: string; waits_for?: TaskTime; dismissed?: boolean; in_doubt?: boolean; work?: string; work_detail?: string;
-  missed?: number; missed_until?: string; outstanding_since?: string; cause?: string; url_changed?: boolean;
-  http_status?: number | null; error?: string | null; address?: string; answer?: string; warning?: string;
-  node?: string | null; accept_time?: string; heartbeat_time?: string; progress?: number; message?: string;
-  worker?: string; log?: string; log_url?: string; own_body?: boolean; after_run_id?: string;
-  earlier_attempts?: TaskLastRun[];
+  next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean; in_doubt?: boolean;
+  work?: string; work_detail?: string; missed?: number; missed_until?: string; outstanding_since?: string;
+  cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null; address?: string;
+  answer?: string; warning?: string; node?: string | null; accept_time?: string; heartbeat_time?: string;
+  progress?: number; message?: string; worker?: string; log?: string; log_url?: string; own_body?: boolean;
+  after_run_id?: string; earlier_attempts?: TaskLastRun[];
 }
 
 interface MemberMachine {
@@ -97,9 +98,9 @@ interface FindingTasks {
 }
 
 interface Finding {
-  kind: string; message?: string; next?: NextStep; caused_by?: string; name?: string; peer?: string; detail?: string;
-  since?: string; until?: string; expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[];
-  waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
+  kind: string; message?: string; next?: NextStep; caused_by?: string; name?: string; peer?: string; endpoint?: string;
+  detail?: string; since?: string; until?: string; expired?: boolean; count?: number; more?: boolean;
+  tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
 }
 
 interface CreateTaskAnswerChangesEffectTasksChanges {

@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Jobs;
@@ -50,6 +51,20 @@ internal sealed class AcceptedIsRestoredTests
             .Select(static field => field.Path);
         string[] calls = ["apply", "changeTasks", "dismissRun", "drainPeer", "reportRun", "retryRun", "runFailed"];
         Assert.That(fields.Concat(calls).Except(accepted), Is.Empty, "never accepted");
+    }
+
+    [TestCase("null", 0)]
+    [TestCase("\"Mars/Olympus\"", ApiCode.UnknownTimezone)]
+    public async Task An_interval_always_has_a_known_zone(string zone, int code)
+    {
+        using var world = new JobWorld();
+        await world.CreateAsync("a", "@every 1h");
+        var before = world.Tasks.FindByName("a")!.DefinitionBytes;
+
+        var answer = await world.PostAsync("updateTask", $$"""{"name":"a","timezone":{{zone}}}""");
+
+        Assert.That(answer.Code, Is.EqualTo(code));
+        Assert.That(world.Tasks.FindByName("a")!.DefinitionBytes, Is.EqualTo(before));
     }
 
     [Test]

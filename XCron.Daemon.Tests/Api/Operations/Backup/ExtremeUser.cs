@@ -89,7 +89,9 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
             given.Add((TaskFields.Needs, $"[\"{watched}\"]"));
         if (_random.Next(3) == 0)
             given.Add((TaskFields.JobTimeout, "20"));
-        if (_random.Next(2) == 0)
+        if (schedule[0] == '2' && _random.Next(2) == 0)
+            given.Add((TaskFields.RetryFor, Any("3", "2592000")));
+        else if (_random.Next(2) == 0)
             given.Add((TaskFields.MaxAttempts, Any("1", "2")));
         return ChangeAsync("createTask", $"{key},\"type\":{schedule}", given);
     }

@@ -1,6 +1,7 @@
 using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Node.Firing.Sending;
 
 namespace XCron.Daemon.Tests.Node.Firing.Claiming;
 
@@ -10,7 +11,7 @@ internal sealed class LinesTests
     public void Tasks_take_their_turns_like_in_sorted_lists_however_often_they_leave([Range(1, 5)] int seed)
     {
         var (random, entries, nowMs) = (new Random(seed), new WheelEntries(), 0L);
-        var lines = new Lines(entries);
+        var lines = new Lines(entries, new Endpoints(maxPerHost: 64, TimeProvider.System));
         var model = new Dictionary<long, (LineKey Line, long DueMs)>();
 
         for (var step = 0; step < 20_000; step++)
@@ -21,8 +22,9 @@ internal sealed class LinesTests
             if (choice < 80)
             {
                 // Few different times, so that a task often comes back to the position that it has left.
-                model[id] = (new(null, new TargetId((ulong)random.Next(1, 4)), true), nowMs + random.Next(-3, 4));
-                lines.TryAdd(id, model[id].Line, model[id].DueMs, maxLines: 3);
+                var key = new LineKey(null, new(new TargetId((ulong)random.Next(1, 4)), 0), true, LineKind.Plain);
+                model[id] = (key, nowMs + random.Next(-3, 4));
+                lines.Add(lines.Find(key) ?? lines.TryOpen(key, lane: null, maxLines: 3)!, id, model[id].DueMs);
             }
             else if (choice < 83)
             {
@@ -30,8 +32,11 @@ internal sealed class LinesTests
             }
             else if (lines.Ring.ElementAtOrDefault(random.Next(4)) is { Due: > 0 } line)
             {
-                var first = model.Where(task => task.Value.Line == line.Key).Min(task => (task.Value.DueMs, task.Key));
-                Assert.That(lines.BeginTurn(line), Is.EqualTo((first.Key, first.DueMs)), $"step {step}");
+                var takesNewest = random.Next(4) == 0;
+                var own = model.Where(task => task.Value.Line == line.Key && task.Value.DueMs <= nowMs)
+                    .Select(static task => (task.Value.DueMs, task.Key));
+                var first = takesNewest ? own.Max() : own.Min();
+                Assert.That(lines.BeginTurn(line, takesNewest), Is.EqualTo((first.Key, first.DueMs)), $"step {step}");
                 lines.EndTurn(line);
                 model.Remove(first.Key);
             }

@@ -32,7 +32,7 @@ internal sealed class TimingLoopTests
         _log = new MemoryLog();
         _inbox = new TimingInbox(Self);
         _due = new DueQueue();
-        _attempts = new AttemptInbox(_clock);
+        _attempts = Sample.Inbox(_clock);
         _loop = LoopOf(new FiringOptions());
         _log.Observe(new Observer(_inbox));
     }

@@ -13,7 +13,7 @@ internal sealed class AttemptInboxTests
     private AttemptInbox _inbox = null!;
 
     [SetUp]
-    public void SetUp() => _inbox = new AttemptInbox(TimeProvider.System);
+    public void SetUp() => _inbox = Sample.Inbox(TimeProvider.System);
 
     [Test]
     public void An_attempt_is_open_from_its_grant_until_it_is_recorded_and_is_offered_once()

@@ -24,7 +24,7 @@ internal sealed class ResultBatcherTests
     {
         var clock = new ManualClock(StartMs);
         var options = new FiringOptions { MaxResultsPerCommand = MaxPerCommand, MaxResultsWaiting = MaxWaiting };
-        _attempts = new AttemptInbox(clock);
+        _attempts = Sample.Inbox(clock);
         _batcher = new ResultBatcher(
             _log.Tasks, new MemoryProposer(_log), Self, options, _attempts, clock, new Random(1),
             new CountingMetrics(), NullLogger.Instance);

@@ -108,7 +108,7 @@ internal sealed class RetryPolicyTests
     }
 
     private long RetryAtMs(TaskDefinition definition, TaskRecord record, CallbackAnswer answer) =>
-        _policy.RetryAtMs(definition, record, answer, End, ClusterVersions.Newest);
+        _policy.RetryAtMs(definition, record, answer, End - 10, End, ClusterVersions.Newest);
 
     private static TaskRecord Record(int failures) => new()
     {

@@ -32,7 +32,7 @@ internal sealed class SendCheckTests
         var id = _log.Create(7, StartMs, Sample.OneShot());
         Claim(Self, ClaimAction.Start);
         var record = _log.Tasks.Find(id)!;
-        _ticket = new AttemptTicket(id, 1, 1, record.Revision);
+        _ticket = new AttemptTicket(id, 1, 1, record.Revision) { Lane = Sample.Lane() };
     }
 
     [Test]

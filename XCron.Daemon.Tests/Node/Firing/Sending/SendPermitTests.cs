@@ -41,7 +41,8 @@ internal sealed class SendPermitTests
         FreeTokens();
         _pace.Claimed();
         var check = new SendCheck(_log.Tasks, new MemoryProposer(_log), () => _maySend, Self, _clock);
-        _permit = new SendPermit(new AttemptTicket(_task, 1, 1, Revision: 2) { Pace = _pace }, check, _clock);
+        var ticket = new AttemptTicket(_task, 1, 1, Revision: 2) { Pace = _pace, Lane = Sample.Lane() };
+        _permit = new SendPermit(ticket, check, _clock);
     }
 
     private static IEnumerable<TestCaseData> Closings =>

@@ -1,20 +1,23 @@
-using System.Text;
-using XCron.Daemon.Node.Firing;
+using Google.Protobuf;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Node.Firing.Sending;
 
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class TargetPlacesTests
 {
     private static readonly long[] TurnByTurn = [1, 11, 2, 12, 3, 13];
 
+    private readonly Endpoints _endpoints = new(maxPerHost: 64, TimeProvider.System);
+
     [Test]
     public void One_target_is_served_in_order()
     {
-        var places = new TargetPlaces(maxInFlight: 16, maxPerTarget: 8);
+        var places = new TargetPlaces(maxInFlight: 16, maxPerTarget: 8, _endpoints);
         for (var id = 1; id <= 4; id++)
-            places.Add(Target("a"), Ticket(id));
+            places.Add(Ticket(id, "a"));
 
         Assert.That(TakeAll(places).Select(taken => taken.Id), Is.EqualTo(Enumerable.Range(1, 4)));
     }
@@ -22,11 +25,11 @@ internal sealed class TargetPlacesTests
     [Test]
     public void Targets_take_turns()
     {
-        var places = new TargetPlaces(maxInFlight: 16, maxPerTarget: 8);
+        var places = new TargetPlaces(maxInFlight: 16, maxPerTarget: 8, _endpoints);
         for (var id = 1; id <= 3; id++)
-            places.Add(Target("a"), Ticket(id));
+            places.Add(Ticket(id, "a"));
         for (var id = 11; id <= 13; id++)
-            places.Add(Target("b"), Ticket(id));
+            places.Add(Ticket(id, "b"));
 
         Assert.That(TakeAll(places).Select(taken => taken.Id), Is.EqualTo(TurnByTurn));
     }
@@ -34,9 +37,9 @@ internal sealed class TargetPlacesTests
     [Test]
     public void One_target_has_no_more_than_its_share_in_flight()
     {
-        var places = new TargetPlaces(maxInFlight: 256, maxPerTarget: 64);
+        var places = new TargetPlaces(maxInFlight: 256, maxPerTarget: 64, _endpoints);
         for (var id = 1; id <= 1000; id++)
-            places.Add(Target("a"), Ticket(id));
+            places.Add(Ticket(id, "a"));
 
         Assert.That(TakeAll(places), Has.Count.EqualTo(64));
     }
@@ -44,15 +47,15 @@ internal sealed class TargetPlacesTests
     [Test]
     public void However_many_targets_are_stuck_there_is_a_place_for_another()
     {
-        var places = new TargetPlaces(maxInFlight: 256, maxPerTarget: 64);
+        var places = new TargetPlaces(maxInFlight: 256, maxPerTarget: 64, _endpoints);
         for (var host = 0; host < 60; host++)
         {
             for (var id = 1; id <= 100; id++)
-                places.Add(Target($"stuck{host}"), Ticket(id));
+                places.Add(Ticket(id, $"stuck{host}"));
             TakeAll(places);
         }
 
-        places.Add(Target("alive"), Ticket(9999));
+        places.Add(Ticket(9999, "alive"));
 
         Assert.That(TakeAll(places).Select(taken => taken.Id), Does.Contain(9999L));
     }
@@ -60,9 +63,9 @@ internal sealed class TargetPlacesTests
     [Test]
     public void Names_of_targets_differ_by_more_than_case()
     {
-        var places = new TargetPlaces(maxInFlight: 256, maxPerTarget: 64);
-        places.Add(Target("Target.test:80"), Ticket(1));
-        places.Add(Target("target.TEST:80"), Ticket(2));
+        var places = new TargetPlaces(maxInFlight: 256, maxPerTarget: 64, _endpoints);
+        places.Add(Ticket(1, "Target.test:80"));
+        places.Add(Ticket(2, "target.TEST:80"));
 
         Assert.That(places.Targets, Is.EqualTo(1));
     }
@@ -72,12 +75,12 @@ internal sealed class TargetPlacesTests
     public void Nothing_is_lost_or_kept_under_random_use([Range(1, 5)] int seed)
     {
         var random = new Random(seed);
-        var places = new TargetPlaces(maxInFlight: 20, maxPerTarget: 6);
-        var inFlight = new List<(long Id, CallbackTarget Target)>();
+        var places = new TargetPlaces(maxInFlight: 20, maxPerTarget: 6, _endpoints);
+        var inFlight = new List<(long Id, CallbackTarget Target, AttemptTicket Ticket)>();
         var taken = new List<long>();
         for (var id = 1; id <= 1500; id++)
         {
-            places.Add(Target($"host{random.Next(12)}"), Ticket(id));
+            places.Add(Ticket(id, $"host{random.Next(12)}"));
             if (random.Next(3) == 0)
                 Serve();
         }
@@ -100,19 +103,21 @@ internal sealed class TargetPlacesTests
             Assert.That(inFlight.GroupBy(one => one.Target).All(of => of.Count() <= 6), $"seed {seed}");
             var done = inFlight[random.Next(inFlight.Count)];
             inFlight.Remove(done);
-            places.Done(done.Target, default);
+            places.Done(done.Target, done.Ticket);
         }
     }
 
-    private static TargetId Target(string host) => TargetId.OfUrl(Encoding.UTF8.GetBytes($"http://user@{host}/path"));
-
-    private static AttemptTicket Ticket(long id) => new(new TaskId(id), 1, 1, 1);
-
-    private static List<(long Id, CallbackTarget Target)> TakeAll(TargetPlaces places)
+    private AttemptTicket Ticket(long id, string host, string path = "path")
     {
-        var all = new List<(long Id, CallbackTarget Target)>();
+        var definition = new TaskDefinition { Url = $"http://user@{host}/{path}" }.ToByteArray();
+        return new(new TaskId(id), 1, 1, 1) { Lane = _endpoints.Open(id, definition, isPaced: false) };
+    }
+
+    private static List<(long Id, CallbackTarget Target, AttemptTicket Ticket)> TakeAll(TargetPlaces places)
+    {
+        var all = new List<(long Id, CallbackTarget Target, AttemptTicket Ticket)>();
         while (places.TryTake(out var ticket, out var target))
-            all.Add((ticket.Task.Value, target));
+            all.Add((ticket.Task.Value, target, ticket));
         return all;
     }
 }

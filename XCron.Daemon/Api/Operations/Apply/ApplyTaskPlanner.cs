@@ -121,7 +121,7 @@ internal sealed class ApplyTaskPlanner
     {
         var task = new TaskDraft();
         var errors = TaskItem.Read(json, _set, ref task);
-        var record = item.Name is null ? null : _state.FindByName(item.Name);
+        var record = item.Name is null ? null : _state.FindHolder(item.Name);
         if (record is not null && RefuseOwner(record) is { } foreign)
             errors.Add(foreign);
         PlannedTask? planned = null;

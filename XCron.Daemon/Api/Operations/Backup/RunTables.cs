@@ -108,7 +108,13 @@ internal static class RunTables
         .Flag("url_changed", run => run.UrlChanged, (run, value) => run.UrlChanged = value)
             .Doc("Whether the task has got another URL since its last attempt began.")
         .Flag("held", run => run.Held, (run, value) => run.Held = value)
-            .Doc("Whether it was restored paused, and gets no attempt until its task is resumed.")
+            .Doc("Whether it gets no attempt until its task is resumed.")
+        .Time("failing_since", run => run.FailingSinceMs, (run, value) => run.FailingSinceMs = value)
+            .Doc("For a one-time task: when its first failed attempt began.")
+        .Time("retry_since", run => run.RetrySinceMs, (run, value) => run.RetrySinceMs = value)
+            .Doc("From when retry.for counts. If this is missing, it counts from the next failed attempt.")
+        .Integer("unreported", MaxAttempts, run => run.Unreported, (run, value) => run.Unreported = value)
+            .Doc("For a one-time task: how many responses must_report has refused.")
         .Marks(run => run.Marks, (run, value) => run.Marks = value);
 
     private static LineTable<T> Marks<T>(this LineTable<T> table, Func<T, int> get, Action<T, int> set)

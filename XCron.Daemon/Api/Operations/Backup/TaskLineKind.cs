@@ -59,6 +59,8 @@ internal sealed class TaskLineKind : ILineKind
             .Doc("A due time that waits until the open run has ended.")
         .Time("expire_time", line => line.Record.ExpireAtMs, (line, value) => line.Record.ExpireAtMs = value)
             .OnlyInBackups().Doc("When the finished task is removed.")
+        .Time("kept_until", line => line.Record.KeptUntilMs, (line, value) => line.Record.KeptUntilMs = value)
+            .OnlyInBackups().Doc("When a failed one-time task is removed that has outlasted expire_time.")
         .Count("run_sequence", line => line.Record.RunSequence, (line, value) => line.Record.RunSequence = value)
             .Always().Doc("The highest number in the ids of its runs.")
         .Count("runs_by_hand", line => line.Record.RunsByHand, (line, value) => line.Record.RunsByHand = value)

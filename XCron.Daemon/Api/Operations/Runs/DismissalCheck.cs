@@ -108,6 +108,12 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
         if (task.Ordering.DismissalStopsSending)
             return null;
+        if (task.RetriesForTime)
+        {
+            return task.Runs.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork)
+                ? "An attempt is in progress, and may still do the work. No further attempt follows."
+                : null;
+        }
 
         var open = account.Runs.Find(run => run.Open is { State: not RunState.Stopping } && Covers(run.ScheduledMs));
         if (open is not null)

@@ -23,6 +23,7 @@ internal sealed class ListRunsOperation(
 {
     private const string Due = RunPresenter.Due;
     private const string Failed = "failed";
+    private const string Retrying = "retrying";
     private const string Outstanding = UnsettledRuns.Outstanding;
     private const string Unsettled = UnsettledRuns.Unsettled;
     private const string Status = "status";
@@ -34,7 +35,8 @@ internal sealed class ListRunsOperation(
     private const string Queue = "queue";
     private const string OneRun = "run_id";
     private const string Cursor = "cursor";
-    private const string Statuses = "ok, failed, skipped, cancelled, running, waiting, due, outstanding, unsettled";
+    private const string Statuses =
+        "ok, failed, skipped, cancelled, running, retrying, waiting, due, outstanding, unsettled";
 
     public static readonly FieldTable Parameters = new(
         "",
@@ -44,6 +46,7 @@ internal sealed class ListRunsOperation(
             new(Status, FieldType.Text, $"one of {Statuses}")
             {
                 Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue. "
+                    + "retrying: runs that wait for another attempt; their own status is running or waiting. "
                     + "outstanding: due times that have not succeeded within done_within, the oldest first. "
                     + "unsettled: all times of one task that have neither succeeded nor been dismissed.",
             },
@@ -82,7 +85,7 @@ internal sealed class ListRunsOperation(
         if (KindFilter.Read(query, out var type, out var family) is { } badKind)
             return badKind;
         if (query[Status] is { } status and not ("ok" or "failed" or "skipped" or "cancelled"
-            or RunPresenter.Running or RunPresenter.Waiting or Due or Outstanding or Unsettled))
+            or RunPresenter.Running or Retrying or RunPresenter.Waiting or Due or Outstanding or Unsettled))
             return query.Refuse(Status, status);
         if (query[Status] == Unsettled && !isOfOneTask)
             return ApiError.BadRequest("status is unsettled, so task_id or name is required");
@@ -93,7 +96,8 @@ internal sealed class ListRunsOperation(
         if (badTime is not null)
             return badTime;
         if (endedSinceMs != 0
-            && query[Status] is Due or Outstanding or Unsettled or RunPresenter.Running or RunPresenter.Waiting)
+            && query[Status] is Due or Outstanding or Unsettled or Retrying
+                or RunPresenter.Running or RunPresenter.Waiting)
             return ApiError.BadRequest($"ended_since is given, but status is {query[Status]}; leave one of them out");
         RunPlace? after = null;
         if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
@@ -255,7 +259,7 @@ internal sealed class ListRunsOperation(
 
     private bool IsComplete(Request request, TaskAccount? account)
     {
-        if (request.Status is Due or RunPresenter.Waiting or RunPresenter.Running)
+        if (request.Status is Due or RunPresenter.Waiting or RunPresenter.Running or Retrying)
             return request.Record is not null || request.Status == Due || recentRuns.HasAllOpen;
         var forgottenUntilMs = account?.ForgottenUntilMs
             ?? recentRuns.ForgottenUntilMs(onlyFailed: request.Status == Failed);
@@ -299,7 +303,8 @@ internal sealed class ListRunsOperation(
         public bool Matches(TaskRun run) =>
             Covers(run.ScheduledMs, run.LastScheduledMs, run.Place)
             && (Run is null || Run == (run.Task, run.Place.Sequence))
-            && (Status is null || Status == StatusOf(run) || (Status == Failed && run.Ended is { IsFailure: true }))
+            && (Status is null || Status == StatusOf(run) || (Status == Failed && run.Ended is { IsFailure: true })
+                || (Status == Retrying && run.Open is { IsRetrying: true }))
             && (run.Ended?.EndMs ?? 0) >= EndedSinceMs && MatchesTask(run);
 
         public bool MatchesTask(TaskRun run) =>

@@ -20,7 +20,7 @@ internal sealed class RetryAll(StateAccess state, SendCheck check, TaskAccount a
         var times = UnsettledRuns.UnsettledOf(state, account).Where(timeMs => timeMs >= fromMs).Order()
             .Select(account.At).Where(IsWanted).Select(time => (Time: time, check.Of(account, time).Outcome))
             .Where(static one => one.Outcome is not (SendOutcome.Known or SendOutcome.LeftToBackfill))
-            .ToLookup(static one => one.Outcome == SendOutcome.InDoubt, static one => one.Time);
+            .ToLookup(static one => one.Outcome is SendOutcome.InDoubt or SendOutcome.PastDeadline, one => one.Time);
         var wanted = new Queue<TimeAccount>(times[false]);
         var (started, opened) = (0, 0);
         for (; wanted.TryPeek(out var time); wanted.Dequeue())

@@ -73,7 +73,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         var account = state.AccountOf(task);
         var check = new SendCheck(state, budget, caller.Role)
         {
-            UnlessSettled = request.UnlessSettled || request.IsAll, IsChosen = !request.IsAll,
+            UnlessSettled = request.UnlessSettled || request.IsAll, IsChosen = !request.IsAll, IsBulk = request.IsAll,
         };
         if (request.IsAll)
             return await new RetryAll(state, check, account).RunAsync(request.TimeMs, request.IsDryRun);

@@ -35,6 +35,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         {
             KeepsIds = request.KeepsIds,
             UnlessSettled = request.Runs is null,
+            IsBulk = request.Runs is null,
             IsChosen = request is not { Error: null, Runs: null },
         };
         if (check.RefuseRole() is { } notAllowed)

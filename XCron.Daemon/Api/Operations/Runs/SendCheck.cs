@@ -22,11 +22,18 @@ internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole 
         "this run may have been sent and done; to repeat it anyway, select it by error or id",
         ApiReason.RunInDoubt);
 
+    private static readonly ApiError PastDeadline = new(
+        ApiCode.Conflict,
+        "this failure is older than completed_retention, and its deadline has passed; to send it anyway, name the run");
+
     /// <summary>Whether a success or a dismissal stops the call, also one that comes first in the log.</summary>
     public bool UnlessSettled { get; init; }
 
     /// <summary>Whether a person has chosen the runs, so that work which may be done is sent all the same.</summary>
     public bool IsChosen { get; init; }
+
+    /// <summary>Whether the call is about runs that nobody has named one by one.</summary>
+    public bool IsBulk { get; init; }
 
     /// <summary>False to repeat failed runs under new ids.</summary>
     public bool KeepsIds { get; init; } = true;
@@ -60,6 +67,9 @@ internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole 
             SendVerdict.Refused { Code: not ResultCode.TooManyRuns } refused => Refuse(task, refused.Code),
             _ when opens && !IsChosen && Repair.IsInDoubt(task, time, KeepsIds) =>
                 new(SendOutcome.InDoubt) { Error = InDoubt },
+            _ when opens && IsBulk && task is { KeptUntilMs: not 0, Definition.DeadlineMs: not 0 and var deadlineMs }
+                && state.NowMs > time.ScheduledMs + deadlineMs =>
+                new(SendOutcome.PastDeadline) { Error = PastDeadline },
             _ when opens && RefuseRoom(task, time.ScheduledMs, opening) is { } full => full,
             _ => new(opens ? SendOutcome.Opens : SendOutcome.Hastens) { Command = command },
         };
@@ -193,6 +203,7 @@ internal enum SendOutcome
     Known,
     Settled,
     InDoubt,
+    PastDeadline,
     LeftToBackfill,
     NoRoom,
     NoMemory,

@@ -41,18 +41,21 @@ internal sealed class StatusOperation(
                 .. FindOutages(),
                 .. holdups[false],
                 .. _tasks.FindPaused(),
+                .. _tasks.FindDropped(),
                 .. Findings.OfHeld(ListAlertsOperation.FindHeldBack(state, settings, recentRuns)),
             ],
             caller.Audience.Language);
     }
 
-    /// <summary>Waits for no other node, and walks through no list of all tasks.</summary>
+    /// <summary>Waits for no other node.</summary>
     public int CountProblems()
     {
         var cluster = clusterView.Read();
         return (cluster.IsUpToDate ? FindProblems(cluster, _tasks.FindHoldups()[true]) : FindWithoutState(cluster))
             .Count(static found => found.CausedBy is null);
     }
+
+    public long CountRetrying() => FindRetrying(onlyAlerting: true).Sum(static found => found.Count);
 
     /// <summary>The problems that send an alert although they are no incident by themselves.</summary>
     public IEnumerable<Finding> FindUnwatched()
@@ -62,7 +65,8 @@ internal sealed class StatusOperation(
         var silent = state.Tasks.OpenIncidents.Where(static one => one.Kind == IncidentKind.MemberGone)
             .Select(static one => one.Subject).ToHashSet();
         var writers = cluster.Members.Where(member => !silent.Contains(member.Id.Value));
-        return Causes.Link([.. FindOfCluster(cluster, writers), .. _tasks.FindUnwatched()])
+        var retrying = FindRetrying(onlyAlerting: true);
+        return Causes.Link([.. FindOfCluster(cluster, writers), .. _tasks.FindUnwatched(), .. retrying])
             .Where(static found => found.CausedBy is null);
     }
 
@@ -96,7 +100,10 @@ internal sealed class StatusOperation(
     private Finding[] FindProblems(ClusterFigures cluster, IEnumerable<Finding> holdups) => Causes.Link(Findings.Join(
         [.. FindOfCluster(cluster, cluster.Members), .. OfNodes(cluster), .. FindUndeliverable()],
         state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding).Select(ProblemOf),
-        _tasks.FindProblems([.. holdups])));
+        [.. _tasks.FindProblems([.. holdups]), .. FindRetrying(onlyAlerting: false)]));
+
+    private Finding[] FindRetrying(bool onlyAlerting) =>
+        recentRuns.FindRetrying(settings.LateAfter, state.Guard?.Prefix, onlyAlerting);
 
     /// <summary>node_down stands for the incident of a silent node, unless somebody reaches that node.</summary>
     private static Finding ProblemOf(Incident incident) => incident is { Kind: IncidentKind.MemberGone, Detail: "" }

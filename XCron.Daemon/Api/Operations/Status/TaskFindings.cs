@@ -112,6 +112,32 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         return Findings.Of(FindingKinds.TasksPaused, [.. paused.Values], hasMore);
     }
 
+    /// <summary>A key with a prefix learns only of its tasks among the latest.</summary>
+    public Finding[] FindDropped()
+    {
+        if (state.Tasks.Dropped.Read() is not { } dropped)
+            return [];
+        var seen = dropped.Latest.Where(task => state.Guard?.Prefix.Covers(task.Name) != false).Reverse().ToList();
+        if (seen.Count == 0 || state.NowMs - seen[0].TimeMs > DroppedFailures.ShownForMs)
+            return [];
+        return
+        [
+            new()
+            {
+                Kind = FindingKinds.FailuresDropped,
+                Count = state.Guard is null ? dropped.Count : seen.Count,
+                More = state.Guard is not null && dropped.Count > dropped.Latest.Count,
+                Since = new Moment(state.Guard is null ? dropped.FirstMs : seen[^1].TimeMs),
+                Until = new Moment(seen[0].TimeMs),
+                Tasks = seen.Select(static task => new FoundTask
+                {
+                    TaskId = new TaskId(task.TaskId).ToString(),
+                    Name = ResponseValue.OrNull(task.Name),
+                }),
+            },
+        ];
+    }
+
     private Finding[] FindOfTasks() =>
     [
         .. Name(FindingKinds.RestoreUnfinished, [.. state.Tasks.Debts.FindPausedByRestore()]),
@@ -200,6 +226,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             {
                 Kind = FindingKinds.TasksFailing,
                 Count = count,
+                Detail = first is null ? null : FindCommonPrefix(first),
                 Since = state.Guard is null ? Moment.OrNull(recentRuns.ReadFailing().SinceMs) : null,
                 CausedBy = first is not null ? null
                     : blockers.Length > 0 ? FindingKinds.TimesWaiting
@@ -208,6 +235,22 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
                     first is not null && state.AccountOf(first).NextRepair is { } time ? Reports.Of(first, time) : null,
             },
         ];
+    }
+
+    /// <summary>
+    /// How the names of a family begin, if several of its tasks have failed. Null if a late run can do harm.
+    /// </summary>
+    private string? FindCommonPrefix(TaskRecord first)
+    {
+        const int MaxLooks = 10;
+        var family = FamilyOf(first);
+        return family.IndexOf('*') is > 0 and var id && first.Definition.DeadlineMs == 0
+            && LatestFailing(MaxLooks).Any(other => other.Id != first.Id && FamilyOf(other) == family)
+                ? family[..id]
+                : null;
+
+        static string FamilyOf(TaskRecord task) =>
+            task.Definition.Type == TaskType.OneShot ? Family.Of(task.Definition.Name, url: "") : "";
     }
 
     private IEnumerable<TaskRecord> LatestFailing(int count) =>

@@ -12,6 +12,9 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     private List<RefusedCreate>? _refused;
     private List<ReplacingCreate>? _replacing;
 
+    // The positions in the command of the named tasks that have given retry, in ascending order.
+    private List<int>? _withRetry;
+
     public int Count { get; private set; }
 
     /// <summary>Creates the valid tasks. Empty if there are none.</summary>
@@ -50,7 +53,12 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
 
         if (error is not null)
             (_refused ??= []).Add(new(place, error, copy));
+        else if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
+            (_withRetry ??= []).Add(place - Refused.Count);
     }
+
+    /// <summary>For a named task, by its position in the command: whether the request has given its retry.</summary>
+    public bool HasRetry(int position) => _withRetry?.BinarySearch(position) >= 0;
 
     /// <summary>Returns the outcomes of all tasks, in the order of the request.</summary>
     /// <param name="written">Those of the tasks in the command.</param>

@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -59,7 +60,7 @@ internal sealed class CreateFlow(
             batch.Memory.ReleaseAll();
             if (error is not null)
                 return error;
-            _repeated.Complete(command, written = outcomes!);
+            _repeated.Complete(batch, written = outcomes!);
         }
 
         // 3. A task with if_exists that has found its name taken replaces the holder.
@@ -87,7 +88,7 @@ internal sealed class CreateFlow(
         };
 
         // RepeatedCreate finds out whether a task with this name is the same one.
-        var holder = entry.Definition.Name is not "" and var name ? state.Tasks.FindByName(name) : null;
+        var holder = entry.Definition.Name is not "" and var name ? state.Tasks.FindHolder(name) : null;
         var code = holder is not null
             ? ResultCode.NameTaken
             : CreateTasksHandler.Refuse(state.Tasks, entry, state.Tasks.Order, out _);

@@ -4,6 +4,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
@@ -26,19 +27,19 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
     }
 
     /// <summary>
-    /// Corrects outcomes with <see cref="CreateOutcome.IsNameTaken"/> if the existing task differs only in the case of
-    /// its header names. Also adds the errors for missing queues and calendars, and the warnings.
+    /// Corrects outcomes with <see cref="CreateOutcome.IsNameTaken"/> if the existing task differs only in what
+    /// <see cref="SameDefinition"/> ignores. Also adds the errors for missing queues and calendars, and the warnings.
     /// </summary>
-    /// <param name="command">The applied command.</param>
-    /// <param name="outcomes">One for each of its tasks, in order.</param>
-    public void Complete(ReadOnlySpan<byte> command, Span<CreateOutcome> outcomes)
+    /// <param name="batch">Its command was applied.</param>
+    /// <param name="outcomes">One for each task of that command, in order.</param>
+    public void Complete(CreateBatch batch, Span<CreateOutcome> outcomes)
     {
         var place = 0;
-        foreach (var entry in new CreateCommand(command))
+        foreach (var entry in new CreateCommand(batch.Command))
         {
             var outcome = outcomes[place];
-            if (outcome.IsNameTaken && state.Tasks.Find(outcome.Task) is { } holder
-                && SameDefinition.Is(entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs))
+            if (outcome.IsNameTaken && state.Tasks.Find(outcome.Task) is { } holder && SameDefinition.Is(
+                entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs, batch.HasRetry(place)))
                 outcome = CreateOutcome.OfExisting(holder.Id);
             else if (outcome.Unexplained == ResultCode.BreaksOrder)
                 outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
@@ -66,7 +67,7 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
             return CreateOutcome.Of(create.Error);
         if (!hasBarrier)
             return CreateOutcome.Of(WriteOutcome.OfBarrier);
-        return state.Tasks.FindByName(name) is { } record && IsSame(create.Json, record)
+        return state.Tasks.FindHolder(name) is { } record && IsSame(create.Json, record)
             ? CreateOutcome.OfExisting(record.Id).WithWarnings(state, warningLog, record.Definition)
             : CreateOutcome.Of(create.Error);
     }
@@ -78,6 +79,6 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
     {
         var task = new TaskDraft();
         return (TaskJson.Read(json, ref task) ?? validator.Complete(ref task, record.CreateTimeMs)) is null
-            && SameDefinition.Is(task.Encode(), record.Definition);
+            && SameDefinition.Is(task.Encode(), record.Definition, hasRetry: RetryOptions.AreGiven(in task));
     }
 }

@@ -35,6 +35,9 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             RunCount = record.RunCount,
             FailCount = record.FailCount,
             NextRunTime = Moment.OrNull(TaskStates.NextRunMs(record)),
+            NextAttemptTime = Moment.OrNull(
+                record.Runs.Select(static run => run.NextAttemptMs).Where(static atMs => atMs != 0).Order()
+                    .FirstOrDefault()),
             Paused = record.Phase == TaskPhase.Paused,
             PausedBy = ResponseValue.OrNull(record.Pause?.By ?? ""),
             PauseTime = Moment.OrNull(record.Pause?.TimeMs ?? 0),

@@ -4,6 +4,7 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -115,7 +116,7 @@ internal sealed class TaskReplacement(
         TaskValidator.CompleteType(ref task);
         name = task.Text(TaskFields.Name);
         var nowMs = state.NowMs;
-        var error = state.Tasks.FindByName(name) is { } record
+        var error = state.Tasks.FindHolder(name) is { } record
             ? Plan(ref task, record, nowMs, out planned)
             : _planner.Create(ref task, null, nowMs, out planned);
         if (error is not null || planned!.Steps.Count == 0)
@@ -154,10 +155,12 @@ internal sealed class TaskReplacement(
     }
 
     /// <summary>
-    /// Whether the request says what the task is. A delay as the format means another time each time.
+    /// Whether the request says what the task is. A delay as the format means another time each time. A task that
+    /// has yet to run gets the present default_retry_for, but a change of that setting does not make it run again.
     /// </summary>
     private bool IsRepeated(TaskDraft task, TaskRecord record) =>
         !(task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format)))
         && _planner.Normalize(ref task, record.CreateTimeMs) is null
-        && SameDefinition.Is(task.Encode(), record.Definition);
+        && SameDefinition.Is(
+            task.Encode(), record.Definition, hasRetry: record.NextDueMs != 0 || RetryOptions.AreGiven(in task));
 }

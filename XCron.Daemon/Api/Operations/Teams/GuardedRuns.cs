@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
@@ -16,6 +17,9 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
 
     /// <summary>The caller finds each task through its guard.</summary>
     public TaskId[] FindAheadOfClock() => all.FindAheadOfClock();
+
+    public Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting) =>
+        all.FindRetrying(lateAfter, guard.Prefix, onlyAlerting);
 
     public long ForgottenUntilMs(bool onlyFailed) => all.ForgottenUntilMs(onlyFailed);
 

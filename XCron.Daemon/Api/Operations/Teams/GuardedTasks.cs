@@ -52,6 +52,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>listChanges decides which entries the key sees.</summary>
     public Journal Journal => all.Journal;
 
+    /// <summary>Status decides which of them the key sees.</summary>
+    public DroppedFailures Dropped => all.Dropped;
+
     /// <summary>For the limit of memory, which all keys share.</summary>
     public long TaskBytes => all.TaskBytes;
 

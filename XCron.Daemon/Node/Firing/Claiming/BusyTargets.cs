@@ -15,7 +15,7 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
     private const int NotesPerThreshold = 10;
 
     private readonly long _thresholdMs = (long)options.MisfireThreshold.TotalMilliseconds;
-    private readonly List<(uint Host, string Queue, long SinceMs)> _held = [];
+    private readonly Dictionary<(uint Host, string Queue), long> _heldSinceMs = [];
 
     /// <summary>The waits that are to be stored now, or null. Only for the thread of the timing loop.</summary>
     /// <param name="lines">Those of this session.</param>
@@ -25,16 +25,19 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
     {
         if (!isDraining)
         {
-            _held.Clear();
+            _heldSinceMs.Clear();
             foreach (var line in lines.Ring)
             {
-                if (line is { Due: > 0, Window.HeldSinceMs: not 0 } && _held.Count < TargetWaits.MaxWaits)
-                    _held.Add((line.Key.Target.Host, line.Key.Queue?.Name ?? "", line.Window.HeldSinceMs));
+                if (line is not { Due: > 0, Window.HeldSinceMs: not 0 and var sinceMs }
+                    || _heldSinceMs.Count == TargetWaits.MaxWaits)
+                    continue;
+                var key = (line.Key.Endpoint.Target.Host, line.Key.Queue?.Name ?? "");
+                _heldSinceMs[key] = Math.Min(sinceMs, _heldSinceMs.GetValueOrDefault(key, sinceMs));
             }
         }
 
         List<TargetWait>? notes = null;
-        foreach (var (host, queue, sinceMs) in _held)
+        foreach (var ((host, queue), sinceMs) in _heldSinceMs)
         {
             var stored = Find(host, queue, sinceMs);
             if (Math.Abs(nowMs - (stored?.UntilMs ?? sinceMs)) < _thresholdMs / NotesPerThreshold)

@@ -119,21 +119,21 @@ internal sealed class ClaimBatcher(
             Session = SessionMessage.Of(self),
             NowMs = nowMs,
         };
-        foreach (var (id, heldSinceMs) in CollectionsMarshal.AsSpan(_taken))
+        foreach (var turn in CollectionsMarshal.AsSpan(_taken))
         {
-            var task = new TaskId(id);
-            if (tasks.Find(task) is not { } record)
+            var id = turn.Id;
+            if (tasks.Find(new TaskId(id)) is not { } record)
                 _releases.Add(new ClaimRelease(id, 0, nowMs + AgainMs, IsWaiting: true));
             else if (!owners.MayClaim(self, record))
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: true));
             else
-                PlanOne(record, owners, nowMs, heldSinceMs, command);
+                PlanOne(record, owners, nowMs, turn, command);
         }
 
         return command;
     }
 
-    private void PlanOne(TaskRecord record, Ownership owners, long nowMs, long heldSinceMs, ClaimRuns command)
+    private void PlanOne(TaskRecord record, Ownership owners, long nowMs, DueTask turn, ClaimRuns command)
     {
         var id = record.Id.Value;
         try
@@ -144,7 +144,7 @@ internal sealed class ClaimBatcher(
             var mustWait = record.Runs.CountUnderWay() > 1 && !record.Runs.HasForeign(self) && options.IsSpaceScarce()
                 && Outage.ExpiryOf(record) > nowMs;
             if (mustWait
-                || FindClaim(record, terms, owners, nowMs, heldSinceMs) is not { } claim
+                || FindClaim(record, terms, owners, nowMs, turn) is not { } claim
                 || IsPlaceInUse(record, claim))
             {
                 var waitMs = record.Runs.HasForeign(self) || record.Ordering.WaitsForEarlierTimes ? AgainMs : IdleMs;
@@ -170,9 +170,9 @@ internal sealed class ClaimBatcher(
         }
     }
 
-    private ClaimRun? FindClaim(
-        TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs, long heldSinceMs)
+    private ClaimRun? FindClaim(TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs, DueTask turn)
     {
+        var heldSinceMs = turn.HeldSinceMs;
         var calendar = record.Plan is null ? null : _schedules.FindPlanner(record, terms, tasks.Calendars)
             ?? throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
         var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
@@ -191,13 +191,16 @@ internal sealed class ClaimBatcher(
             && _planner.Plan(record, terms, schedule, earlierMs, owners, Outage.EndMs, tasks.Version)
                 is { Reason: SkipReason.Unspecified } inTime)
             claim = inTime;
+        if (claim is { Reason: SkipReason.Deadline } && record is { Runs.IsEmpty: true, RetriesForTime: true }
+            && (turn.IsTooLate || EndpointWaits.HasWaited(tasks.TargetWaits, record, record.NextRunMs, nowMs)))
+            claim = _planner.PlanTooLate(record, nowMs);
         claim?.Plan ??= calendar?.After(record.Plan!, claim, nowMs);
         return DebtPlanner.Complete(claim, record, terms, schedule, nowMs);
     }
 
     /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>
     private bool IsPlaceInUse(TaskRecord record, ClaimRun claim) =>
-        claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp
+        claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp or ClaimAction.EndRetries
         && record.Queue is { Limits.MaxConcurrent: > 0 }
         && record.Runs.Find(claim.RunSequence) is { State: RunState.Claimed, IsUnsent: false } run
         && MayStillCall(

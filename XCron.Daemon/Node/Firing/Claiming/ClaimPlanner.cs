@@ -33,10 +33,17 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         var claim = record.Runs.IsEmpty
             ? PlanIdle(record, terms, schedule, nowMs)
             : PlanBusy(record, record.Runs, terms, schedule, nowMs, owners, outageEndMs, version);
+        if (claim is { Action: ClaimAction.Sweep } && version.Has(Rule.KeptFailures)
+            && record is { KeptUntilMs: 0, IsUnrepairedOneTime: true }
+            && options.KeptUntilMs(record.OpenFailure!.EndMs) is var untilMs && untilMs > nowMs)
+            (claim.Action, claim.ExpireAtMs) = (ClaimAction.KeepFailed, untilMs);
         if (!version.Has(Rule.RowsOfMissedTimes))
             claim?.MissedUntilMs = 0;
         return claim;
     }
+
+    /// <summary>For a run that has waited for its endpoint until its deadline. It fails, and is not skipped.</summary>
+    public ClaimRun PlanTooLate(TaskRecord record, long nowMs) => Ending(record, ClaimAction.EndRetries, 0, nowMs);
 
     private ClaimRun? PlanBusy(
         TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
@@ -45,6 +52,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (runs.FindFirstToExpire(outageEndMs, alsoHeld: version.Has(Rule.HeldJobsExpire)) is { } job
             && job.Job!.ExpiryMs(outageEndMs) <= nowMs)
             return Ending(record, ClaimAction.Expire, job.Sequence, nowMs);
+        if (RetryWindow.EndMs(record, self) <= nowMs && RetryWindow.FindWaiting(record, self) is { } over
+            && (over.HasAttemptToCome || over.IsLost(owners ?? Ownership.Nobody, nowMs)))
+            return Ending(record, ClaimAction.EndRetries, over.Sequence, nowMs);
+
         if (FindLost(runs, owners, nowMs) is { } lost)
         {
             if (!lost.IsHeld && ClaimRules.MaySendAgain(record, lost))

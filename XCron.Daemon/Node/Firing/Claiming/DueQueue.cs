@@ -83,4 +83,5 @@ internal sealed class DueQueue
 /// <summary>A task whose turn it is.</summary>
 /// <param name="Id">The task's.</param>
 /// <param name="HeldSinceMs">When it would have been claimed if its target had been free. 0 for now.</param>
-internal readonly record struct DueTask(long Id, long HeldSinceMs = 0);
+/// <param name="IsTooLate">Whether it comes from a line of the kind <see cref="LineKind.TooLate"/>.</param>
+internal readonly record struct DueTask(long Id, long HeldSinceMs = 0, bool IsTooLate = false);

@@ -11,7 +11,8 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
 /// Removes finished tasks early if memory is low, the oldest first. All nodes have the same tasks and choose the same
-/// ones. Each node removes those in its own shards. Failed work stays, so that a person can retry it.
+/// ones. Each node removes those in its own shards. Failed work stays, so that a person can retry it,
+/// until it has outlasted completed_retention. Then it goes after all other tasks.
 /// </summary>
 internal sealed class EarlySweep(
     ITaskReader tasks, IReplica replica, OwnerSession self, FiringOptions options, TimeProvider time)
@@ -28,11 +29,13 @@ internal sealed class EarlySweep(
     public async Task RunAsync(long bytes, CancellationToken cancellationToken)
     {
         var owners = tasks.Ownership;
-        foreach (var some in Oldest(bytes).Where(task => owners.Of(task.Shard) == self).Chunk(MaxClaims))
+        var own = Oldest(bytes).Where(task => owners.Of(task.Shard) == self).GroupBy(static task => task.IsFailure);
+        foreach (var some in own.SelectMany(static kind => kind.Chunk(MaxClaims)))
         {
             // The claim is only granted if the tasks have expired at the time in the command. So use the time at which
-            // all of them have expired.
-            var command = TaskCommands.EncodeClaims(self, some[^1].ExpireAtMs, some.Select(static task => new ClaimRun
+            // all of them have expired. Failures have expired already, and status says when they were removed.
+            var atMs = some[0].IsFailure ? time.GetUtcNow().ToUnixTimeMilliseconds() : some[^1].ExpireAtMs;
+            var command = TaskCommands.EncodeClaims(self, atMs, some.Select(static task => new ClaimRun
             {
                 TaskId = task.Id.Value,
                 Revision = task.Revision,
@@ -49,7 +52,7 @@ internal sealed class EarlySweep(
     /// </summary>
     private Finished[] Oldest(long bytes)
     {
-        var newestFirst = new PriorityQueue<Finished, long>();
+        var newestFirst = new PriorityQueue<Finished, (bool, long)>();
         var namesExpireMs = options.ExpireAtMs(time.GetUtcNow().ToUnixTimeMilliseconds() - NameKeptMs);
         using var scan = new TaskScan(tasks);
         while (scan.MoveNext())
@@ -57,15 +60,17 @@ internal sealed class EarlySweep(
             var frame = new TaskFrame(scan.Frame);
             if (frame.ExpireAtMs == 0 || frame.IsRunning || frame.HasFollowers || tasks.Debts.HasDebts(frame.Id)
                 || !frame.Definition.Set.IsEmpty
-                || (frame.ExpireAtMs > namesExpireMs && !frame.Definition.Utf8Name.IsEmpty))
+                || (frame.ExpireAtMs > namesExpireMs && !frame.Definition.Utf8Name.IsEmpty && !frame.IsKeptFailure))
                 continue;
-            if ((bytes <= 0 && newestFirst.Peek().ExpireAtMs <= frame.ExpireAtMs) || NeedsRepair(frame))
+            var rank = (!frame.IsKeptFailure, -frame.ExpireAtMs);
+            if ((bytes <= 0 && newestFirst.TryPeek(out _, out var last) && rank.CompareTo(last) <= 0)
+                || (!frame.IsKeptFailure && NeedsRepair(frame)))
                 continue;
 
             var task = new Finished(
                 frame.ExpireAtMs, frame.Id, frame.Revision, scan.Frame.Length + TaskGrowth.Timer,
-                TaskOwners.ShardOf(frame.Id, tasks.Queues.Of(frame.Definition)));
-            newestFirst.Enqueue(task, -task.ExpireAtMs);
+                TaskOwners.ShardOf(frame.Id, tasks.Queues.Of(frame.Definition)), frame.IsKeptFailure);
+            newestFirst.Enqueue(task, rank);
             bytes -= task.Bytes;
             while (bytes + newestFirst.Peek().Bytes <= 0)
                 bytes += newestFirst.Dequeue().Bytes;
@@ -80,5 +85,6 @@ internal sealed class EarlySweep(
     private bool NeedsRepair(TaskFrame frame) =>
         frame.MayHaveFailed && new TaskAccount(frame.ToRecord(queue: null), tasks.Failures).NextRepair is not null;
 
-    private readonly record struct Finished(long ExpireAtMs, TaskId Id, long Revision, long Bytes, ShardId Shard);
+    private readonly record struct Finished(
+        long ExpireAtMs, TaskId Id, long Revision, long Bytes, ShardId Shard, bool IsFailure);
 }

@@ -1,22 +1,30 @@
 using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Node.Firing.Sending;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The tasks that wait for the same target or queue: a binary heap by time and id. Only <see cref="Lines"/> adds and
+/// The tasks that wait for the same endpoint or queue: a binary heap by time and id. Only <see cref="Lines"/> adds and
 /// removes tasks.
 /// </summary>
 /// <remarks>
 /// A task is an entry of <see cref="WheelEntries"/>, and so takes the memory that its timer had, and four bytes here.
 /// Its Key is the complement of its id, Previous is the number of its line, and Next is its index in the heap.
 /// </remarks>
-internal sealed class Line(int number, LineKey key)
+internal sealed class Line(int number, LineKey key, Lane? lane)
 {
+    /// <summary>Tasks that have just come are at the end of the heap, so only so many are searched for the newest.
+    /// </summary>
+    private const int MaxSearched = 65_536;
+
     private int[] _heap = new int[2];
 
     public int Number => number;
 
     public LineKey Key => key;
+
+    /// <summary>Null unless the line is of an endpoint.</summary>
+    public Lane? Lane => lane;
 
     public int Count { get; private set; }
 
@@ -33,6 +41,19 @@ internal sealed class Line(int number, LineKey key)
 
     /// <summary>The entry of the first task. The line must not be empty.</summary>
     public int First => _heap[0];
+
+    /// <summary>The entry of the last task that is due. The line must have one.</summary>
+    public int FindNewest(WheelEntries entries, long nowMs)
+    {
+        var newest = First;
+        for (var index = Math.Max(1, Count - MaxSearched); index < Count; index++)
+        {
+            if (entries[_heap[index]].DueMs <= nowMs && IsBefore(entries[newest], entries[_heap[index]]))
+                newest = _heap[index];
+        }
+
+        return newest;
+    }
 
     public void Add(WheelEntries entries, int handle)
     {
@@ -75,6 +96,32 @@ internal sealed class Line(int number, LineKey key)
 
 /// <summary>What the tasks of a line wait for.</summary>
 /// <param name="Queue">The queue whose limits apply, or null.</param>
-/// <param name="Target">Default in the line of a queue with limits, which keeps its order across targets.</param>
+/// <param name="Endpoint">Default in the line of a queue with limits, which keeps its order across endpoints.</param>
 /// <param name="NeedsPlace">False for claims that must not wait until other attempts have ended.</param>
-internal readonly record struct LineKey(QueueTurns? Queue, TargetId Target, bool NeedsPlace);
+/// <param name="Kind">Which runs these are.</param>
+internal readonly record struct LineKey(QueueTurns? Queue, EndpointId Endpoint, bool NeedsPlace, LineKind Kind);
+
+internal enum LineKind
+{
+    Plain,
+
+    /// <summary>Retries of one-time tasks that wait for no pace.</summary>
+    Retry,
+
+    /// <summary>With retry.for: runs that have waited in a paced line until their time was over.</summary>
+    TooLate,
+
+    /// <summary>With retry.for: runs that were never tried.</summary>
+    PacedFirst,
+
+    /// <summary>With retry.for: retries. They go after the first attempts.</summary>
+    PacedRetry,
+
+    /// <summary>Retries that have used half of their time. They go first, or a backlog could let them fail.</summary>
+    PacedUrgent,
+}
+
+internal static class LineKinds
+{
+    public static bool IsPaced(this LineKind kind) => kind >= LineKind.PacedFirst;
+}

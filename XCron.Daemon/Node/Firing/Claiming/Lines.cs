@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Node.Firing.Sending;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 
@@ -8,7 +9,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// The tasks that are due or will soon be, each in its line. Times are those of the wheel. Only for the thread of the
 /// timing loop.
 /// </summary>
-internal sealed class Lines(WheelEntries entries)
+internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
 {
     private const int ManyLines = 1024;
 
@@ -49,35 +50,60 @@ internal sealed class Lines(WheelEntries entries)
             Shrink();
     }
 
-    /// <summary>Adds a task that is in no line. False if that would need more than this many lines.</summary>
-    public bool TryAdd(long id, in LineKey key, long dueMs, long maxLines)
+    public Line? Find(in LineKey key) => _lines.GetValueOrDefault(key);
+
+    public bool HasDue(in LineKey key) => Find(key) is { Due: > 0 };
+
+    /// <summary>Opens a line, which must get a task at once. Null if there are this many lines already.</summary>
+    /// <param name="key">No line has it.</param>
+    /// <param name="lane">The line takes over one use of its endpoint.</param>
+    /// <param name="maxLines">The limit.</param>
+    public Line? TryOpen(in LineKey key, Lane? lane, long maxLines)
     {
-        if (!_lines.TryGetValue(key, out var line))
+        if (_lines.Count >= maxLines)
+            return null;
+        if (!_freeNumbers.TryPop(out var number))
         {
-            if (_lines.Count >= maxLines)
-                return false;
-            line = Open(key);
+            number = _byNumber.Count;
+            _byNumber.Add(null);
         }
 
+        Debug.Assert(_byNumber[number] is null && _lines.Count + _freeNumbers.Count == _byNumber.Count - 1);
+        key.Queue?.Lines += 1;
+        return _lines[key] = _byNumber[number] = new Line(number, key, lane);
+    }
+
+    /// <summary>Adds a task that is in no line.</summary>
+    public void Add(Line line, long id, long dueMs)
+    {
         line.Add(entries, entries.Take(~id, dueMs));
         Count++;
         if (dueMs <= _nowMs)
         {
             AddDue(line, 1);
-            return true;
+            return;
         }
 
         CollectionsMarshal.GetValueRefOrAddDefault(_coming, (line, dueMs), out var isKnown)++;
         if (!isKnown)
             _comingOrder.Enqueue(line, dueMs);
-        return true;
     }
 
-    /// <summary>Removes a task if it is in a line.</summary>
-    public void Remove(long id)
+    /// <summary>Removes a task, and returns its line. Null if it is in none.</summary>
+    public Line? Remove(long id)
     {
-        if (Count > 0 && entries.Find(~id) is not WheelEntries.None and var handle)
-            Remove(LineOf(handle), handle);
+        if (Count == 0 || entries.Find(~id) is not (not WheelEntries.None and var handle))
+            return null;
+        var line = LineOf(handle);
+        Remove(line, handle);
+        return line;
+    }
+
+    /// <summary>The lines are dropped, and use their endpoints no more.</summary>
+    public void ReleaseEndpoints()
+    {
+        foreach (var line in _lines.Values)
+            Release(line);
     }
 
     /// <summary>Removes the matching tasks that are not in the line of a queue. This checks every entry.</summary>
@@ -89,13 +115,17 @@ internal sealed class Lines(WheelEntries entries)
             Remove(~key);
     }
 
-    /// <summary>Takes the first due task out of its line. <see cref="EndTurn"/> must follow.</summary>
-    public (long Id, long DueMs) BeginTurn(Line line)
+    /// <summary>The line must not be empty.</summary>
+    public (long Id, long DueMs) FirstOf(Line line) => (~entries[line.First].Key, entries[line.First].DueMs);
+
+    /// <summary>Takes the first due task out of its line, or the last. <see cref="EndTurn"/> must follow.</summary>
+    public (long Id, long DueMs) BeginTurn(Line line, bool takesNewest)
     {
-        var first = entries[line.First];
+        var handle = takesNewest ? line.FindNewest(entries, _nowMs) : line.First;
+        var taken = entries[handle];
         line.Turns++;
-        Remove(line, line.First);
-        return (~first.Key, first.DueMs);
+        Remove(line, handle);
+        return (~taken.Key, taken.DueMs);
     }
 
     public void EndTurn(Line line)
@@ -104,33 +134,7 @@ internal sealed class Lines(WheelEntries entries)
         CloseIfIdle(line);
     }
 
-    /// <summary>Since when the oldest task has been due that waits for no queue. The maximum for none.</summary>
-    public long OldestDueMs()
-    {
-        var oldestMs = long.MaxValue;
-        foreach (var line in Ring)
-        {
-            if (line is { Due: > 0, Key.Queue: null })
-                oldestMs = Math.Min(oldestMs, entries[line.First].DueMs);
-        }
-
-        return oldestMs;
-    }
-
     private Line LineOf(int handle) => _byNumber[entries[handle].Previous]!;
-
-    private Line Open(in LineKey key)
-    {
-        if (!_freeNumbers.TryPop(out var number))
-        {
-            number = _byNumber.Count;
-            _byNumber.Add(null);
-        }
-
-        Debug.Assert(_byNumber[number] is null && _lines.Count + _freeNumbers.Count == _byNumber.Count - 1);
-        key.Queue?.Lines += 1;
-        return _lines[key] = _byNumber[number] = new Line(number, key);
-    }
 
     private void Remove(Line line, int handle)
     {
@@ -152,6 +156,13 @@ internal sealed class Lines(WheelEntries entries)
         _byNumber[line.Number] = null;
         _freeNumbers.Push(line.Number);
         line.Key.Queue?.Lines -= 1;
+        Release(line);
+    }
+
+    private void Release(Line line)
+    {
+        if (line.Lane is { } lane)
+            endpoints.Release(lane.Endpoint);
     }
 
     private void AddDue(Line line, int count)
@@ -159,7 +170,7 @@ internal sealed class Lines(WheelEntries entries)
         line.Due += count;
         line.Key.Queue?.Due += count;
         DueCount += count;
-        QueuedCount += line.Key.Target == default ? count : 0;
+        QueuedCount += line.Key.Endpoint == default ? count : 0;
         if (line.Due == 0)
             line.Window?.HeldSinceMs = 0;
         if (line is not { Due: > 0, IsInRing: false })

@@ -2,8 +2,10 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -20,13 +22,12 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// <item><term>Idle</term> It has nothing to do, or another owner. It is nowhere here.</item>
 /// <item><term>Waiting</term> Another time holds it back. It is among the <see cref="Waiters"/> of that task.</item>
 /// <item><term>Armed</term> It is on the wheel, until shortly before its time.</item>
-/// <item><term>In line</term> It is due or will soon be, and waits for its turn. With a long job, it also has a timer
-/// for the expiry of that job.</item>
+/// <item><term>In line</term> It is due or will soon be, and waits for its turn. It also has a timer if a long job can
+/// expire, or if retry.for or its deadline limits the wait.</item>
 /// <item><term>Claiming</term> It has had its turn. Only <see cref="Release"/> ends this.</item>
 /// <item><term>Deferred</term> It is due, but its claim has changed nothing. It is on the wheel for another try.</item>
 /// </list>
-/// From every state but Claiming, a change or a timer leads to <see cref="Arm(TaskRecord, long)"/>, which looks only at
-/// the record.
+/// From every state but Claiming, a change or a timer leads to <see cref="Arm"/>, which looks only at the record.
 /// </remarks>
 internal sealed class TaskAgenda
 {
@@ -43,6 +44,7 @@ internal sealed class TaskAgenda
     private readonly ITaskReader _tasks;
     private readonly OwnerSession _self;
     private readonly TurnOrder _order;
+    private readonly LineChoice _choice;
     private readonly ReportOutage _outage;
     private readonly WheelClock _clock;
     private readonly bool[] _owned = new bool[ShardId.Count];
@@ -63,7 +65,7 @@ internal sealed class TaskAgenda
     {
         (_tasks, _self, _order, _outage) = (tasks, self, order, outage);
         (_clock, _wheelMs) = (new WheelClock(nowMs), nowMs);
-        _noteWait = _waiters.Add;
+        (_choice, _noteWait) = (new LineChoice(order.Endpoints), _waiters.Add);
         Clear();
     }
 
@@ -84,7 +86,8 @@ internal sealed class TaskAgenda
     /// <param name="maxDue">For how many runs in claims there is memory.</param>
     public long Begin(long nowMs, long maxDue)
     {
-        (_nowMs, _maxDue) = (nowMs, maxDue);
+        const int LinesWithoutMemory = 1024;
+        (_nowMs, _maxDue, _choice.MaxLines) = (nowMs, maxDue, Math.Max(LinesWithoutMemory, maxDue / 4));
         _wheelMs = _clock.Advance(nowMs, out var setBackMs);
         _lines.Advance(_wheelMs);
         return setBackMs;
@@ -112,7 +115,8 @@ internal sealed class TaskAgenda
     public void Clear()
     {
         var entries = new WheelEntries();
-        (_wheel, _lines) = (new TimingWheel(_wheelMs, entries), new Lines(entries));
+        _lines?.ReleaseEndpoints();
+        (_wheel, _lines) = (new TimingWheel(_wheelMs, entries), new Lines(entries, _order.Endpoints));
         _lines.Advance(_wheelMs);
         _order.ForgetLines();
         _refused.Clear();
@@ -144,8 +148,13 @@ internal sealed class TaskAgenda
         // With if_past, a task is not overdue for the time before its create. In a queue it keeps its place.
         if (wakeMs != 0 && queue is null)
             wakeMs = Math.Max(wakeMs, Math.Min(task.CreateTimeMs, _nowMs));
-        if (Leave(task.Id.Value, latest: null) && Owns(task.Id, queue) && !TryPutOff(task.Id.Value, wakeMs))
-            Enter(task.Id.Value, task.Definition, queue, needsPlace: true, wakeMs);
+        if (!Leave(task.Id.Value, latest: null) || !Owns(task.Id, queue) || TryPutOff(task.Id.Value, wakeMs))
+            return;
+        var kind = task.Definition.RetryForMs == 0 ? LineKind.Plain : LineKind.PacedFirst;
+        if (kind == LineKind.PacedFirst && task.Definition.DeadlineMs != 0)
+            Arm(task.ToRecord(queue), _nowMs);
+        else
+            Enter(task.Id.Value, LineOf(task.Definition, queue, needsPlace: true, kind), wakeMs);
     }
 
     /// <summary>A task returns from claiming, whatever the result was.</summary>
@@ -155,6 +164,7 @@ internal sealed class TaskAgenda
         if (!_claiming.Remove(id, out var claiming))
             return;
         claiming.Line.Key.Queue?.EndTurn(id);
+        CountTurn(claiming.Line, id, isClaiming: false);
         claiming.Line.Window?.Returned(claiming.TurnMs, _wheelMs);
         if (claiming.Lines == _lines)
             _lines.EndTurn(claiming.Line);
@@ -173,7 +183,7 @@ internal sealed class TaskAgenda
         var againMs = expiryMs > _nowMs ? Math.Min(release.NotBeforeMs, expiryMs) : release.NotBeforeMs;
         _wheel.Set(id, _clock.OfWall(Math.Max(againMs, _nowMs + 1)));
         if (!release.IsWaiting)
-            _refused[id] = claiming.SinceMs;
+            _refused[id] = IsRetrying(claiming.Line, claiming.SinceMs) ? _nowMs : claiming.SinceMs;
     }
 
     /// <summary>Looks at some of the tasks whose timers have expired.</summary>
@@ -183,9 +193,9 @@ internal sealed class TaskAgenda
         foreach (var id in CollectionsMarshal.AsSpan(_expired))
         {
             var sinceMs = _refused.Remove(id, out var refusedMs) ? refusedMs : _nowMs;
-            _lines.Remove(id);
+            var hasWaited = _lines.Remove(id)?.Key.Kind.IsPaced() == true;
             if (_tasks.Find(new TaskId(id)) is { } record && Owns(record.Id, record.Queue))
-                Arm(record, sinceMs);
+                Arm(record, sinceMs, hasWaited);
         }
 
         _expired.Clear();
@@ -193,30 +203,66 @@ internal sealed class TaskAgenda
 
     /// <summary>Adds the tasks whose turn it is to the list.</summary>
     public void GiveTurns(int unclaimed, List<DueTask> handedOut) =>
-        _order.Give(_lines, unclaimed, _maxDue - _claiming.Count, line =>
-        {
-            var heldMs = line.Window?.HeldSinceMs ?? 0;
-            var (id, dueMs) = _lines.BeginTurn(line);
-            dueMs += _nowMs - _wheelMs;
-            line.Key.Queue?.BeginTurn(id);
-            _wheel.Cancel(id);
+        _order.Give(_lines, unclaimed, _maxDue - _claiming.Count, line => handedOut.Add(BeginTurn(line)), TryMoveAside);
 
-            // While its queue held a task back, the task was not overdue.
-            _claiming.Add(id, new Claiming(_lines, line, _wheelMs, line.Key.Queue is null ? dueMs : _nowMs));
-            handedOut.Add(new DueTask(id, heldMs == 0 ? 0 : Math.Max(heldMs, dueMs)));
-        });
+    /// <summary>The waits for busy targets and for endpoints in trouble that are to be stored now.</summary>
+    public List<TargetWait> FindNotes(BusyTargets targets, bool isDraining)
+    {
+        var notes = targets.FindNotes(_lines, isDraining, _nowMs) ?? [];
+        EndpointWaits.AddNotes(_tasks.TargetWaits, DueLines(), _nowMs, notes);
+        return notes;
+    }
 
-    /// <inheritdoc cref="BusyTargets.FindNotes"/>
-    public List<TargetWait>? FindNotes(BusyTargets targets, bool isDraining) =>
-        targets.FindNotes(_lines, isDraining, _nowMs);
-
-    /// <summary>How long the oldest task has been due that is not claimed yet. This checks each line.</summary>
+    /// <summary>
+    /// How long the oldest task has been due that is not claimed yet, and counts for runs_late. This checks each line.
+    /// </summary>
     public long OldestOverdueMs()
     {
-        var oldestMs = Math.Max(0, _wheelMs - _lines.OldestDueMs());
-        foreach (var sinceMs in _claiming.Values.Select(static one => one.SinceMs).Concat(_refused.Values))
-            oldestMs = Math.Max(oldestMs, _nowMs - sinceMs);
-        return oldestMs;
+        var oldestMs = _refused.Values.Append(_nowMs).Min();
+        var claiming = _claiming.Values.Select(static one => (one.Line, one.SinceMs));
+        foreach (var (line, sinceMs) in DueLines().Where(static one => one.Line.Key.Queue is null).Concat(claiming))
+            oldestMs = sinceMs < oldestMs && !IsRetrying(line, sinceMs) ? sinceMs : oldestMs;
+        return _nowMs - oldestMs;
+    }
+
+    /// <summary>The lines that have due tasks, each with the due time of its first, by the wall clock.</summary>
+    private IEnumerable<(Line Line, long DueMs)> DueLines() =>
+        from line in _lines.Ring where line.Due > 0 select (line, _lines.FirstOf(line).DueMs + _nowMs - _wheelMs);
+
+    private bool IsRetrying(Line line, long sinceMs) => EndpointWaits.Covers(_tasks.TargetWaits, line, sinceMs, _nowMs);
+
+    /// <summary>Runs that fail for a reason of their own must not hide later ones, so a trial is the newest.</summary>
+    private DueTask BeginTurn(Line line)
+    {
+        var heldMs = line.Window?.HeldSinceMs ?? 0;
+        var isTrial = line is { Key.Kind: LineKind.PacedFirst, Lane.Endpoint.State: PaceState.Down };
+        var (id, dueMs) = _lines.BeginTurn(line, takesNewest: isTrial);
+        dueMs += _nowMs - _wheelMs;
+        line.Key.Queue?.BeginTurn(id);
+        CountTurn(line, id, isClaiming: true);
+        _wheel.Cancel(id);
+
+        // While its queue held a task back, the task was not overdue.
+        _claiming.Add(id, new Claiming(_lines, line, _wheelMs, line.Key.Queue is null ? dueMs : _nowMs));
+        return new DueTask(id, heldMs == 0 ? 0 : Math.Max(heldMs, dueMs), line.Key.Kind == LineKind.TooLate);
+    }
+
+    private void CountTurn(Line line, long id, bool isClaiming)
+    {
+        line.Lane?.Turns += isClaiming ? 1 : -1;
+        if (line.Lane is { Endpoint.IsShared: true })
+            _order.Endpoints.NoteSharedTurn(id, isClaiming);
+    }
+
+    private bool TryMoveAside(Line ofQueue)
+    {
+        var (id, dueMs) = _lines.FirstOf(ofQueue);
+        if (_tasks.Find(new TaskId(id)) is not { } task || _choice.AsideOfQueue(
+            _lines, task.Definition, ofQueue.Key.Queue!, LineChoice.KindOf(task, _self, _nowMs).Kind) is not { } aside)
+            return false;
+        _lines.Remove(id);
+        _lines.Add(aside, id, dueMs);
+        return true;
     }
 
     /// <summary>Makes a task idle. False if it is being claimed: its record is then kept for its release.</summary>
@@ -237,28 +283,38 @@ internal sealed class TaskAgenda
 
     /// <param name="task">An idle task of this session.</param>
     /// <param name="sinceMs">Since when it is due, if it has something to do at once.</param>
-    private void Arm(TaskRecord task, long sinceMs)
+    /// <param name="hasWaited">Whether it comes from a line in which it has waited for its endpoint.</param>
+    private void Arm(TaskRecord task, long sinceMs, bool hasWaited = false)
     {
         var (id, wakeMs) = (task.Id.Value, WakeAtMs(task, out var expiryMs));
         if (TryPutOff(id, wakeMs))
             return;
 
         // A task waits for nothing to be finished, removed or planned again, to skip a dismissed time, or if
-        // a long job expires.
+        // a long job or its retries expire.
         var dueMs = wakeMs == AtOnce ? sinceMs : wakeMs;
         if (task is { Runs.IsEmpty: true } and ({ IsFinished: true } or { IsFollower: true }) || IsOutdated(task)
             || expiryMs <= Math.Max(wakeMs, _nowMs)
             || (task.Ordering.DismissalStopsSending && task.Skips(task.NextDueMs)
                 && task.NextRunMs <= Math.Max(wakeMs, _nowMs)))
         {
-            Enter(id, task.Definition, queue: null, needsPlace: false, dueMs);
+            var endKind = hasWaited ? LineKind.TooLate : LineKind.Plain;
+            dueMs = task.RetriesForTime && expiryMs <= _nowMs ? sinceMs : dueMs;
+            Enter(id, LineOf(task.Definition, queue: null, needsPlace: false, endKind), dueMs);
             return;
         }
 
+        var needsPlace = NeedsPlace(task);
+        var (kind, kindUntilMs) = needsPlace ? LineChoice.KindOf(task, _self, _nowMs) : (LineKind.Plain, long.MaxValue);
         if (task.Queue is not null && wakeMs <= _nowMs)
             dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
-        if (Enter(id, task.Definition, task.Queue, NeedsPlace(task), dueMs) && expiryMs != long.MaxValue)
-            _wheel.Set(id, _clock.OfWall(expiryMs));
+
+        // A run that was given back because its endpoint is down keeps its place too.
+        if (kind == LineKind.PacedFirst && task.Run is { State: RunState.GivenBack } returned)
+            dueMs = Math.Min(_nowMs, returned.ScheduledMs + returned.DelayMs);
+        var timerMs = Math.Min(expiryMs, kindUntilMs);
+        if (Enter(id, LineOf(task.Definition, task.Queue, needsPlace, kind), dueMs) && timerMs != long.MaxValue)
+            _wheel.Set(id, _clock.OfWall(timerMs));
     }
 
     /// <summary>Leaves a task idle or arms it, unless its time is near.</summary>
@@ -270,16 +326,22 @@ internal sealed class TaskAgenda
         return wakeMs == 0 || sortMs > _nowMs;
     }
 
-    /// <summary>Puts a task in its line. If there is no memory for a new line, the task stays armed.</summary>
-    private bool Enter(long id, EncodedDefinition definition, TaskQueue? queue, bool needsPlace, long dueMs)
+    private Line? LineOf(EncodedDefinition definition, TaskQueue? queue, bool needsPlace, LineKind kind)
     {
-        const int LinesWithoutMemory = 1024;
-        var target = queue is { Limits.AreNone: false } ? default : _order.TargetOf(definition);
-        var key = new LineKey(queue is null ? null : _order.Of(queue), target, needsPlace);
-        if (_lines.TryAdd(id, key, _clock.OfWall(dueMs), Math.Max(LinesWithoutMemory, _maxDue / 2)))
-            return true;
-        _wheel.Set(id, _clock.OfWall(dueMs > _nowMs ? dueMs : _nowMs + TimingLoop.MaxSleepMs));
-        return false;
+        var turns = queue is null ? null : _order.Of(queue);
+        return queue is { Limits.AreNone: false } ? _choice.OfQueue(_lines, turns!, needsPlace)
+            : needsPlace ? _choice.OfEndpoint(_lines, definition, turns, kind)
+            : _choice.WithoutPlace(_lines, definition, turns, kind);
+    }
+
+    /// <summary>Puts a task in its line. If there is no memory for a new line, the task stays armed.</summary>
+    private bool Enter(long id, Line? line, long dueMs)
+    {
+        if (line is not null)
+            _lines.Add(line, id, _clock.OfWall(dueMs));
+        else
+            _wheel.Set(id, _clock.OfWall(dueMs > _nowMs ? dueMs : _nowMs + TimingLoop.MaxSleepMs));
+        return line is not null;
     }
 
     /// <summary>In a queue, a run that was held up keeps the place of its own time.</summary>
@@ -318,7 +380,7 @@ internal sealed class TaskAgenda
         var wakeMs = IsOutdated(task) ? AtOnce
             : task.IsWatched ? _tasks.Order.WakeAtMs(task, _self, _noteWait)
             : task.WakeAtMs(_self);
-        expiryMs = _outage.ExpiryOf(task);
+        expiryMs = Math.Min(_outage.ExpiryOf(task), RetryWindow.EndMs(task, _self));
         return expiryMs == long.MaxValue || (wakeMs != 0 && wakeMs < expiryMs) ? wakeMs : expiryMs;
     }
 

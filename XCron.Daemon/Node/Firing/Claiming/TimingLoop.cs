@@ -267,7 +267,7 @@ internal sealed class TimingLoop(
         if (tasks.Queues.Count > 0 && _order.Changes() is { Count: > 0 } changes)
             due.Tell(changes);
         var isDraining = attempts.OpenCount > 0 && tasks.Ownership.IsLeaving(self);
-        if (Agenda.FindNotes(_busy, isDraining) is { } notes)
+        if (Agenda.FindNotes(_busy, isDraining) is [_, ..] notes)
             due.Tell(notes);
     }
 

@@ -1,6 +1,6 @@
+using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -8,8 +8,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Lets the lines take turns. Each hands out what its queue allows, and only a little more than its target can take.
-/// Only for the thread of the timing loop.
+/// Lets the lines take turns. Each hands out what its queue allows, and only a little more than its endpoint can
+/// take. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
 /// No line starves, because a line goes to the back after its turn. Long lines fill only half of the next command,
@@ -24,6 +24,9 @@ internal sealed class TurnOrder(
     /// <summary>A line may always have this many tasks in claims, whatever the long lines have taken.</summary>
     private const int Few = 16;
 
+    /// <summary>How many tasks leave the line of a queue for that of their endpoint in one turn.</summary>
+    private const int MovedInOneTurn = 1024;
+
     private readonly Dictionary<string, QueueTurns> _queues = new(StringComparer.Ordinal);
     private readonly List<Line> _gotFew = [];
     private readonly List<Line> _gotMany = [];
@@ -37,9 +40,9 @@ internal sealed class TurnOrder(
     /// <summary>Whether a change of a task can end a wait, because a finished attempt frees its place.</summary>
     public bool WaitsForPlaces { get; private set; }
 
-    public void Gained(ShardId shard) => _since[shard.Value] = time.GetTimestamp();
+    public Endpoints Endpoints => attempts.Endpoints;
 
-    public TargetId TargetOf(EncodedDefinition definition) => TargetId.Of(definition, attempts.Accounts);
+    public void Gained(ShardId shard) => _since[shard.Value] = time.GetTimestamp();
 
     public QueueTurns Of(TaskQueue queue)
     {
@@ -51,8 +54,9 @@ internal sealed class TurnOrder(
     /// <param name="lines">All lines.</param>
     /// <param name="unclaimed">How many tasks already wait for the next command.</param>
     /// <param name="room">For how many more due runs there is memory.</param>
-    /// <param name="handOut">Takes the first task of a line.</param>
-    public void Give(Lines lines, int unclaimed, long room, Action<Line> handOut)
+    /// <param name="handOut">Takes the next task of a line.</param>
+    /// <param name="tryMoveAside">Moves the first task of a queue if it has to wait for its endpoint.</param>
+    public void Give(Lines lines, int unclaimed, long room, Action<Line> handOut, Func<Line, bool> tryMoveAside)
     {
         (WaitMs, WaitsForPlaces) = (int.MaxValue, false);
         var (ring, left) = (lines.Ring, lines.Ring.Count);
@@ -61,9 +65,10 @@ internal sealed class TurnOrder(
             var line = ring.Dequeue();
             var share = Math.Max(Few - line.Turns, (options.MaxClaimsPerCommand / 2) - unclaimed);
             var isAlone = line.Count == lines.Count;
-            var count = line.Due == 0 ? 0 : CountOf(line, (int)Math.Clamp(share, 0, most), room, isAlone);
-            for (var taken = 0; taken < count; taken++)
-                handOut(line);
+            var allowed = line.Due == 0 || YieldsTurn(lines, line)
+                ? 0
+                : CountOf(line, (int)Math.Clamp(share, 0, most), room, isAlone);
+            var count = HandOut(line, allowed, handOut, tryMoveAside);
             (unclaimed, room) = (unclaimed + count, room - count);
             if (line.Due == 0)
                 line.IsInRing = false;
@@ -111,6 +116,40 @@ internal sealed class TurnOrder(
             (turns.Due, turns.Lines) = (0, 0);
     }
 
+    private int HandOut(Line line, int allowed, Action<Line> handOut, Func<Line, bool> tryMoveAside)
+    {
+        var mayMove = line.Key is { Queue: { } queue, NeedsPlace: true } && line.Lane is null
+            && (queue.Lines > 1 || !Endpoints.AreAllHealthy);
+        var (count, moved) = (0, 0);
+        while (line.Due > 0 && moved < MovedInOneTurn)
+        {
+            if (mayMove && tryMoveAside(line))
+            {
+                moved++;
+                Wait(0);
+                continue;
+            }
+
+            if (count == allowed)
+                break;
+            handOut(line);
+            count++;
+        }
+
+        return count;
+    }
+
+    /// <summary>Whether another line of its endpoint goes first. A trial takes a run that was never tried.</summary>
+    private static bool YieldsTurn(Lines lines, Line line)
+    {
+        if (line.Lane is not { IsPaced: true, Endpoint.State: var state })
+            return false;
+        var (first, urgent) = (LineKind.PacedFirst, LineKind.PacedUrgent);
+        var (ahead, next) = state == PaceState.Down ? (first, urgent) : (urgent, first);
+        return line.Key.Kind != ahead && (lines.HasDue(line.Key with { Kind = ahead })
+            || (line.Key.Kind != next && lines.HasDue(line.Key with { Kind = next })));
+    }
+
     private int CountOf(Line line, int share, long room, bool isAlone)
     {
         var count = Math.Min(line.Due, share);
@@ -118,7 +157,15 @@ internal sealed class TurnOrder(
             Wait(LookAgainMs);
         if (line.Key.Queue is { } turns)
             count = Math.Min(count, AllowedByQueue(line, turns, room));
-        return line.Key.NeedsPlace && line.Key.Target != default ? AllowedByTarget(line, count, isAlone) : count;
+        if (line.Lane is not { } lane)
+            return count;
+        if (!lane.IsPaced || Endpoints.RoomOf(lane, out var waitMs) is not { } paced)
+            return AllowedByTarget(line, lane, count, isAlone);
+
+        // A healthy service begins with a small window again.
+        line.Window = null;
+        Wait(waitMs);
+        return Math.Min(count, paced);
     }
 
     private int AllowedByQueue(Line line, QueueTurns turns, long room)
@@ -141,10 +188,10 @@ internal sealed class TurnOrder(
         return Math.Min(count, Math.Min(places, fitting));
     }
 
-    private int AllowedByTarget(Line line, int count, bool isAlone)
+    private int AllowedByTarget(Line line, Lane lane, int count, bool isAlone)
     {
         var lowMark = line.Window?.LowMark ?? options.MaxPerHost;
-        var open = attempts.OpenOf(line.Key.Target, wakeAt: lowMark - line.Turns);
+        var open = Endpoints.OpenOf(lane, wakeAt: lowMark - line.Turns);
         if (line.Window is null && open + line.Turns + line.Due <= options.MaxPerHost)
             return count;
         var window = line.Window ??= new TargetWindow(options.MaxPerHost);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 
@@ -30,10 +31,13 @@ internal sealed class AttemptDispatcher(
     private readonly Lock _gate = new();
 
     // Guarded by _gate. Invariant: there is one runner for each attempt in flight, and the other slots are idle.
-    private readonly TargetPlaces _places = new(options.MaxConcurrent, options.MaxPerHost);
+    private readonly TargetPlaces _places = new(options.MaxConcurrent, options.MaxPerHost, inbox.Endpoints);
     private readonly Task[] _runners = [.. Enumerable.Repeat(Task.CompletedTask, options.MaxConcurrent)];
     private readonly Stack<int> _idleSlots = new(Enumerable.Range(0, options.MaxConcurrent));
     private bool _isStopping;
+
+    // Wakes the loop when a pace allows the next attempt. Null until one has had to wait.
+    private ITimer? _paceTimer;
 
     // Only for the loop: the attempts that end without another try, and an empty list for the inbox.
     private readonly List<(AttemptTicket Ticket, SendOutcome Outcome)> _ending = [];
@@ -82,6 +86,11 @@ internal sealed class AttemptDispatcher(
                 || run.Attempt != ticket.Attempt)
                 continue;
 
+            // These count for runs_retrying.
+            if ((run.Failures > 0 && record.Definition.Type == TaskType.OneShot) || (ticket.Lane.IsPaced
+                && tasks.TargetWaits.IsWaitedFor(ticket.Lane.Endpoint.Id.Hash, run.NotBeforeMs, nowMs)))
+                continue;
+
             // If its queue held it back, the time counts from its turn.
             var isFromDue = run is { Attempt: 1, IsFromSchedule: true } && record.Queue is null;
             var dueMs = Math.Max(run.NotBeforeMs, isFromDue ? record.CreateTimeMs : run.ClaimedMs);
@@ -109,13 +118,18 @@ internal sealed class AttemptDispatcher(
     {
         var granted = inbox.Swap(_spare);
         foreach (ref readonly var attempt in CollectionsMarshal.AsSpan(granted))
-            Place(attempt.Ticket, attempt.Definition);
+            Place(attempt.Ticket, attempt.DefinitionBytes);
         granted.Clear();
         _spare = granted;
         if (_isLookDue)
             LookAgain();
         lock (_gate)
+        {
+            foreach (var ticket in _places.Shed)
+                _ending.Add((ticket, new SendOutcome.GivenBack()));
+            _places.Shed.Clear();
             TryStartRunner();
+        }
     }
 
     /// <summary>
@@ -161,15 +175,18 @@ internal sealed class AttemptDispatcher(
         }
     }
 
-    public void Dispose() => _cut.Dispose();
+    public void Dispose()
+    {
+        _paceTimer?.Dispose();
+        _cut.Dispose();
+    }
 
-    private void Place(in AttemptTicket ticket, byte[] definition)
+    private void Place(in AttemptTicket ticket, int definitionBytes)
     {
         // An attempt holds its definition, and the connection needs buffers to send it.
-        var extraPlaces = 2L * definition.Length * options.MaxConcurrent / options.MaxConcurrentBytes;
-        var target = TargetId.Of(definition, inbox.Accounts);
+        var extraPlaces = 2L * definitionBytes * options.MaxConcurrent / options.MaxConcurrentBytes;
         lock (_gate)
-            _places.Add(target, ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });
+            _places.Add(ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });
     }
 
     private void LookAgain()
@@ -194,7 +211,7 @@ internal sealed class AttemptDispatcher(
                     _ending.Add((ticket, new SendOutcome.GivenBack()));
                     break;
                 case SendVerdict.Clear when !ticket.WasShort || tries-- > 0:
-                    Place(ticket, record!.DefinitionBytes);
+                    Place(ticket, record!.DefinitionBytes.Length);
                     break;
                 case SendVerdict.Gone:
                     _ending.Add((ticket, new SendOutcome.Gone()));
@@ -212,8 +229,22 @@ internal sealed class AttemptDispatcher(
     /// </summary>
     private void TryStartRunner()
     {
-        if (!_isStopping && _places.TryTake(out var ticket, out var target))
+        if (!_isStopping && TryTake(out var ticket, out var target))
             StartRunner(_idleSlots.Pop(), ticket, target);
+    }
+
+    private bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
+    {
+        if (_places.TryTake(out ticket, out target))
+            return true;
+        if (double.IsFinite(_places.WaitMs))
+        {
+            var never = Timeout.InfiniteTimeSpan;
+            _paceTimer ??= time.CreateTimer(static state => ((AttemptInbox)state!).Nudge(), inbox, never, never);
+            _paceTimer.Change(TimeSpan.FromMilliseconds(Math.Ceiling(_places.WaitMs)), never);
+        }
+
+        return false;
     }
 
     private void StartRunner(int slot, AttemptTicket ticket, CallbackTarget target) =>
@@ -228,7 +259,7 @@ internal sealed class AttemptDispatcher(
             try
             {
                 if (await maker.MakeAsync(ticket, _cut.Token) is SendOutcome.Postponed postponed)
-                    _postponed.Add(ticket, postponed.IsShortage);
+                    _postponed.Add(ticket with { Request = null }, postponed.IsShortage);
             }
             catch (OperationCanceledException) when (_cut.IsCancellationRequested)
             {
@@ -249,7 +280,9 @@ internal sealed class AttemptDispatcher(
         lock (_gate)
         {
             _places.Done(target, ticket);
-            if (_isStopping || !_places.TryTake(out ticket, out target))
+            if (_places.Shed.Count > 0)
+                inbox.Nudge();
+            if (_isStopping || !TryTake(out ticket, out target))
             {
                 _idleSlots.Push(slot);
                 Debug.Assert(_idleSlots.Count + _places.InFlight == _runners.Length);

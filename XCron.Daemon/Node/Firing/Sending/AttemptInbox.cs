@@ -1,7 +1,5 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Basics.Timing;
-using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
@@ -10,9 +8,9 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// <summary>
 /// Passes granted attempts from the applier to the dispatcher. Also tracks which attempts are granted and not yet
 /// recorded, so that none is sent twice. Its size is limited by the open runs: each has at most one attempt, which
-/// needs 80 bytes. Thread-safe. Never waits.
+/// needs about 100 bytes. Thread-safe. Never waits.
 /// </summary>
-internal sealed class AttemptInbox(TimeProvider time)
+internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
 {
     private readonly Lock _gate = new();
     private readonly ChangeSignal _signal = new();
@@ -21,14 +19,9 @@ internal sealed class AttemptInbox(TimeProvider time)
     private readonly Dictionary<RunKey, int> _known = [];
     private readonly Dictionary<string, QueuePace> _paces = new(StringComparer.Ordinal);
 
-    // The attempts of each target that have not ended, and at which number of them the timing loop wants to know.
-    private readonly Dictionary<TargetId, (int Open, int WakeAt)> _targets = [];
     private List<GrantedAttempt> _filling = [];
 
-    /// <summary>Called when a target has come down to the number that was given to <see cref="OpenOf"/>.</summary>
-    public Action TargetHasRoom { get; init; } = static () => { };
-
-    public ServiceAccounts Accounts { get; init; } = new();
+    public Endpoints Endpoints => endpoints;
 
     /// <summary>The attempts that are waiting, in progress, or have an unrecorded result.</summary>
     public int OpenCount
@@ -43,60 +36,14 @@ internal sealed class AttemptInbox(TimeProvider time)
     /// <summary>Adds the open attempt of a run, unless it is already known.</summary>
     public void Offer(TaskRecord record, OpenRun run)
     {
-        var target = TargetId.Of(record.Definition, Accounts);
-        lock (_gate)
-        {
-            var key = new RunKey(record.Id.Value, run.Sequence);
-            ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_known, key, out var exists);
-            if (exists && known == run.Attempt)
-                return;
-            known = run.Attempt;
-            var pace = record.Queue is { } queue ? PaceOf(queue.Name) : null;
-            pace?.Claimed();
-            ref var load = ref CollectionsMarshal.GetValueRefOrAddDefault(_targets, target, out exists);
-            load = exists ? (load.Open + 1, load.WakeAt) : (1, -1);
-            var ticket = new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision)
-            {
-                Pace = pace,
-                Target = target,
-            };
-            _filling.Add(new GrantedAttempt(ticket, record.DefinitionBytes));
-            if (_filling.Count > 1)
-                return; // the first one has woken the dispatcher
-        }
+        var isPaced = !run.IsHastened && record.RetriesForTime;
+        var lane = endpoints.Open(record.Id.Value, record.Definition, isPaced);
+        if (!TryAdd(record, run, lane, out var isFirst))
+            endpoints.Close(lane);
 
-        _signal.Set();
-    }
-
-    /// <summary>An attempt needs its target no more. Call this once for each ticket.</summary>
-    public void Ended(TargetId target)
-    {
-        bool hasRoom;
-        lock (_gate)
-        {
-            ref var load = ref CollectionsMarshal.GetValueRefOrNullRef(_targets, target);
-            hasRoom = --load.Open == load.WakeAt;
-            if (load.Open == 0)
-                _targets.Remove(target);
-        }
-
-        if (hasRoom)
-            TargetHasRoom();
-    }
-
-    /// <summary>The number of attempts to a target that are waiting or in progress.</summary>
-    /// <param name="target">The target.</param>
-    /// <param name="wakeAt">See <see cref="TargetHasRoom"/>. It replaces the number of an earlier call.</param>
-    public int OpenOf(TargetId target, int wakeAt)
-    {
-        lock (_gate)
-        {
-            ref var load = ref CollectionsMarshal.GetValueRefOrNullRef(_targets, target);
-            if (Unsafe.IsNullRef(ref load))
-                return 0;
-            load.WakeAt = wakeAt;
-            return load.Open;
-        }
+        // The first one wakes the dispatcher.
+        if (isFirst)
+            _signal.Set();
     }
 
     /// <summary>Removes an attempt that is recorded or no longer belongs to this session.</summary>
@@ -148,6 +95,29 @@ internal sealed class AttemptInbox(TimeProvider time)
 
     public ValueTask WaitAsync(CancellationToken cancellationToken) => _signal.WaitAsync(cancellationToken);
 
+    private bool TryAdd(TaskRecord record, OpenRun run, Lane lane, out bool isFirst)
+    {
+        lock (_gate)
+        {
+            var key = new RunKey(record.Id.Value, run.Sequence);
+            ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_known, key, out var exists);
+            isFirst = false;
+            if (exists && known == run.Attempt)
+                return false;
+            known = run.Attempt;
+            var pace = record.Queue is { } queue ? PaceOf(queue.Name) : null;
+            pace?.Claimed();
+            var ticket = new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision)
+            {
+                Pace = pace,
+                Lane = lane,
+            };
+            _filling.Add(new GrantedAttempt(ticket, record.DefinitionBytes.Length));
+            isFirst = _filling.Count == 1;
+            return true;
+        }
+    }
+
     private readonly record struct RunKey(long Task, long Sequence)
     {
         /// <summary>Consecutive tasks get consecutive buckets, so a burst stays in the processor's cache.</summary>
@@ -155,5 +125,5 @@ internal sealed class AttemptInbox(TimeProvider time)
     }
 }
 
-/// <summary>A new attempt with the definition of its task, from which the dispatcher reads the target.</summary>
-internal readonly record struct GrantedAttempt(AttemptTicket Ticket, byte[] Definition);
+/// <summary>A new attempt with the size of its task's definition.</summary>
+internal readonly record struct GrantedAttempt(AttemptTicket Ticket, int DefinitionBytes);

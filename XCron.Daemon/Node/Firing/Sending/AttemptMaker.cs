@@ -1,6 +1,11 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -17,8 +22,11 @@ internal sealed class AttemptMaker(
     AttemptResults results,
     ResultBatcher batcher,
     TimeProvider time,
-    IFiringMetrics metrics)
+    IFiringMetrics metrics,
+    ILogger logger)
 {
+    private readonly LogThrottle _notes = new(time);
+
     /// <summary>Set before the first attempt.</summary>
     public IAttemptWatch? Watch { get; set; }
 
@@ -64,13 +72,15 @@ internal sealed class AttemptMaker(
     {
         permit.Close(outcome);
         var ticket = permit.Ticket;
+        if (ticket.Request is { } request)
+            Report(permit, inbox.Endpoints.End(ticket.Lane, request, Replies.Of(permit, outcome)), outcome);
         if (outcome is not SendOutcome.Postponed)
-            inbox.Ended(ticket.Target);
+            inbox.Endpoints.Close(ticket.Lane);
         switch (outcome)
         {
             case SendOutcome.Made made:
                 Measure(permit.Record, made);
-                Watch?.AttemptEnded(ticket.Target, permit.Definition, made.Answer);
+                Watch?.AttemptEnded(ticket.Lane.Endpoint.Id.Target, permit.Definition, made.Answer);
                 var result = results.Of(permit.Record, permit.Definition, made);
                 return Watch is not null && result is { Work: (int)Work.NotStarted, RetryAtMs: 0 }
                     ? FailOrGiveBackAsync(permit, result, stopping)
@@ -93,6 +103,20 @@ internal sealed class AttemptMaker(
     {
         var handsOver = await Watch!.HandsOverAsync(permit.Definition, stopping);
         await batcher.AddAsync(handsOver ? AttemptResults.OfGivenBack(permit.Ticket) : failure, stopping);
+    }
+
+    private void Report(SendPermit permit, (PaceState Before, PaceState After) states, SendOutcome outcome)
+    {
+        var isDown = states.After == PaceState.Down;
+        if (isDown == (states.Before == PaceState.Down) || outcome is not SendOutcome.Made made)
+            return;
+        var endpoint = PlainText.Of(EndpointUrl.Of(Encoding.UTF8.GetBytes(permit.Definition.Url)));
+        if (!_notes.MaySay($"{isDown} {endpoint}"))
+            return;
+        if (isDown)
+            logger.EndpointDown(endpoint, PlainText.Of(made.Answer.Error));
+        else
+            logger.EndpointBack(endpoint);
     }
 
     private void Measure(TaskRecord record, SendOutcome.Made made)

@@ -1,6 +1,7 @@
 using System.Net;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -55,8 +56,14 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
             result.InDoubt = answer.HttpStatus == 0 && made.WasWritten;
         }
 
-        result.RetryAtMs = retries.RetryAtMs(definition, Latest(record), answer, result.EndMs, tasks.Version);
         result.Pause = answer.IsGone && definition.Type == TaskType.Periodic;
+
+        // An update during the attempt may have given the task retry.for, or taken it away.
+        var latest = Latest(record);
+        if (latest.Definition.RetryForMs != definition.RetryForMs)
+            definition = EncodedDefinition.Decode(latest.DefinitionBytes);
+        result.RetryAtMs = retries.RetryAtMs(definition, latest, answer, made.StartMs, result.EndMs, tasks.Version);
+        result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);
         return result;
     }
 
@@ -70,6 +77,13 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         (result.NextDueMs, result.NextDelayMs) = DuePlanner.Replacement(latest, run, terms, schedule);
         return result;
     }
+
+    private static string AboutRetryAfter(CallbackAnswer answer, TaskDefinition definition, FinishAttempt result) =>
+        answer is { RetryAfterMs: 0 } or { IsFinal: true } ? ""
+        : definition.RetryForMs != 0 ? result.RetryAtMs == 0 ? "; Retry-After ends after the last retry" : ""
+        : result.RetryAtMs != 0 && answer.RetryAfterMs > definition.MaxBackoffMs
+            ? "; Retry-After was cut to retry.max_backoff"
+            : "";
 
     private static string WithoutSecrets(string text, TaskDefinition definition, LongJob? job)
     {

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Node.Firing.Sending;
@@ -14,8 +15,11 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     /// <summary>Whether this machine lacked something when the attempt was last tried.</summary>
     public bool WasShort { get; init; }
 
-    /// <summary>The target for which it counts as open: that of its task when it was granted.</summary>
-    public TargetId Target { get; init; }
+    /// <summary>Where it counts as open: at the endpoint of its task when it was granted.</summary>
+    public required Lane Lane { get; init; }
+
+    /// <summary>Null unless it has a place.</summary>
+    public PacedRequest? Request { get; init; }
 
     /// <summary>How many more places it takes because its body is large.</summary>
     public ushort ExtraPlaces { get; init; }

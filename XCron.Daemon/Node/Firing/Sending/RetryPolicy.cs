@@ -22,20 +22,24 @@ internal sealed class RetryPolicy(Random random)
     /// <param name="definition">The task's.</param>
     /// <param name="record">The current record of the task, with the open run.</param>
     /// <param name="answer">The result of the failed attempt.</param>
+    /// <param name="startMs">When it began.</param>
     /// <param name="endMs">When it ended.</param>
     /// <param name="version">The version of the cluster.</param>
     /// <returns>The time of the next attempt, or 0 if there is none.</returns>
     public long RetryAtMs(
-        TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long endMs, ClusterVersion version)
+        TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long startMs, long endMs,
+        ClusterVersion version)
     {
         var run = record.Run!;
 
         // Each such attempt may have done the work, so a run in order must not repeat it for ever.
-        var isLast = answer.IsUnreported && run.Failures + 1 >= definition.MaxAttempts;
+        var isLast = answer.IsUnreported && (definition.RetryForMs != 0
+            ? run.Unreported + 1 >= RetryWindow.MaxUnreported
+            : run.Failures + 1 >= definition.MaxAttempts);
         return answer.IsFinal || isLast || RunEnding.HasNextCome(record, run, version)
             || (!version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, endMs))
             ? 0
-            : RetryTime.Of(definition, record, run, endMs, Chance(), answer.RetryAfterMs);
+            : RetryTime.Of(definition, record, run, new(startMs, endMs, answer.RetryAfterMs), Chance());
     }
 
     /// <summary>Stands in for <see cref="OpenRun.IsOvertaken"/>, which a cluster of 0.3 does not store.</summary>

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
@@ -39,7 +40,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
 
     /// <returns>Null if the request may be sent. Otherwise the outcome of the attempt.</returns>
     public async ValueTask<SendOutcome?> AcquireAsync(CancellationToken stopping) =>
-        CheckClaim() ?? CheckQueue() ?? ReadDefinition() ?? CheckDeadline()
+        CheckClaim() ?? CheckQueue() ?? ReadDefinition() ?? CheckWindow() ?? CheckDeadline()
         ?? await AnnounceAsync() ?? await TakeTokenAsync(stopping);
 
     /// <summary>
@@ -107,6 +108,14 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
         }
     }
 
+    /// <summary>With retry.for, the owner lets a run fail that is too late, and a pause holds it.</summary>
+    private SendOutcome.GivenBack? CheckWindow() =>
+        Definition.RetryForMs != 0 && !IsInWindow(Record) ? new SendOutcome.GivenBack() : null;
+
+    private bool IsInWindow(TaskRecord task) =>
+        !task.RetriesForTime || task.Run!.IsAskedFor
+        || (!task.Run.IsHeld && time.GetUtcNow().ToUnixTimeMilliseconds() <= RetryWindow.LastStartMs(task, task.Run));
+
     /// <summary>The deadline does not apply to later attempts, because their run may already have been sent.</summary>
     private SendOutcome.PastDeadline? CheckDeadline()
     {
@@ -144,7 +153,8 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     }
 
     private bool IsStillClear([NotNullWhen(true)] out TaskRecord? latest) =>
-        check.Look(ticket, out latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true };
+        check.Look(ticket, out latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true }
+        && (Definition.RetryForMs == 0 || IsInWindow(latest));
 
     /// <summary>If a queue with a rate has a new owner, only that one may send.</summary>
     private bool IsWithinRate(TaskRecord latest) =>

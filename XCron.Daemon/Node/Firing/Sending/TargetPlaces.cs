@@ -1,18 +1,17 @@
 using System.Diagnostics;
+using XCron.Daemon.Node.Firing.Pacing;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Distributes the places for concurrent attempts among targets. Attempts to the same target are served in order, and
-/// targets take turns. A target can use only a limited number of places, and never more than are still free, so that
-/// stuck targets leave room for others (the dynamic threshold of Choudhury and Hahne, 1998, with factor 1). A quarter
-/// of the places is reserved for targets that have none yet, one for each, so that dozens of stuck targets do not delay
-/// others. Not thread-safe.
+/// Distributes the places for concurrent attempts among targets, which take turns. A target can use only a limited
+/// number of places, and never more than are still free, so that stuck targets leave room for others (the dynamic
+/// threshold of Choudhury and Hahne, 1998, with factor 1). A quarter of the places is reserved for targets that have
+/// none yet, one for each, so that dozens of stuck targets do not delay others. Not thread-safe.
 /// </summary>
-internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
+internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints endpoints)
 {
     private readonly Dictionary<TargetId, CallbackTarget> _targets = [];
-
     private readonly int _kept = maxInFlight / 4;
 
     // Invariant: contains each target once that has waiting attempts and fewer than maxPerTarget attempts in progress.
@@ -27,38 +26,45 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
 
     public int Targets => _targets.Count;
 
-    public void Add(TargetId id, in AttemptTicket ticket)
+    /// <summary>
+    /// The attempts that will get no place, because their endpoint is down. The caller gives them back, so that they
+    /// wait in their lines like the others.
+    /// </summary>
+    public List<AttemptTicket> Shed { get; } = [];
+
+    /// <summary>After <see cref="TryTake"/> has failed: when a pace allows more. Can be infinite.</summary>
+    public double WaitMs { get; private set; }
+
+    public void Add(in AttemptTicket ticket)
     {
+        var id = ticket.Lane.Endpoint.Id.Target;
         if (!_targets.TryGetValue(id, out var target))
             _targets.Add(id, target = new CallbackTarget(id));
-        target.Waiting.Enqueue(ticket);
+        target.Add(ticket);
         Waiting++;
+        ShedIfDown(target, ticket.Lane.Endpoint);
         Enter(target);
     }
 
-    /// <summary>Adds the oldest waiting attempt of each target.</summary>
+    /// <inheritdoc cref="CallbackTarget.AddFirst"/>
     public void AddFirst(List<AttemptTicket> tickets)
     {
         foreach (var target in _targets.Values)
-        {
-            if (target.Waiting.TryPeek(out var first))
-                tickets.Add(first);
-        }
+            target.AddFirst(tickets);
     }
 
     /// <summary>Takes the next attempt that has a place. <see cref="Done"/> returns the place.</summary>
     public bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
     {
-        var free = maxInFlight - InFlight - _extraPlaces;
+        var (free, waitMs) = (maxInFlight - InFlight - _extraPlaces, double.PositiveInfinity);
         for (var looks = free > 0 ? _ring.Count : 0; looks > 0; looks--)
         {
             target = _ring.Dequeue();
-            Debug.Assert(target is { IsInRing: true, Waiting.Count: > 0 } && target.InFlight < maxPerTarget);
+            Debug.Assert(target is { IsInRing: true, Waiting: > 0 } && target.InFlight < maxPerTarget);
             target.IsInRing = false;
-            if (target.InFlight == 0 || target.InFlight < free - _kept)
+            if ((target.InFlight == 0 || target.InFlight < free - _kept)
+                && target.TryTake(endpoints, maxPerTarget, out ticket, ref waitMs))
             {
-                ticket = target.Waiting.Dequeue();
-                target.InFlight++;
                 InFlight++;
                 _extraPlaces += ticket.ExtraPlaces;
                 Waiting--;
@@ -69,7 +75,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
             Enter(target);
         }
 
-        (ticket, target) = (default, null!);
+        (ticket, target, WaitMs) = (default, null!, waitMs);
         return false;
     }
 
@@ -82,8 +88,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
         Waiting = 0;
         foreach (var target in _targets.Values.ToArray())
         {
-            tickets.AddRange(target.Waiting);
-            target.Waiting.Clear();
+            target.ShedAll(tickets);
             if (target.InFlight == 0)
                 _targets.Remove(target.Id);
         }
@@ -92,17 +97,28 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget)
     public void Done(CallbackTarget target, in AttemptTicket ticket)
     {
         _extraPlaces -= ticket.ExtraPlaces;
-        target.InFlight--;
+        target.Done(ticket);
         InFlight--;
-        if (target.InFlight == 0 && target.Waiting.Count == 0)
+        ShedIfDown(target, ticket.Lane.Endpoint);
+        if (target is { InFlight: 0, Waiting: 0 })
             _targets.Remove(target.Id);
         else
             Enter(target);
     }
 
+    /// <summary>One attempt stays, as the next trial.</summary>
+    private void ShedIfDown(CallbackTarget target, CallbackEndpoint endpoint)
+    {
+        if (endpoint.State != PaceState.Down)
+            return;
+        var before = target.Waiting;
+        target.Shed(endpoint.Paced, kept: 1, Shed);
+        Waiting -= before - target.Waiting;
+    }
+
     private void Enter(CallbackTarget target)
     {
-        if (target.IsInRing || target.Waiting.Count == 0 || target.InFlight >= maxPerTarget)
+        if (target.IsInRing || target.Waiting == 0 || target.InFlight >= maxPerTarget)
             return;
         target.IsInRing = true;
         _ring.Enqueue(target);

@@ -76,7 +76,8 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         _aborting = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         var seeds = new Random(seed);
         _timingInbox = new TimingInbox(self);
-        _attempts = new AttemptInbox(time) { TargetHasRoom = _timingInbox.Nudge, Accounts = options.Sender.Accounts };
+        Endpoints = new(options.MaxPerHost, time) { HasRoom = _timingInbox.Nudge, Accounts = options.Sender.Accounts };
+        _attempts = new AttemptInbox(Endpoints, time);
         _rewind = new DueRewind(tasks, replica, () => maySend() && !IsTimeDisputed(), self, time, logger);
         Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _attempts, time, logger)
         {
@@ -100,12 +101,14 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
             handler ?? CallbackSender.CreateHandler(options.Sender, time, logger), options.Sender, time, logger);
         var check = new SendCheck(tasks, replica, maySend, self, time);
         var results = new AttemptResults(tasks, new RetryPolicy(new Random(seeds.Next())), options, time);
-        Maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics);
+        Maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics, logger);
         Dispatcher = new AttemptDispatcher(tasks, check, _attempts, Maker, options, time, logger, _start);
     }
 
     /// <summary>While this is true, no schedule is moved back: the clock may have been set back by mistake.</summary>
     public Func<bool> IsTimeDisputed { get; init; } = static () => false;
+
+    public Endpoints Endpoints { get; }
 
     public AttemptMaker Maker { get; }
 
@@ -283,7 +286,8 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         _attempts.Offer(record, run);
         var lateMs = _startMs - Math.Max(run.NotBeforeMs, record.CreateTimeMs);
         if (lateMs > Volatile.Read(ref _lateAtStartMs) && run is { Attempt: 1, IsFromSchedule: true }
-            && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false })
+            && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false }
+            && !EndpointWaits.HasWaited(_tasks.TargetWaits, record, run.NotBeforeMs, run.ClaimedMs))
             Volatile.Write(ref _lateAtStartMs, lateMs);
     }
 

@@ -1,9 +1,8 @@
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.State.Commands;
+namespace XCron.Daemon.State.Tables;
 
 /// <summary>
 /// A repeated create with if_past finds its task by name, and so does not run it twice. Low memory or a shorter

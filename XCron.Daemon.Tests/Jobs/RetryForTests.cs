@@ -1,0 +1,341 @@
+using System.Net;
+using System.Text.Json;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Tests.Jobs;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class RetryForTests : IDisposable
+{
+    private const string Name = "order/1001/cancel";
+    private const string Key = $$"""{"name": "{{Name}}"}""";
+    private const string ForAMinute = """ "retry": {"for": "1m"} """;
+
+    private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+
+    private string RunId => _world.Calls[0].RunId;
+
+    public void Dispose() => _world.Dispose();
+
+    [Test]
+    public async Task It_tries_until_the_end_of_its_time_and_waits_a_tenth_of_its_age()
+    {
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+
+        await _world.PassAsync(70);
+
+        var agesMs = _world.Calls.ConvertAll(static call => call.AtMs - 1000);
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(agesMs[^1], Is.InRange(59_000, 60_000));
+            foreach (var (ageMs, nextMs) in agesMs.Zip(agesMs.Skip(1)).SkipLast(1))
+                Assert.That(nextMs - ageMs, Is.InRange(0.8 * Math.Max(1000, ageMs / 10), 1450 + (0.12 * ageMs)));
+            Assert.That(_world.Calls.Select(static call => call.RunId), Is.All.EqualTo(RunId));
+            Assert.That(await _world.StateAsync(Name), Is.EqualTo("failed"));
+        }
+    }
+
+    [TestCase("+1s", """{"for": 60, "max_attempts": 3}""", "retry.for and retry.max_attempts are both given")]
+    [TestCase("+1s", """{"min_backoff": 1, "for": 60}""", "retry.for and retry.min_backoff are both given")]
+    [TestCase("+1s", """{"for": 0.5}""", "retry.for is 0.5; must be")]
+    [TestCase("+1s", """{"for": "31d"}""", "(30 days)")]
+    [TestCase("@every 1m", """{"for": 60}""", "only a one-time task")]
+    public async Task It_is_refused_where_it_has_no_meaning(string format, string retry, string expected)
+    {
+        var answer = await _world.PostAsync("createTask", JobWorld.TaskOf(Name, format, $"\"retry\": {retry}"));
+
+        Assert.That(answer.Code, Is.EqualTo(ApiCode.BadRequest));
+        Assert.That(answer.Text, Does.Contain(expected));
+    }
+
+    [TestCase("""{"for": "30d"}""", """{"for":2592000}""")]
+    [TestCase("""{"max_attempts": 2}""", """{"max_attempts":2,"min_backoff":1,"max_backoff":300}""")]
+    [TestCase("""{"for": null}""", """{"max_attempts":5,"min_backoff":1,"max_backoff":300}""")]
+    [TestCase("""{"for": 9, "max_attempts": null}""", """{"for":9}""")]
+    [TestCase("""{"for": null, "min_backoff": 2}""", """{"max_attempts":5,"min_backoff":2,"max_backoff":300}""")]
+    [TestCase("null", """{"max_attempts":5,"min_backoff":1,"max_backoff":300}""")]
+    public async Task An_update_switches_between_the_two_ways(string retry, string expected)
+    {
+        await _world.CreateAsync(Name, "+1h");
+        await _world.DoAsync("updateTask", $$"""{"name": "{{Name}}", {{ForAMinute}} }""");
+        var first = await RetryOfAsync(_world);
+
+        await _world.DoAsync("updateTask", $$"""{"name": "{{Name}}", "retry": {{retry}} }""");
+
+        Assert.That((first, await RetryOfAsync(_world)), Is.EqualTo(("""{"for":60}""", expected)));
+    }
+
+    [Test]
+    public async Task An_update_gives_a_retrying_run_more_time()
+    {
+        await _world.CreateAsync(Name, "+1s");
+        await _world.PassAsync(10);
+
+        await _world.DoAsync("updateTask", $$"""{"name": "{{Name}}", {{ForAMinute}} }""");
+        await _world.PassAsync(60);
+
+        Assert.That(_world.Calls[^1].AtMs, Is.InRange(60_000, 61_000));
+    }
+
+    [Test]
+    public async Task No_automatic_attempt_begins_after_the_deadline([Values] bool isLost)
+    {
+        await _world.CreateAsync(Name, "+1s", $"{ForAMinute}, \"deadline\": 3");
+        _world.Clock.Advance(1000);
+        if (isLost)
+        {
+            await _world.SendAndHangAsync();
+            await _world.RestartAsync(downSeconds: 5);
+        }
+
+        await _world.PassAsync(10);
+
+        var run = (await _world.RunsAsync(Name)).Single();
+        Assert.That(_world.Calls[^1].AtMs, isLost ? Is.EqualTo(1000) : Is.InRange(3000, 4000));
+        Assert.That((Text(run, "status"), Text(run, "work")), Is.EqualTo(("failed", isLost ? "unknown" : "failed")));
+    }
+
+    [Test]
+    public async Task After_the_deadline_a_person_gets_one_attempt()
+    {
+        await _world.CreateAsync(Name, "+1s", $"{ForAMinute}, \"deadline\": 3");
+        await _world.PassAsync(10);
+        var before = _world.Calls.Count;
+
+        await RetryAsync();
+        await _world.PassAsync(10);
+
+        Assert.That((_world.Calls.Count - before, await _world.StateAsync(Name)), Is.EqualTo((1, "failed")));
+    }
+
+    [Test]
+    public async Task A_pause_holds_the_retries([Values(20, 100)] int pausedSeconds)
+    {
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+        await _world.PassAsync(3);
+        await _world.DoAsync("pauseTask", Key);
+        var before = _world.Calls.Count;
+
+        await _world.PassAsync(pausedSeconds);
+        var paused = await _world.GetAsync($"queryTask?name={Name}");
+        var during = _world.Calls.Count;
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await _world.DoAsync("resumeTask", Key);
+
+        Assert.That((Text(paused, "state"), Text(paused, "next_attempt_time")), Is.EqualTo(("paused", (string?)null)));
+        Assert.That(during, Is.EqualTo(before));
+        Assert.That(await _world.StateAsync(Name), Is.EqualTo(pausedSeconds < 60 ? "completed" : "failed"));
+    }
+
+    [Test]
+    public async Task A_pause_during_an_attempt_lets_it_end([Values] bool succeeds)
+    {
+        _world.Respond = JobWorld.Always(succeeds ? HttpStatusCode.OK : HttpStatusCode.BadGateway);
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+        _world.Clock.Advance(1000);
+        await _world.SendAndHangAsync();
+
+        await _world.DoAsync("pauseTask", Key);
+        await _world.PassAsync(10);
+
+        Assert.That(_world.Calls, Has.Count.EqualTo(1));
+        Assert.That(await _world.StateAsync(Name), Is.EqualTo(succeeds ? "completed" : "paused"));
+    }
+
+    [Test]
+    public async Task A_dismissal_ends_the_retries([Values("waiting", "paused", "sending")] string when)
+    {
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+        _world.Clock.Advance(1000);
+        await (when == "sending" ? _world.SendAndHangAsync() : _world.StepAsync());
+        if (when == "paused")
+            await _world.DoAsync("pauseTask", Key);
+
+        var answer = await _world.DoAsync(
+            "dismissRun", $$"""{"name": "{{Name}}", "scheduled_time": "{{_world.Calls[0].Time}}"}""");
+        await _world.PassAsync(70);
+
+        var run = (await _world.RunsAsync(Name)).Single();
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That((Text(answer, "dismissed"), _world.Calls.Count), Is.EqualTo(("1", 1)));
+            Assert.That((Text(run, "status"), Text(run, "dismissed")), Is.EqualTo(("failed", "True")));
+            Assert.That(await _world.FindingsAsync(), Is.Empty);
+        }
+    }
+
+    [Test]
+    public async Task RetryRun_sends_the_next_attempt_now_and_the_time_counts_from_there([Values] bool hasFailed)
+    {
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+        await _world.PassAsync(hasFailed ? 100 : 50);
+        var (before, atMs) = (_world.Calls.Count, _world.Clock.NowMs - JobWorld.StartMs);
+
+        await RetryAsync();
+        await _world.PassAsync(70);
+
+        Assert.That(_world.Calls[before].AtMs, Is.EqualTo(atMs));
+        Assert.That(_world.Calls[^1].AtMs - atMs, Is.InRange(59_000, 60_000));
+    }
+
+    [Test]
+    public async Task RunTask_is_refused_while_it_is_due_or_retrying([Values] bool hasBegun)
+    {
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+        _world.Clock.Advance(1000);
+        if (hasBegun)
+            await _world.StepAsync();
+
+        var answer = await _world.PostAsync("runTask", Key);
+
+        Assert.That((answer.Code, answer.Text.Contains("twice")), Is.EqualTo((ApiCode.Conflict, true)));
+    }
+
+    [Test]
+    public async Task Five_responses_that_must_report_refuses_end_the_run()
+    {
+        _world.Respond = _ => Task.FromResult<HttpStatusCode?>(
+            _world.Calls.Count <= 6 ? HttpStatusCode.InternalServerError : HttpStatusCode.OK);
+        await _world.CreateAsync(Name, "+1s", $$"""{{ForAMinute}}, "async": {"timeout": 60, "must_report": true}""");
+
+        await _world.PassAsync(30);
+
+        Assert.That((_world.Calls.Count, await _world.StateAsync(Name)), Is.EqualTo((11, "failed")));
+    }
+
+    [Test]
+    public async Task A_long_job_whose_responses_are_lost_is_left_to_its_worker_after_the_time()
+    {
+        _world.Respond = JobWorld.Always(null);
+        await _world.CreateAsync(Name, "+1s", """ "retry": {"for": 5}, "async": {"timeout": 600} """);
+        await _world.PassAsync(3);
+
+        await _world.RestartAsync(downSeconds: 10);
+        await _world.PassAsync(5);
+        var state = await _world.StateAsync(Name);
+        await _world.StopsAsync(_world.Calls[0], "ok");
+
+        Assert.That((_world.Calls[^1].AtMs <= 3000, state), Is.EqualTo((true, "running")));
+        Assert.That(await _world.StateAsync(Name), Is.EqualTo("completed"));
+    }
+
+    [Test]
+    public async Task A_retrying_run_says_when_its_next_attempt_comes()
+    {
+        await _world.CreateAsync(Name, "+1s", """ "retry": {"min_backoff": 100} """);
+        await _world.CreateAsync("later", "+1h");
+        await _world.PassAsync(2);
+
+        var run = (await _world.GetAsync("listRuns?status=retrying")).GetProperty("runs").EnumerateArray().Single();
+        var task = await _world.GetAsync($"queryTask?name={Name}");
+
+        Assert.That((Text(run, "status"), Text(task, "state")), Is.EqualTo(("running", "running")));
+        Assert.That(Text(run, "next_attempt_time"),
+            Does.StartWith("1800000").And.EqualTo(Text(task, "next_attempt_time")));
+    }
+
+    [Test]
+    public async Task Status_has_one_problem_for_each_family_that_is_late()
+    {
+        string[] fields = ["kind", "name", "count", "since", "endpoint", "detail"];
+        await _world.CreateAsync(Name, "+1s", """ "retry": {"max_attempts": 30} """);
+        foreach (var name in (string[])["order/1002/cancel", "sale/1"])
+            await _world.CreateAsync(name, "+1s", """ "retry": {"for": 600} """);
+        await _world.PassAsync(60);
+        var early = await _world.FindingsAsync();
+
+        await _world.PassAsync(2);
+        await RetryAsync();
+        var problems = await _world.FindingsAsync();
+
+        Assert.That(early, Is.Empty);
+        Assert.That(
+            problems.Select(one => string.Join(' ', fields.Select(field => Text(one, field)))),
+            Is.EqualTo(
+            [
+                "runs_retrying order/*/cancel 2 1800000001 http://shop.test/order/*/cancel HTTP 500",
+                "runs_retrying sale/* 1 1800000001 http://shop.test/sale/* HTTP 500",
+            ]));
+    }
+
+    [Test]
+    public async Task Status_advises_one_command_for_many_failed_orders()
+    {
+        await _world.CreateAsync(Name, "+1s");
+        await _world.CreateAsync("order/1002/cancel", "+1s");
+
+        await _world.PassAsync(30);
+
+        Assert.That(Text((await _world.FindingsAsync()).Single().GetProperty("next"), "command"),
+            Is.EqualTo("xcron retry --prefix order/"));
+    }
+
+    [Test]
+    public async Task A_restored_run_goes_on_within_its_time([Values(20, 100)] int laterSeconds)
+    {
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+        await _world.PassAsync(5);
+        using var other = new JobWorld { Respond = _world.Respond };
+        other.Clock.Advance(laterSeconds * 1000L);
+
+        await other.DoAsync("import", await _world.BackupAsync());
+        await other.PassAsync(45);
+
+        Assert.That(other.Calls.LastOrDefault()?.AtMs, laterSeconds < 60 ? Is.InRange(60_000, 61_000) : Is.Null);
+        Assert.That(await other.StatusesAsync(Name), Is.EqualTo("failed"));
+    }
+
+    [Test]
+    public async Task It_needs_all_nodes_to_have_0_7_and_so_does_its_default()
+    {
+        using var world = WithDefault(ClusterVersion.V06);
+        var refused = await world.PostAsync("createTask", JobWorld.TaskOf("other", "+1h", ForAMinute));
+        await world.CreateAsync(Name, "+1h");
+
+        Assert.That(refused.Text, Does.Contain("upgrade_pending"));
+        Assert.That(await RetryOfAsync(world), Does.Contain("max_attempts"));
+    }
+
+    [TestCase("+1h", "", """{"for":86400}""")]
+    [TestCase("+1h", """ "retry": {"max_backoff": 9} """, """{"max_attempts":5,"min_backoff":1,"max_backoff":9}""")]
+    [TestCase("@every 1h", "", """{"max_attempts":5,"min_backoff":1,"max_backoff":300}""")]
+    public async Task The_default_is_for_one_time_tasks_without_retry(string format, string options, string expected)
+    {
+        using var world = WithDefault(ClusterVersions.Newest);
+
+        await world.CreateAsync(Name, format, options);
+
+        Assert.That(await RetryOfAsync(world), Is.EqualTo(expected));
+    }
+
+    [Test]
+    public async Task A_repeated_create_finds_its_task_after_the_default_has_changed([Values] bool isPast)
+    {
+        using var world = WithDefault(ClusterVersion.V06);
+        var task = JobWorld.TaskOf(Name, "+1h").Replace("+1h", "1800000010");
+        await world.DoAsync("createTask", task);
+        await world.RaiseToAsync(ClusterVersions.Newest);
+        await world.PassAsync(isPast ? 30 : 0);
+
+        var repeated = await world.DoAsync("createTask", task);
+        var different = await world.PostAsync(
+            "createTask", $$"""{{task.TrimEnd()[..^1]}}, "retry": {"for": "24h"} }""");
+
+        Assert.That((Text(repeated, "existing"), different.Code == 0), Is.EqualTo(("True", false)));
+    }
+
+    private static JobWorld WithDefault(ClusterVersion version) => new(
+        version, adapt: static parts => parts with
+        {
+            Settings = parts.Settings with { DefaultRetryFor = TimeSpan.FromHours(24) },
+        });
+
+    private static string? Text(JsonElement json, string field) =>
+        json.TryGetProperty(field, out var value) ? value.ToString() : null;
+
+    private static async Task<string> RetryOfAsync(JobWorld world) =>
+        (await world.GetAsync($"queryTask?name={Name}")).GetProperty("retry").GetRawText();
+
+    private Task<JsonElement> RetryAsync() => _world.DoAsync("retryRun", $$"""{"run_id": "{{RunId}}"}""");
+}
