@@ -14,6 +14,8 @@ internal static class Words
     public const string ForgottenBodyAdvice =
         "\"xcron changes TASK\" may still show the body. \"xcron run TASK\" takes it with --body or --text.";
 
+    public const string Retrying = "retrying";
+
     /// <summary>Stands in an empty cell, so that the columns of a table can be counted.</summary>
     public static Styled Nothing => Styled.Dim("-");
 
@@ -23,6 +25,11 @@ internal static class Words
         public string Label => task.Text("name") ?? task.TaskId;
 
         public bool IsInOrder => task.Options.GetValueOrDefault("in_order")?.Parse().ValueKind == JsonValueKind.True;
+
+        public bool RetriesForTime => task.Options["retry"].Parse().TryGetProperty("for", out _);
+
+        /// <summary>Its state for people.</summary>
+        public string StateWord => task is { NextAttemptTime: not null, Paused: false } ? Retrying : task.State;
 
         public bool IsManual => task.Format.Trim().Equals("@manual", StringComparison.OrdinalIgnoreCase);
 
@@ -43,8 +50,11 @@ internal static class Words
 
         public bool NeedsRepair => run.Repair is RepairWords.Retry or RepairWords.MakeUp;
 
-        /// <summary>Its status for people. A dismissed run is no longer a problem, so it has no colour.</summary>
-        public Styled Outcome => run.Dismissed ? Styled.Dim($"{run.Status}, dismissed") : Status(run.Status);
+        /// <summary>Its status for people.</summary>
+        public string StatusWord => run.NextAttemptTime is null ? run.Status : Retrying;
+
+        /// <summary>A dismissed run is no longer a problem, so it has no colour.</summary>
+        public Styled Outcome => run.Dismissed ? Styled.Dim($"{run.StatusWord}, dismissed") : Status(run.StatusWord);
 
         /// <summary>How long its last attempt took, or null if it has not ended.</summary>
         public string? Took => run is { StartTime: { } start, EndTime: { } end }
@@ -76,7 +86,7 @@ internal static class Words
         null => Nothing,
         "ok" or "completed" => Styled.Green(status),
         "failed" => Styled.Red(status),
-        "paused" or "waiting" or "skipped" or "cancelled" or "expired" => Styled.Yellow(status),
+        "paused" or "waiting" or Retrying or "skipped" or "cancelled" or "expired" => Styled.Yellow(status),
         _ => status,
     };
 

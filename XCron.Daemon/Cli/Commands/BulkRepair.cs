@@ -73,7 +73,7 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         foreach (var row in rows)
         {
             table.Add(
-                cli.Times.Exact(row.ScheduledTime), Words.Status(row.Status), row.Work ?? Words.Nothing,
+                cli.Times.Exact(row.ScheduledTime), Words.Status(row.StatusWord), row.Work ?? Words.Nothing,
                 row.InDoubt ? Styled.Yellow("left out") : row.Repair, row.Detail);
         }
 

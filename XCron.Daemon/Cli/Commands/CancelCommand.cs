@@ -46,7 +46,8 @@ internal static class CancelCommand
             [] => throw new CommandException(ExitCode.Failed, $"{task.Label} has no run in progress"),
             _ => throw new CommandException(ExitCode.Usage, $"{task.Label} has {open.Count} open runs; name one")
             {
-                Details = [.. open.Select(run => $"{run.RunId}  {cli.Times.Exact(run.ScheduledTime)}  {run.Status}")],
+                Details =
+                    [.. open.Select(run => $"{run.RunId}  {cli.Times.Exact(run.ScheduledTime)}  {run.StatusWord}")],
             },
         };
     }

@@ -29,7 +29,7 @@ internal static class DismissCommand
         Takes = [Task, At, Until, Skip, Chain, Continue, TaskFilters.Prefix],
         Remarks = "It sends nothing. With in_order, a dismissed run is never sent, and the later runs go on. Without "
             + "--at and --until, it asks about the run that blocks the others, the task's only outstanding run, "
-            + "or else its only failed one.",
+            + "or else its only failed one. With retry.for, it ends the retries.",
         Examples =
         [
             "xcron dismiss pay/settle --at '2026-12-24 01:00' --note 'booked by hand'",
@@ -98,6 +98,9 @@ internal static class DismissCommand
 
     private static async Task<Moment> FindOnlyAsync(Invocation cli, TaskResponse task)
     {
+        if (task.RetriesForTime && await RetryCommand.FindRetryingAsync(cli, task) is { } retrying)
+            return retrying.ScheduledTime;
+
         var status = task.Outstanding > 0 ? "outstanding" : "failed";
         var runs = await cli.Api.RunsOfAsync(task.TaskId, status: status).Select(static run => run.Data)
             .Where(static run => run.Cause is not null || run.NeedsRepair).ToListAsync(cli.Interrupt);

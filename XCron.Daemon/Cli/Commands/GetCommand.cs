@@ -58,9 +58,9 @@ internal static class GetCommand
                 ("name", Styled.Bold(task.Text("name"))),
                 ("title", task.Text("title")),
                 ("id", task.TaskId),
-                ("state", Words.Status(task.State).With(task is { Paused: true, State: not "paused" }
+                ("state", Words.Status(task.StateWord).With(task is { Paused: true, State: not "paused" }
                     ? $"{task.State}, paused"
-                    : task.State)),
+                    : task.StateWord)),
                 ("paused by", Words.Who(task.PausedBy, task.PauseUser)),
                 ("paused at", Full(cli, task.PauseTime)),
                 ("paused until", Full(cli, task.PausedUntil)),
@@ -68,6 +68,7 @@ internal static class GetCommand
                 ("schedule", Words.Join("  ", task.Type == 1 ? task.Format : "once", task.Text("timezone"))),
                 ("", Styled.Dim(task.Type == 1 ? task.Description : null)),
                 ("next run", Full(cli, task.NextRunTime)),
+                ("next attempt", Full(cli, task.NextAttemptTime)),
                 ("runs", $"{Words.Number(task.RunCount)}, of which {Words.Number(task.FailCount)} failed"),
                 ("outstanding", Styled.Red(task.Outstanding == 0
                     ? null
@@ -115,6 +116,7 @@ internal static class GetCommand
             ("body", run.OwnBody ? $"its own; see xcron changes {run.Name ?? run.TaskId}" : null),
             ("scheduled", Full(cli, run.ScheduledTime)),
             ("started", Full(cli, run.StartTime)),
+            ("next attempt", Full(cli, run.NextAttemptTime)),
             ("last report", Full(cli, run.HeartbeatTime)),
             ("took", run.Took),
             ("url", run.UrlChanged ? Words.Join(" ", run.Url, "(the task has another URL now)") : run.Url),

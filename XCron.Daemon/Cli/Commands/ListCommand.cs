@@ -67,8 +67,8 @@ internal static class ListCommand
         {
             table.Add(
                 task.Label,
-                Words.Status(task.State),
-                cli.Cell(task.NextRunTime),
+                Words.Status(task.StateWord),
+                cli.Cell(task.NextRunTime ?? task.NextAttemptTime),
                 task.LastRun?.Outcome ?? Words.Nothing,
                 cli.Get(Order) != "slowdown" ? null
                     : task.Slowdown is { } slow ? $"{slow.Duration:0.#} s, usually {slow.Usual:0.#} s"

@@ -28,7 +28,8 @@ internal sealed class PrefixRepair(Invocation cli)
     {
         var response = await RepairRequest.SendAllAsync(cli.Api, task.TaskId, from: null);
         if (response.LeftOut > 0)
-            _errors.Add($"{task.Label}: the work may be done; ask the service, and then retry or dismiss it by name");
+            _errors.Add(
+                $"{task.Label}: its work may be done, or its deadline is long past; retry or dismiss it by name");
         if (response.Remaining > 0)
             _errors.Add(
                 $"{task.Label}: {Words.Count(response.Remaining.Value, "run")} had no room; use xcron retry "

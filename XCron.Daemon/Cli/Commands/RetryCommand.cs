@@ -21,7 +21,8 @@ internal static class RetryCommand
         Takes = [Task, RunCommand.Wait, At, All, TaskFilters.Prefix],
         Remarks = "By default, it retries the latest failed run that is neither done nor dismissed. A "
             + "service that uses the run id as its idempotency key does not repeat what it has done. With "
-            + "in_order, it sends the run that blocks the others now, also if that is another task's.",
+            + "in_order, it sends the run that blocks the others now, also if that is another task's. With retry.for, "
+            + "it sends the next attempt now.",
         Examples =
         [
             "xcron retry pay/settle --wait",
@@ -30,6 +31,11 @@ internal static class RetryCommand
             "xcron retry --prefix order/",
         ],
     };
+
+    /// <summary>Finds a run between two attempts. Before max_attempts, next_repair may not name it.</summary>
+    public static async Task<TaskRunResponse?> FindRetryingAsync(Invocation cli, TaskResponse task) =>
+        await cli.Api.RunsOfAsync(task.TaskId).Select(static run => run.Data).TakeWhile(static run => run.IsOpen)
+            .FirstOrDefaultAsync(static run => run.Error is not null, cli.Interrupt);
 
     private static async Task<int> RunAsync(Invocation cli)
     {
@@ -58,8 +64,15 @@ internal static class RetryCommand
             return await new BulkRepair(cli, task).RunAsync();
         if ((named?.Data.ScheduledTime ?? at) is { } time)
             return await RepairAsync(cli, task, new(task.TaskId, time) { RunId = named?.Data.RunId });
-        if (task is { NextRepair: null, IsInOrder: true } && await FindRetryingAsync(cli, task) is { } open)
+        if (task is { NextRepair: null } and ({ IsInOrder: true } or { RetriesForTime: true })
+            && await FindRetryingAsync(cli, task) is { } open)
             return await RepairAsync(cli, task, new(task.TaskId, open.ScheduledTime) { RunId = open.RunId });
+
+        if (task is { NextRepair: null, NextAttemptTime: { } attempt })
+        {
+            throw new CommandException(
+                ExitCode.Failed, $"{task.Label} is still retrying; its next attempt is at {cli.Times.Exact(attempt)}");
+        }
 
         var next = task.NextRepair ?? throw new CommandException(
             ExitCode.Failed,
@@ -77,11 +90,6 @@ internal static class RetryCommand
             task = await FindHolderAsync(cli, task, next);
         return await RepairAsync(cli, task, new(task.TaskId, next.ScheduledTime) { UnlessSettled = true });
     }
-
-    /// <summary>Finds a run between two attempts. Before max_attempts, next_repair may not name it.</summary>
-    private static async Task<TaskRunResponse?> FindRetryingAsync(Invocation cli, TaskResponse task) =>
-        await cli.Api.RunsOfAsync(task.TaskId).Select(static run => run.Data).TakeWhile(static run => run.IsOpen)
-            .FirstOrDefaultAsync(static run => run.Error is not null, cli.Interrupt);
 
     private static string DismissAdvice(TaskResponse task) =>
         $"To end its failure without a run: xcron dismiss {task.Label}";

@@ -74,7 +74,7 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
 
         var elapsed = LocalTimes.Duration(TimeSpan.FromSeconds((long)cli.Time.GetElapsedTime(_began).TotalSeconds));
         var attempt = run.Attempt > 1 ? $"attempt {run.Attempt}" : null;
-        cli.Terminal.ShowProgress(run.Progress, Words.Join("  ", run.Status, elapsed, attempt, run.Message));
+        cli.Terminal.ShowProgress(run.Progress, Words.Join("  ", run.StatusWord, elapsed, attempt, run.Message));
     }
 
     private int Finish(ApiReply<TaskRunResponse> reply)

@@ -12,7 +12,7 @@ internal static class RunsCommand
 
     private static readonly Option<string> Status = Options.OneOf(
         "--status", "STATUS", "Only",
-        "ok", "failed", "skipped", "cancelled", "running", "waiting", "due", "outstanding", "unsettled");
+        "ok", "failed", "skipped", "cancelled", "running", "retrying", "waiting", "due", "outstanding", "unsettled");
 
     private static readonly Option<string> Since =
         Options.Text("--since", "TIME", "Only runs scheduled for this time or later");
@@ -63,7 +63,8 @@ internal static class RunsCommand
                 run.Worker,
                 Words.Join(
                     "; ", run.OwnBody ? "own body" : null, run.Why, run.Missed > 1 ? SpanOf(cli, run) : null,
-                    run.Detail, run.Status == "ok" && run.Answer != run.Message ? run.Answer : null));
+                    run.Detail, run.Status == "ok" && run.Answer != run.Message ? run.Answer : null,
+                    run.NextAttemptTime is null ? null : $"next attempt {cli.Cell(run.NextAttemptTime).Text}"));
         }
 
         return table;

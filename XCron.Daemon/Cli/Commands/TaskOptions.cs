@@ -30,6 +30,9 @@ internal static partial class TaskOptions
     private static readonly Option<string> Attempts =
         Options.Text("--attempts", "N", "How often a run is tried. Default: 5");
 
+    private static readonly Option<string> RetryFor =
+        Options.Text("--retry-for", "DURATION", "For a one-time task: keep trying this long, such as 24h");
+
     public static readonly Option<string> Timezone = Options.Text(
         "--timezone", "ZONE", "Such as Asia/Shanghai. Default: the node's for cron, and yours for a time");
 
@@ -45,7 +48,9 @@ internal static partial class TaskOptions
     private static readonly Option<string> Title = Options.Text("--title", "TEXT", "A name for people");
 
     public static Option[] All =>
-        [Body, Text, Method, Header, Timeout, Attempts, Timezone, Calendar, DoneWithin, InOrder, Queue, Title];
+    [
+        Body, Text, Method, Header, Timeout, Attempts, RetryFor, Timezone, Calendar, DoneWithin, InOrder, Queue, Title,
+    ];
 
     /// <summary>An error of the node begins with the field. This puts there what the person has typed.</summary>
     /// <param name="schedule">The name of the argument or option for the schedule.</param>
@@ -77,6 +82,7 @@ internal static partial class TaskOptions
     {
         "header" or "headers" => "callback.headers",
         "attempts" => "retry.max_attempts",
+        "retry_for" => "retry.for",
         ("body" or "text" or "method" or "timeout") and var name => $"callback.{name}",
         var name => option.Contains('.') ? option : name,
     };
@@ -88,7 +94,7 @@ internal static partial class TaskOptions
         ("calendar", cli.Get(Calendar)),
         ("done_within", cli.Get(DoneWithin)),
         ("in_order", cli.Get(InOrder) ? true : null),
-        ("retry", cli.Get(Attempts) is { } attempts ? Given(("max_attempts", attempts)) : null),
+        ("retry", RetryOf(cli)),
         ("queue", cli.Get(Queue)),
         ("callback", Given(
             ("url", url), ("method", cli.Get(Method)), ("timeout", cli.Get(Timeout)), ("headers", HeadersOf(cli)))));
@@ -146,6 +152,13 @@ internal static partial class TaskOptions
             ],
         };
     }
+
+    private static JsonObject? RetryOf(Invocation cli) => (cli.Get(Attempts), cli.Get(RetryFor)) switch
+    {
+        (null, null) => null,
+        (not null, not null) => throw CommandException.Usage("use --attempts or --retry-for, but not both"),
+        var (attempts, time) => Given(("max_attempts", attempts), ("for", time)),
+    };
 
     private static JsonObject? HeadersOf(Invocation cli)
     {

@@ -113,14 +113,14 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
         var detail = Words.Join("  ", run.Took, run.Detail);
         if (run.RunId is { } id)
         {
-            if (_shown.GetValueOrDefault(id) == run.Status + detail)
+            if (_shown.GetValueOrDefault(id) == run.StatusWord + detail)
                 return;
             if (_shown.Count == MaxRememberedRuns)
                 _shown.Clear();
-            _shown[id] = run.Status + detail;
+            _shown[id] = run.StatusWord + detail;
         }
 
-        Print(Words.Status(run.Status), $"{(run.Name ?? run.TaskId).PadRight(NameCells)}  {detail}".TrimEnd());
+        Print(Words.Status(run.StatusWord), $"{(run.Name ?? run.TaskId).PadRight(NameCells)}  {detail}".TrimEnd());
     }
 
     private void ShowNodes(ClusterResponse cluster)
