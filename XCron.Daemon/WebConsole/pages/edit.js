@@ -21,7 +21,7 @@ const FirstSchedule = '*/5 * * * *';
  */
 function errorOf(error) {
   const [path = '', last = ''] = error.match(/^(?:\w+\.)?(\w+)(?= (?:is|has) )/) ?? [];
-  const name = path === 'async.timeout' ? 'job_timeout' : last;
+  const name = path === 'async.timeout' ? 'job_timeout' : path === 'retry.for' ? 'retry_for' : last;
   if (!fields[name]) return { message: error };
   const message = `“${fields[name].label}”${error.slice(path.length)}`;
   const control = document.getElementById(name);
@@ -32,6 +32,9 @@ function errorOf(error) {
 
 /** A deadline that suits most jobs, until the reader types another. */
 const UsualDeadline = '1h';
+
+/** A task that runs once should outlast a night in which its service is down. */
+const UsualRetry = { for: 86_400 };
 
 /** Milliseconds. What is only half typed is not yet wrong. */
 const TypingPause = 200;
@@ -64,7 +67,7 @@ export function open(id) {
 
   /** @type {Form} */
   const form = {
-    values: formValuesOf({ type: 1, format: FirstSchedule, timezone: zone(), name: may.names }),
+    values: formValuesOf({ type: 1, format: FirstSchedule, timezone: zone(), name: may.names, retry: UsualRetry }),
     set(name, value) {
       const kind = name === 'format' ? partsOf(value).kind : 'repeating';
       form.values = { ...form.values, ...kind === 'repeating' ? { [name]: value } : partsOf(value) };
@@ -155,6 +158,7 @@ export function open(id) {
           input(form, 'name', { placeholder: 'settlement', required: Boolean(may.names) },
             may.names && text.limited(may.names)),
           input(form, 'title')),
+        applies('retry_for', withFormat(form.values)) && input(form, 'retry_for'),
         applies('done_within', withFormat(form.values))
           && [drawPromise(form), drawWatch(form, Boolean(saved.done_within || form.values.promise))],
         applies('in_order', withFormat(form.values)) && drawOrder(form, saved.in_order === 'true'),
@@ -234,11 +238,11 @@ function drawOptions(form, queues, isNew) {
     h('div', { class: 'options' },
       select(form, 'method', ['POST', 'PUT', 'PATCH', 'DELETE', 'GET']),
       input(form, 'timeout', Seconds),
-      input(form, 'max_attempts', whole),
-      input(form, 'deadline', Seconds),
-      input(form, 'min_backoff', Seconds),
-      input(form, 'max_backoff', Seconds),
       [
+        input(form, 'max_attempts', whole),
+        input(form, 'deadline', Seconds),
+        input(form, 'min_backoff', Seconds),
+        input(form, 'max_backoff', Seconds),
         select(form, 'misfire', ['fire_once', 'skip', 'fire_all'], words.misfires),
         select(form, 'overlap', ['queue', 'skip', 'allow'], words.overlaps),
         input(form, 'start_at', clock),

@@ -7,7 +7,9 @@ import { cancel } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
 import { retry, runAgain } from '../parts/on-demand.js';
 import { drawOwnBody, drawWorker } from '../parts/run-list.js';
-import { drawLength, drawProgress, drawStatus, linkTo, nameOf, needsRepair, statusOf } from '../parts/runs.js';
+import {
+  drawLength, drawNextAttempt, drawProgress, drawStatus, linkTo, nameOf, needsRepair, statusOf,
+} from '../parts/runs.js';
 import { words } from '../texts/run.js';
 
 /** @param {string} id @returns {import('../core/router.js').Page} */
@@ -49,7 +51,8 @@ export function open(id) {
         h('header', { class: 'title' },
           h('div', {},
             h('h1', {}, known ? linkTo(run, run.scheduled_time) : nameOf(run)),
-            h('p', {}, drawStatus(statusOf(run)), ' · ', words.scheduled, time(run.scheduled_time, dateAndClock)),
+            h('p', {}, drawStatus(statusOf(run)), ' · ', words.scheduled, time(run.scheduled_time, dateAndClock),
+              drawNextAttempt(run)),
             h('p', { class: 'quiet' }, known ? isRepaired && words.needsNothing : [words.taskGone, changes])),
           may.operate && known && h('div', { class: 'buttons' }, drawButton(known, run))),
         h('div', { id: 'run', class: 'beside' },
@@ -69,7 +72,8 @@ export function open(id) {
 /** The log stands before the response, because it has the cause. @param {OwnRun} attempt */
 const drawAttempt = attempt => h('section', { key: `attempt ${attempt.attempt}`, class: 'job' },
   h('header', {},
-    h('h2', {}, words.attempt(attempt.attempt ?? 0), ' ', drawStatus(attempt.status)),
+    h('h2', {}, words.attempt(attempt.attempt ?? 0), ' ',
+      drawStatus(attempt.next_attempt_time ? 'failed' : attempt.status)),
     h('small', {}, time(attempt.start_time, dateAndClock), attempt.end_time && [' · ', drawLength(attempt)])),
   drawProgress(attempt),
   attempt.error ? h('p', { class: 'error' }, attempt.error)

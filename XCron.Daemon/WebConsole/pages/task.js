@@ -10,7 +10,7 @@ import { pauseWithNote, repair, retry, runAgain, runNow } from '../parts/on-dema
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
 import {
-  drawSchedule, drawState, holderOf, isBehind, isHeld, isManual, nameOf, needsRepair, uniqueNameOf,
+  drawNextAttempt, drawSchedule, drawState, holderOf, isBehind, isHeld, isManual, nameOf, needsRepair, uniqueNameOf,
 } from '../parts/runs.js';
 import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
@@ -111,12 +111,13 @@ export function open(id) {
    */
   const drawActions = task => {
     const next = task.next_repair ? { ...task.next_repair, cause: undefined } : task.open_failure;
-    const failed = !view.chosen && !task.outstanding && !isBehind(task) && next;
+    const retrying = task.retry.for && runs.data?.runs.find(run => run.error && !run.end_time);
+    const failed = retrying || !view.chosen && !task.outstanding && !isBehind(task) && next;
     const mayHaveSeveral = !task.in_order
       && (Number(task.outstanding) > 1 || task.next_repair && runs.data?.complete === false)
       || runs.data?.runs.filter(needsRepair).some((run, place) => place > 0 || Number(run.missed) > 1);
     return h('div', { class: 'buttons' },
-      failed && needsRepair(failed)
+      failed && (retrying || needsRepair(failed))
         && h('button', { key: 'retry', class: 'primary', onclick: act(() => retry(task, failed)) }, text.action.retry),
       mayHaveSeveral && h('button', { key: 'all', onclick: act(() => repair(part => part.retryTask(task))) },
         text.failures.retryAll),
@@ -124,7 +125,7 @@ export function open(id) {
         key: 'dismiss',
         onclick: act(() => import('../parts/dismissal.js').then(part => part.dismiss(task, [failed]), sayFailure)),
       }, text.action.dismiss),
-      may.write && h('button', { onclick: act(() => runNow([task])) }, text.action.run),
+      may.write && !retrying && h('button', { onclick: act(() => runNow([task])) }, text.action.run),
       task.paused
         ? h('button', { class: 'switch', onclick: act(() => resume([task])) }, text.action.resume)
         : h('button', { class: 'switch', disabled: !mayRunAgain(task), onclick: act(() => pause([task])) },
@@ -206,11 +207,11 @@ const drawNext = task => isHeld(task)
   ? h('p', { class: 'warning' }, text.task.due, time(task.next_run_time), ' · ', holderOf(task))
   : h('p', { class: 'quiet' }, task.next_run_time
     ? [text.task.next, time(task.next_run_time), ' · ', ahead(task.next_run_time)]
-    : drawState(task));
+    : drawState(task), drawNextAttempt(task));
 
-/** Tasks with @after or @delay go on although they have no next time. @param {Task} task */
-const mayRunAgain = ({ type, state, next_run_time }) =>
-  next_run_time || type === Repeating && ['scheduled', 'waiting', 'running'].includes(state);
+/** Tasks with @after, @delay or retry.for go on although they have no next time. @param {Task} task */
+const mayRunAgain = ({ type, state, next_run_time, retry: { for: seconds } }) =>
+  next_run_time || (type === Repeating || seconds) && ['scheduled', 'waiting', 'running'].includes(state);
 
 /** @param {Task} task */
 const drawMakeUp = task => h('details', {}, h('summary', {}, text.task.makeUp), h('form', {
@@ -255,6 +256,7 @@ function drawFacts(task) {
     [words.dismissedUntil, time(task.dismissed_until, dateAndClock)],
     [words.timeout, duration(task.callback.timeout)],
     [words.attempts, task.retry.max_attempts],
+    [words.retryFor, task.retry.for && duration(task.retry.for)],
     [words.expect, typeof task.callback.expect === 'string' && h('code', {}, task.callback.expect)],
     [words.okStatus, task.callback.ok_status?.join(', ')],
     [words.jobTimeout, task.async && duration(task.async.timeout)],

@@ -25,9 +25,7 @@ const Signs = {
   forgotten: '?', gap: '∅',
 };
 
-const Names = {
-  ...text.state, ...text.outcome, retrying: words.retrying, forgotten: ofChain.forgotten, gap: words.gap,
-};
+const Names = { ...text.state, ...text.outcome, forgotten: ofChain.forgotten, gap: words.gap };
 
 /** @typedef {keyof typeof Signs} State */
 /** @typedef {{ date: string, unix: string, times: Map<string, string> }} Column `times` is by the head of a chain. */

@@ -35,10 +35,15 @@ export const drawStatus = status =>
 export const isManual = ({ format = '' }) => /^\s*@manual\s*$/i.test(format);
 
 /** Nothing is scheduled for a task that only people start. @param {Task} task */
-export const drawState = task => drawStatus(task.state === 'scheduled' && isManual(task) ? 'manual' : task.state);
+export const drawState = task => drawStatus(task.next_attempt_time && !task.paused ? 'retrying'
+  : task.state === 'scheduled' && isManual(task) ? 'manual' : task.state);
+
+/** @param {Pick<Run, 'next_attempt_time'>} about A run or a task. */
+export const drawNextAttempt = ({ next_attempt_time: next }) => next && [' · ', text.task.nextAttempt, time(next)];
 
 /** An open run goes on although its time is dismissed. @param {Run} run */
-export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed' : run.status;
+export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed'
+  : run.next_attempt_time ? 'retrying' : run.status;
 
 /** @param {{ repair?: string }} [time] */
 export const needsRepair = time => time?.repair === 'retry' || time?.repair === 'make_up';
@@ -66,8 +71,8 @@ export const isHeld = ({ state, next_run_time: next }) =>
 export const isBehind = task => Boolean(task.next_repair?.cause);
 
 /** What a task that is held waits for. @param {Task} task */
-export const holderOf = ({ state, waits_for }) =>
-  text.cause[waits_for || state === 'running' ? 'earlier_run' : 'queue'];
+export const holderOf = ({ state, waits_for, retry, queue }) =>
+  text.cause[waits_for || state === 'running' ? 'earlier_run' : retry.for && !queue ? 'service' : 'queue'];
 
 /** The number and the span of a row of missed times. @param {Run} run @param {(unix: number) => string} [format] */
 export const drawMissed = ({ missed = 1, scheduled_time, missed_until }, format) => missed > 1 &&

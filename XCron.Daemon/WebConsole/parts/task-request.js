@@ -72,6 +72,9 @@ export const takesCalendar = values => isRepeating(values) && !/^\s*@(after|dela
 /** @param {Values} values */
 const hasCalendar = values => takesCalendar(values) && values.calendar !== '';
 
+/** @param {Values} values */
+const countsAttempts = values => isRepeating(values) || values.retry_for.trim() === '';
+
 /**
  * In the request's order. `within` and `as`: where the API has it. `applies`: otherwise the API would refuse it.
  * @type {Record<string, {
@@ -97,9 +100,10 @@ const Fields = {
   job_timeout: { kind: amount, within: 'async', as: 'timeout' },
   heartbeat: { kind: amount, within: 'async' },
   must_report: { kind: json, within: 'async', usual: 'false' },
-  max_attempts: { kind: amount, within: 'retry', usual: '5' },
-  min_backoff: { kind: amount, within: 'retry', usual: '1' },
-  max_backoff: { kind: amount, within: 'retry', usual: '300' },
+  retry_for: { kind: period, within: 'retry', as: 'for', applies: values => !isRepeating(values) },
+  max_attempts: { kind: amount, within: 'retry', usual: '5', applies: countsAttempts },
+  min_backoff: { kind: amount, within: 'retry', usual: '1', applies: countsAttempts },
+  max_backoff: { kind: amount, within: 'retry', usual: '300', applies: countsAttempts },
   misfire: { kind: words, usual: 'fire_once', applies: values => isRepeating(values) && hasDueTimes(values) },
   overlap: { kind: words, usual: 'queue', applies: isRepeating },
   done_within: { kind: period, applies: takesCalendar },

@@ -41,6 +41,10 @@ const english = {
   method: { label: 'Method' },
   headers: { label: 'Headers', hint: 'One per line' },
   timeout: { label: 'Timeout', hint: 'Seconds for each attempt' },
+  retry_for: {
+    label: 'How long should xcron keep trying?',
+    hint: 'Such as 10m or 24h. Leave it empty to count attempts under “More options”, or to get the server’s default',
+  },
   max_attempts: { label: 'Attempts', hint: 'Including the first one' },
   min_backoff: { label: 'First wait', hint: 'Seconds before the second attempt; doubles each time' },
   max_backoff: { label: 'Longest wait', hint: 'Seconds' },
@@ -88,6 +92,7 @@ const chinese = {
   method: { label: '请求方法' },
   headers: { label: '请求头', hint: '每行一个' },
   timeout: { label: '超时', hint: '每次尝试的秒数' },
+  retry_for: { label: 'xcron 应该持续尝试多久？', hint: '例如 10m 或 24h。留空则按“更多选项”中的次数重试，或使用服务器的默认值' },
   max_attempts: { label: '尝试次数', hint: '包括第一次' },
   min_backoff: { label: '首次等待', hint: '第二次尝试前等待的秒数，之后每次加倍' },
   max_backoff: { label: '最长等待', hint: '秒' },
