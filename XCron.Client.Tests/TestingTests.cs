@@ -111,6 +111,27 @@ internal sealed class TestingTests : IDisposable
     }
 
     [Test]
+    public async Task RetryFor_replaces_the_attempts_of_a_job()
+    {
+        await Fake.ScheduleAfterAsync("pay/1", Hour, "pay", new Order("1", 1), new() { RetryFor = Hour });
+
+        var retry = (await Fake.QueryAsync("pay/1"))!.Json.GetProperty("retry").EnumerateObject()
+            .Where(static field => field.Value.ValueKind != System.Text.Json.JsonValueKind.Null);
+
+        Assert.That(retry.Select(static field => $"{field}"), Is.EqualTo(["\"for\":3600"]));
+    }
+
+    [Test]
+    public async Task The_fake_selects_the_runs_that_are_retrying()
+    {
+        Fake.Runs = [new() { Id = "1" }, new() { Id = "2", NextAttemptTime = DateTimeOffset.UnixEpoch }];
+
+        var runs = await Fake.ListRunsAsync(new() { Status = XCronRunStatus.Retrying }).ToListAsync();
+
+        Assert.That(runs.Single().Id, Is.EqualTo("2"));
+    }
+
+    [Test]
     public async Task A_short_handler_does_not_settle_a_task_that_must_report()
     {
         var options = new XCronTaskOptions { JobTimeout = Hour, MustReport = true };

@@ -75,7 +75,7 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
                 ["max_attempts"] = options.MaxAttempts,
                 ["min_backoff"] = options.MinBackoff?.TotalSeconds,
                 ["max_backoff"] = options.MaxBackoff?.TotalSeconds,
-            },
+            }.With("for", options.RetryFor?.TotalSeconds),
             ["async"] = isShort ? null : new JsonObject
             {
                 ["timeout"] = options.JobTimeout?.TotalSeconds,

@@ -92,6 +92,13 @@ public static class XCronCallbacks
                 nameof(name));
         }
 
+        if (options?.RetryFor is not null)
+        {
+            throw new ArgumentException(
+                $"Job {name} has RetryFor, which only one-time tasks can have; set it where you schedule them.",
+                nameof(options));
+        }
+
         var job = new JobMetadata(name, schedule ?? XCronTask.ManualSchedule, options ?? new XCronTaskOptions());
         builder.Add(endpoint => endpoint.Metadata.Add(job));
         return builder.AsLongJob();
@@ -219,7 +226,7 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
 
 /// <summary>
 /// A result that a handler can return to decide what happens to its run. After an exception, or any other result
-/// without a 2xx status, xcron tries again with growing waits, up to <see cref="XCronTaskOptions.MaxAttempts"/>.
+/// without a 2xx status, xcron tries again with growing waits, as far as the options of the task allow.
 /// </summary>
 public sealed class XCronOutcome : IResult
 {

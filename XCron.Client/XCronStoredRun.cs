@@ -26,6 +26,9 @@ public sealed record XCronStoredRun
     /// <summary>Whether and how it has ended.</summary>
     public XCronRunStatus Status { get; init; }
 
+    /// <summary>If it waits for another attempt: when that begins at the earliest.</summary>
+    public DateTimeOffset? NextAttemptTime { get; init; }
+
     /// <summary>What your service may have done in all attempts. Null until the run has ended.</summary>
     public XCronWork? Work { get; init; }
 
@@ -77,6 +80,7 @@ public sealed record XCronStoredRun
         EndTime = run.Time("end_time"),
         Attempt = (int)run.Count("attempt"),
         Status = run.Word<XCronRunStatus>("status") ?? default,
+        NextAttemptTime = run.Time("next_attempt_time"),
         Work = run.Word<XCronWork>("work"),
         Error = run.Text("error"),
         Progress = run.Find("progress")?.GetDouble(),
@@ -123,6 +127,9 @@ public enum XCronRunStatus
 
     /// <summary>Only for filters: the times that have missed their <see cref="XCronTaskOptions.DoneWithin"/>.</summary>
     Outstanding,
+
+    /// <summary>Only for filters: the runs that wait for another attempt. Needs xcron 0.7.</summary>
+    Retrying,
 }
 
 /// <summary>What a service may have done in all attempts of a run.</summary>

@@ -26,6 +26,9 @@ public sealed record XCronStoredTask
     /// <summary>Null if it is paused, has finished, or follows another task.</summary>
     public DateTimeOffset? NextRunTime { get; init; }
 
+    /// <summary>If a run waits for another attempt: when that begins at the earliest.</summary>
+    public DateTimeOffset? NextAttemptTime { get; init; }
+
     /// <summary>The last run that has ended.</summary>
     public XCronStoredRun? LastRun { get; init; }
 
@@ -61,6 +64,7 @@ public sealed record XCronStoredTask
             Url = task.GetProperty("callback").Text("url")!,
             State = task.Word<XCronTaskState>("state") ?? default,
             NextRunTime = task.Time("next_run_time"),
+            NextAttemptTime = task.Time("next_attempt_time"),
             LastRun = Run("last_run"),
             CurrentRun = Run("current_run"),
             OpenFailure = Run("open_failure"),
@@ -80,7 +84,7 @@ public enum XCronTaskState
     /// <summary>It waits for its next run.</summary>
     Scheduled,
 
-    /// <summary>A run is due, and waits for its queue or for another time.</summary>
+    /// <summary>A run is due, and waits for its queue, its service or another time.</summary>
     Waiting,
 
     /// <summary>A run is in progress, or waits for its retry.</summary>

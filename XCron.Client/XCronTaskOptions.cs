@@ -24,23 +24,33 @@ public sealed class XCronTaskOptions
     public TimeSpan? Timeout { get => field ?? _defaults?.Timeout; init; }
 
     /// <summary>
+    /// For one-time tasks: xcron keeps trying for this long after the first attempt, from 1 second to 30 days. It
+    /// chooses the pace itself, and spares a service that is in trouble. It replaces the attempts of a job, and cannot
+    /// be combined with <see cref="MaxAttempts"/> or a backoff. Needs xcron 0.7.
+    /// </summary>
+    public TimeSpan? RetryFor { get; init; }
+
+    /// <summary>
     /// The number of attempts, including the first one: 1 to 100. The default is 5. With 1, a run is sent at most once,
     /// even if a server dies.
     /// </summary>
-    public int? MaxAttempts { get => field ?? _defaults?.MaxAttempts; init; }
+    public int? MaxAttempts { get => field ?? RetryDefaults?.MaxAttempts; init; }
 
     /// <summary>
     /// The wait before the second attempt. It doubles for each further attempt. The default is 1 second.
     /// </summary>
-    public TimeSpan? MinBackoff { get => field ?? _defaults?.MinBackoff; init; }
+    public TimeSpan? MinBackoff { get => field ?? RetryDefaults?.MinBackoff; init; }
 
     /// <summary>
     /// The longest wait between two attempts, including waits by <see cref="XCronOutcome.TryAgainAfter(TimeSpan)"/>.
     /// The default is 300 seconds.
     /// </summary>
-    public TimeSpan? MaxBackoff { get => field ?? _defaults?.MaxBackoff; init; }
+    public TimeSpan? MaxBackoff { get => field ?? RetryDefaults?.MaxBackoff; init; }
 
-    /// <summary>A run is skipped if it cannot start within this time. By default, no run is skipped.</summary>
+    /// <summary>
+    /// A run is skipped if it cannot start within this time. With <see cref="RetryFor"/>, no retry begins later either.
+    /// By default, no run is skipped.
+    /// </summary>
     public TimeSpan? Deadline { get; init; }
 
     /// <summary>
@@ -170,6 +180,8 @@ public sealed class XCronTaskOptions
 
     /// <summary>Statuses from 300 to 499 that mean success too. xcron follows no redirect.</summary>
     public IReadOnlyList<int>? OkStatus { get; init; }
+
+    private XCronTaskOptions? RetryDefaults => RetryFor is null ? _defaults : null;
 
     /// <summary>Returns a copy that takes what it lacks for its callback and its retries from other options.</summary>
     internal XCronTaskOptions Or(XCronTaskOptions defaults)

@@ -258,9 +258,12 @@ public sealed class FakeXCronClient : IXCronClient
     private static bool Matches(XCronStoredRun run, XCronRunFilter filter) =>
         (filter.TaskName ?? run.TaskName) == run.TaskName
         && (run.TaskName ?? "").StartsWith(filter.NamePrefix ?? "", StringComparison.Ordinal)
-        && (filter.Status == XCronRunStatus.Outstanding
-            ? run.OutstandingSince is not null
-            : (filter.Status ?? run.Status) == run.Status)
+        && filter.Status switch
+        {
+            XCronRunStatus.Outstanding => run.OutstandingSince is not null,
+            XCronRunStatus.Retrying => run.NextAttemptTime is not null,
+            var status => (status ?? run.Status) == run.Status,
+        }
         && !(run.ScheduledTime < filter.Since) && !(run.ScheduledTime > filter.Until);
 
     private XCronStarted Start(string name) => new($"{_tasks.Get(name).Id}-{_calls.Count}", false);

@@ -38,7 +38,8 @@ internal sealed partial class Orders(Database db, ILogger logger)
         try
         {
             await xcron.ScheduleAtAsync(
-                $"order/{id}/cancel", expires, "order/cancel", new Order(id), new() { RunIfPast = true });
+                $"order/{id}/cancel", expires, "order/cancel", new Order(id),
+                new() { RunIfPast = true, RetryFor = TimeSpan.FromDays(1) });
         }
         catch (XCronException failure)
         {

@@ -16,7 +16,6 @@ internal sealed class Prices(Database db)
         jobs.MapPost("/price/change", Change).AsJob("price/change", options: new()
         {
             Queue = Queue.Name, JobTimeout = TimeSpan.FromSeconds(30), JobHeartbeat = TimeSpan.FromSeconds(5),
-            MaxAttempts = 100, MinBackoff = TimeSpan.FromSeconds(0.5), MaxBackoff = TimeSpan.FromSeconds(30),
         });
 
         // These stand for your shop's admin API, which has its own login.
@@ -49,7 +48,7 @@ internal sealed class Prices(Database db)
             return XCronTask.At(
                 $"price/{item}/{time.ToUnixTimeSeconds()}", time, "price/change",
                 new Price(item, change.Value, until?.ToUnixTimeSeconds() ?? 0),
-                new() { Replace = true, Deadline = until - time });
+                new() { Replace = true, Deadline = until - time, RetryFor = TimeSpan.FromDays(1) });
         }));
         var errors = results.Where(one => one.Error is not null).Select(one => $"{one.Name}: {one.Error!.Message}\n")
             .ToList();

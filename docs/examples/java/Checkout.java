@@ -25,7 +25,7 @@ public class Checkout {
         var expires = Instant.now().plus(Duration.ofMinutes(30)).truncatedTo(ChronoUnit.SECONDS);
         db.update("INSERT INTO orders VALUES (?, 'unpaid', ?)", id, expires.getEpochSecond());
         var task = jobs.at("order/" + id + "/cancel", expires, "order/cancel").body(Map.of("id", id)).runIfPast();
-        jobs.scheduleAfterCommit(task.build());
+        jobs.scheduleAfterCommit(task.retryFor(Duration.ofDays(1)).build());
         return id;
     }
 

@@ -14,8 +14,7 @@ public class Prices {
     @Autowired JdbcTemplate db;
 
     /** This job has no schedule, because the one-time tasks call it. */
-    @XCronJob(name = "price/change", queue = "price/changes", timeout = "30s", heartbeat = "5s",
-        attempts = 100, minBackoff = "500ms", maxBackoff = "30s")
+    @XCronJob(name = "price/change", queue = "price/changes", timeout = "30s", heartbeat = "5s")
     public XCronOutcome change(XCronRun run, Price price) {
         if (price.until != 0 && price.until <= Instant.now().getEpochSecond()) {
             return XCronOutcome.done("this price has already ended");

@@ -264,8 +264,8 @@ public final class FakeXCronClient implements XCronClient {
 
     private static boolean matches(XCronStoredRun run, JsonNode filter) {
         String name = Objects.toString(run.getTaskName(), "");
-        Predicate<String> hasStatus = status -> "outstanding".equals(status)
-            ? run.getOutstandingSince().isPresent()
+        Predicate<String> hasStatus = status -> "outstanding".equals(status) ? run.getOutstandingSince().isPresent()
+            : "retrying".equals(status) ? run.getNextAttemptTime().isPresent()
             : status.equals(ApiValues.wordOf(run.getStatus()));
         return filter.path("name").asText(name).equals(name) && name.startsWith(filter.path("name_prefix").asText())
             && ApiValues.text(filter, "status").map(hasStatus::test).orElse(true)

@@ -33,6 +33,9 @@ final class ForeignJobs {
         if (callback.has("body") || callback.has("text")) {
             ((ObjectNode) job.get("callback")).remove(Arrays.asList("body", "text"));
         }
+        if (create.path("retry").has("for")) {
+            job.remove("retry");
+        }
         callback.remove("url");
         for (String part : Arrays.asList("callback", "async", "retry")) {
             if (job.has(part) && create.has(part)) {

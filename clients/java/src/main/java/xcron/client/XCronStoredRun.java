@@ -25,7 +25,9 @@ public final class XCronStoredRun extends XCronData {
         /** Somebody has cancelled it. */
         CANCELLED,
         /** Only for filters: the times that have missed their {@link XCronTask.Builder#doneWithin}. */
-        OUTSTANDING
+        OUTSTANDING,
+        /** Only for filters: the runs that wait for another attempt. Needs xcron 0.7. */
+        RETRYING
     }
 
     /** What a service may have done in all attempts of a run. */
@@ -78,6 +80,11 @@ public final class XCronStoredRun extends XCronData {
     /** Whether and how it has ended. */
     public Status getStatus() {
         return ApiValues.word(json, "status", Status.values()).orElse(Status.UNKNOWN);
+    }
+
+    /** If it waits for another attempt: when that begins at the earliest. */
+    public Optional<Instant> getNextAttemptTime() {
+        return ApiValues.time(json, "next_attempt_time");
     }
 
     /** What your service may have done in all attempts. Empty until the run has ended. */

@@ -67,6 +67,11 @@ public final class XCronStoredTask extends XCronData {
         return ApiValues.time(json, "next_run_time");
     }
 
+    /** If a run waits for another attempt: when that begins at the earliest. */
+    public Optional<Instant> getNextAttemptTime() {
+        return ApiValues.time(json, "next_attempt_time");
+    }
+
     /** The last run that has ended. */
     public Optional<XCronStoredRun> getLastRun() {
         return run("last_run");

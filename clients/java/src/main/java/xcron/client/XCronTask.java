@@ -348,6 +348,16 @@ public final class XCronTask {
             return this;
         }
 
+        /**
+         * For one-time tasks: xcron keeps trying for this long after the first attempt, from 1 second to 30 days. It
+         * chooses the pace itself, and spares a service that is in trouble. It replaces the attempts and the backoff
+         * that were set before, such as those of a job. Needs xcron 0.7.
+         */
+        public Builder retryFor(Duration time) {
+            (time == null ? partOf(fields, "retry") : fields.putObject("retry")).put("for", ApiValues.secondsOf(time));
+            return this;
+        }
+
         /** The number of attempts, including the first one: 1 to 100. The default is 5. */
         public Builder maxAttempts(int attempts) {
             partOf(fields, "retry").put("max_attempts", attempts);
@@ -366,7 +376,10 @@ public final class XCronTask {
             return this;
         }
 
-        /** A run is skipped if it cannot start within this time. By default, no run is skipped. */
+        /**
+         * A run is skipped if it cannot start within this time. With {@link #retryFor}, no retry begins later either.
+         * By default, no run is skipped.
+         */
         public Builder deadline(Duration time) {
             fields.put("deadline", ApiValues.secondsOf(time));
             return this;
@@ -456,7 +469,9 @@ public final class XCronTask {
         public Builder asJob() {
             jobTimeout(Duration.ofHours(2)).jobHeartbeat(Duration.ofMinutes(1)).mustReport(true);
             mustReportIsDefault = true;
-            return maxAttempts(JOB_ATTEMPTS).minBackoff(Duration.ofSeconds(10));
+            return fields.path("retry").hasNonNull("for")
+                ? this
+                : maxAttempts(JOB_ATTEMPTS).minBackoff(Duration.ofSeconds(10));
         }
 
         /**

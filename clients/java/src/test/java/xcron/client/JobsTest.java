@@ -71,6 +71,21 @@ public class JobsTest {
     }
 
     @Test
+    public void retryForReplacesTheAttemptsOfAJob() throws Exception {
+        start("XCRON_TEST_SERVER");
+        Duration day = Duration.ofDays(1);
+        client.schedule(XCronTask.manual("job", "/short").asJob().build());
+
+        client.schedule(XCronTask.after("named", day, "job").retryFor(day).build());
+        client.schedule(XCronTask.after("own", day, "/short").asJob().retryFor(day).build());
+        client.schedule(XCronTask.after("first", day, "/short").retryFor(day).asJob().build());
+
+        for (String name : new String[] {"named", "own", "first"}) {
+            assertEquals(name, "{\"for\":86400}", client.query(name).get().getJson().get("retry").toString());
+        }
+    }
+
+    @Test
     public void aShortHandlerShowsItsAnswerAndSettlesATaskThatMustReport() throws Exception {
         start("XCRON_TEST_SERVER");
         Instant past = Instant.now().minusSeconds(600).truncatedTo(ChronoUnit.SECONDS);
