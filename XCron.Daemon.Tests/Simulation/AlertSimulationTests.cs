@@ -22,6 +22,31 @@ internal sealed class AlertSimulationTests
         Assert.That(hook.Calls, Has.Count.EqualTo(1));
     }
 
+    [Test]
+    public void Orders_that_retry_cause_one_alert_and_one_all_clear([Values] bool alerts)
+    {
+        var cluster = SimulatedCluster.Form(1);
+        var hook = new AlertHook(cluster.World);
+        hook.Begin();
+        cluster.GoOn(8000);
+        cluster.World.Target.Shop = static _ => (503, 1);
+        for (var order = 1000; order < 1100; order++)
+        {
+            cluster.Ask("createTask", order, $$$"""
+                {"type":2,"format":"+1s","name":"order/{{{order}}}/cancel","retry":{"for":"1h"},
+                 "alert":{{{(alerts ? "true" : "false")}}},"callback":{"url":"http://shop1.test/cancel/{{{order}}}"}}
+                """);
+        }
+
+        cluster.GoOn(120_000);
+        var during = hook.Calls.SelectMany(static call => call.Incidents).Select(static one => one.Detail).ToList();
+        cluster.World.Target.Shop = static _ => (200, 1);
+        cluster.GoOn(90_000);
+
+        Assert.That(during, alerts ? Has.Count.EqualTo(1).And.All.Contain("order/*/cancel") : Is.Empty);
+        Assert.That(hook.Calls, Has.Count.EqualTo(alerts ? 2 : 0));
+    }
+
     [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 6 })]
     [Category("Slow")]
     public void Each_failure_is_told_once_although_nodes_die(int seed)

@@ -22,6 +22,7 @@ internal sealed class SchedulerSimulation
         {
             WorkloadKind.Ordered => SimulationPlan.DrawOrdered(seed, random),
             WorkloadKind.Backfills => SimulationPlan.DrawBackfills(seed, random),
+            WorkloadKind.Outages => SimulationPlan.DrawOutages(seed, random),
             WorkloadKind.Watched => SimulationPlan.Draw(seed, random).Watched(),
             _ => SimulationPlan.Draw(seed, random),
         };
@@ -50,7 +51,10 @@ internal sealed class SchedulerSimulation
             machine.TryStart();
         var ordered = Plan.IsOrdered ? new OrderWorkload(Plan, _world) : null;
         var backfills = Plan.HasBackfills ? new BackfillWorkload(Plan, _world) : null;
-        if (backfills is not null)
+        var outages = Plan.HasOutages ? new OutageWorkload(Plan, _world) : null;
+        if (outages is not null)
+            outages.Begin();
+        else if (backfills is not null)
             backfills.Begin();
         else if (ordered is not null)
             ordered.Begin();
@@ -68,10 +72,12 @@ internal sealed class SchedulerSimulation
         RequireSettled();
         ordered?.CatchUp(_turns);
         backfills?.CatchUp(_turns);
+        outages?.CatchUp(_turns);
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
         _upgrade.RequireDone();
         var report = backfills is not null ? new BackfillChecker(History, backfills).Judge()
+            : outages is not null ? new OutageChecker(History, outages).Judge()
             : Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
             : Plan.IsWatched ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
             : new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
@@ -103,4 +109,5 @@ internal enum WorkloadKind
     Watched,
     Ordered,
     Backfills,
+    Outages,
 }

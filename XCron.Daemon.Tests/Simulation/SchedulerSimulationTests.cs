@@ -67,6 +67,11 @@ internal sealed class SchedulerSimulationTests
             Is.SupersetOf(["attempts in order", "beyond max_attempts", "starts with needs", "dismissed"]));
 
     [Test]
+    [Category("Slow")]
+    public void No_order_is_lost_and_a_service_in_trouble_is_spared() => Assert.That(
+        Run(WorkloadKind.Outages, firstSeed: 1, seeds: 6).Debts.Values, Has.All.GreaterThan(0));
+
+    [Test]
     public void Backfills_end_and_give_a_step_another_id_only_with_again() => Assert.That(
         Run(WorkloadKind.Backfills, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
 

@@ -23,6 +23,9 @@ internal sealed class SimulatedTarget(SimulationWorld world)
     /// <summary>The hosts that refuse half of all connections, at random.</summary>
     public HashSet<string> Erratic { get; } = [];
 
+    /// <summary>How the host "shop" responds: the status, 0 for none ever, and how long it takes.</summary>
+    public Func<TargetCall, (int Status, int DelayMs)> Shop { get; set; } = static _ => (200, 1);
+
     public HttpMessageHandler DoorOf(SchedulerProcess process) =>
         new FakeTarget((request, cancellationToken) => AnswerAsync(process, request, cancellationToken));
 
@@ -72,7 +75,7 @@ internal sealed class SimulatedTarget(SimulationWorld world)
         if (isRefused)
             return ConnectAsync(isRefused, isBlocked && firewall.IsSilent, cancellationToken);
 
-        var (status, delayMs) = isJob ? _workers.Take(call) : Behave(host, call.Attempt);
+        var (status, delayMs) = isJob ? _workers.Take(call) : host == "shop" ? Shop(call) : Behave(host, call.Attempt);
         cancellationToken.UnsafeRegister(
             static (state, token) => ((TaskCompletionSource<HttpResponseMessage>)state!).TrySetCanceled(token),
             answered);

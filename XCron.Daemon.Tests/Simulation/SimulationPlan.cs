@@ -53,6 +53,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether <see cref="BackfillWorkload"/> replaces all other clients.</summary>
     public bool HasBackfills { get; init; }
 
+    /// <summary>Whether <see cref="OutageWorkload"/> replaces all other clients.</summary>
+    public bool HasOutages { get; init; }
+
     /// <summary>For how long the members say that they run the old release. 0 if they never do.</summary>
     public long UpgradeMs { get; init; }
 
@@ -90,6 +93,16 @@ internal sealed record SimulationPlan
             LengthMs = 3 * MinuteMs,
             UpgradeMs = (seed % 4) switch { 0 => MinuteMs / 2, 2 => 2 * MinuteMs, _ => 0 },
             OldRelease = seed % 4 == 0 ? ClusterVersion.V05 : ClusterVersion.V06,
+        };
+
+    /// <summary>Three minutes, on one node or three. Every fourth seed starts at 0.6.</summary>
+    public static SimulationPlan DrawOutages(int seed, Random random) =>
+        DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
+        {
+            HasOutages = true,
+            LengthMs = 3 * MinuteMs,
+            UpgradeMs = seed % 4 == 0 ? MinuteMs / 4 : 0,
+            OldRelease = ClusterVersion.V06,
         };
 
     /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>

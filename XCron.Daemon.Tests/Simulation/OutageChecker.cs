@@ -1,0 +1,137 @@
+using System.Text.Json;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>
+/// Judges <see cref="OutageWorkload"/> by what the operator was told and the shop has got. The log only tells when the
+/// first failure of an order was recorded.
+/// </summary>
+internal sealed class OutageChecker(History history, OutageWorkload workload)
+{
+    /// <summary>So long after they began, requests have failed and their node has seen that.</summary>
+    private const long FailedAfterMs = 2500;
+
+    /// <summary>late_after, and some time for clocks that differ.</summary>
+    private const long LateMs = 65_000;
+
+    private const long SkewMs = 1000;
+
+    private readonly ILookup<int, TargetCall> _calls = history.Calls.ToLookup(static call => call.Story);
+
+    private readonly ILookup<int, ClientOperation> _requests = history.Operations
+        .Where(static request => request.Call != "createTask" && (request.IsAcknowledged || request.IsInDoubt))
+        .ToLookup(static request => request.Story);
+
+    private readonly Dictionary<TaskId, long> _failedMs = history.Log
+        .Where(static one => one is { Kind: LogKind.Finish, After.Run.LastAttempt: not null })
+        .DistinctBy(static one => one.Task).ToDictionary(static one => one.Task, static one => one.AtMs);
+
+    public SimulationReport Judge() => new()
+    {
+        Wrongs =
+        [
+            .. history.Operations.Where(static call => call.Code is 1099).Select(static call => $"a defect: {call}"),
+            .. workload.Created.Order().Select(FindLoss).OfType<string>(),
+            .. _calls.Where(static calls => calls.DistinctBy(static call => (call.Task, call.Run)).Count() > 1)
+                .Select(static calls => $"two run ids: {calls.Last()}"),
+            .. history.Calls.Where(IsTooLate).Select(static call => $"after its time or its deadline: {call}"),
+            .. Stops().Where(IsIgnored).Select(static stop => $"attempts have gone on after {stop}"),
+            .. Floods(),
+            .. history.Calls.Where(IsBeyondQueue).Select(static call => $"beyond the limit of its queue: {call}"),
+            .. MustWarn().Where(static status => status.Data.GetProperty("problems").GetArrayLength() == 0)
+                .Select(static status => $"all right at {status.InvokedMs}, although orders fail: {status}"),
+        ],
+        Sent = history.Calls.Count,
+        Operations = history.Operations.Count,
+        Debts = new Dictionary<string, int>
+        {
+            ["done after a failure"] = _calls.Count(static calls => !calls.First().IsOk && calls.Last().IsOk),
+            ["failed unsent"] = workload.Created.Count(order => !_calls[order].Any()),
+            ["pauses and dismissals"] = Stops().Count(),
+            ["status during an outage"] = MustWarn().Count(),
+            ["restores"] = workload.Lost.ToMs == 0 ? 0 : 1,
+        },
+    };
+
+    private static string? StateOf(JsonElement task) => task.GetProperty("state").GetString();
+
+    private bool WasAsked(int order, string call) => _requests[order].Any(request => request.Call == call);
+
+    /// <summary>An order is done, dismissed, or visibly failed. It fails only if its time or a clock allows that.
+    /// </summary>
+    private string? FindLoss(int order)
+    {
+        var isDone = _calls[order].Any(static call => call.IsOk) || WasAsked(order, "dismissRun");
+        if (!workload.Listed.TryGetValue(OutageWorkload.NameOf(order), out var task))
+            return isDone ? null : $"order {order} is gone";
+
+        var mayFail = history.HadClockFaults
+            || OutageWorkload.KindOf(order) is OrderKind.Short or OrderKind.Poison or OrderKind.Sale;
+        return !OutageWorkload.HasEnded(task) ? $"order {order} is stuck: {task}"
+            : isDone || (mayFail && StateOf(task) != "completed") ? null
+            : $"order {order} is lost: {task}";
+    }
+
+    private bool IsTooLate(TargetCall call)
+    {
+        var lastMs = OutageWorkload.KindOf(call.Story) switch
+        {
+            OrderKind.Sale => call.ScheduledMs + OutageWorkload.DeadlineMs,
+            OrderKind.Short or OrderKind.Poison
+                when _failedMs.TryGetValue(call.Task, out var failedMs) && !IsLost(failedMs) =>
+                failedMs + OutageWorkload.ShortForMs,
+            _ => long.MaxValue,
+        };
+        return call.StartMs - SkewMs > lastMs && !history.HadClockFaults && !WasAsked(call.Story, "retryRun");
+    }
+
+    private bool IsLost(long atMs) => workload.Lost.FromMs <= atMs && atMs <= workload.Lost.ToMs;
+
+    private IEnumerable<ClientOperation> Stops() => history.Operations.Where(request =>
+        request is { Call: "pauseTask" or "dismissRun", IsAcknowledged: true } && !IsLost(request.EndedMs)
+        && OutageWorkload.KindOf(request.Story) != OrderKind.Price);
+
+    /// <summary>The attempt that was claimed before may still begin.</summary>
+    private bool IsIgnored(ClientOperation stop)
+    {
+        var untilMs = _requests[stop.Story]
+            .Where(request => request.Call == "retryRun" || (request.Call, stop.Call) is ("resumeTask", "pauseTask"))
+            .Where(request => request.IsInDoubt || request.EndedMs >= stop.InvokedMs)
+            .Select(static request => request.InvokedMs).Append(workload.Moods[^1].ToMs).Min();
+        return _calls[stop.Story].Count(call => stop.EndedMs < call.StartMs && call.StartMs < untilMs) > 1;
+    }
+
+    /// <summary>After 20 different runs have failed, a node sends about one request a second.</summary>
+    private IEnumerable<string> Floods() =>
+        from span in workload.Moods
+        where span.Mood is ShopMood.Down or ShopMood.Unreachable or ShopMood.Hanging
+        from calls in history.Calls
+            .Where(call => span.FromMs + FailedAfterMs <= call.StartMs && call.StartMs < span.ToMs)
+            .Where(call => OutageWorkload.KindOf(call.Story) != OrderKind.Price && !WasAsked(call.Story, "retryRun"))
+            .GroupBy(static call => call.Sender)
+        from last in calls.DistinctBy(static call => call.Task).Skip(19).Take(1)
+        let trials = calls.Where(call => call.StartMs > last.StartMs + FailedAfterMs).ToList()
+        from pair in trials.Zip(trials.Skip(10))
+        where pair.Second.StartMs - pair.First.StartMs < 8000 && !WasFrozen(calls.Key, span.FromMs, span.ToMs)
+        select $"ten requests from {pair.First} to {pair.Second}, while the shop was {span.Mood}";
+
+    /// <summary>A process that stands still sees the failures later.</summary>
+    private bool WasFrozen(OwnerSession session, long fromMs, long toMs) => history.Troubles.Exists(trouble =>
+        trouble.Kind == "Pause" && trouble.Node == session.Node && fromMs <= trouble.FromMs && trouble.FromMs <= toMs);
+
+    /// <summary>Only the requests of one session count, because the queue forgets those of a lost one.</summary>
+    private bool IsBeyondQueue(TargetCall call) => OutageWorkload.KindOf(call.Story) == OrderKind.Queued
+        && !IsLost(call.StartMs)
+        && history.Calls.Count(other => other.Sender == call.Sender && other.StartMs <= call.StartMs
+            && call.StartMs < other.AnsweredMs && OutageWorkload.KindOf(other.Story) == OrderKind.Queued)
+        > OutageWorkload.QueueSlots;
+
+    /// <summary>The answers of status while an order that nobody has touched has been failing for late_after.</summary>
+    private IEnumerable<ClientOperation> MustWarn() => history.Operations.Where(status =>
+        status is { Call: "status?", IsAcknowledged: true } && !history.HadClockFaults
+        && status.EndedMs < workload.Lost.FromMs
+        && _calls.Any(calls => OutageWorkload.KindOf(calls.Key) == OrderKind.Plain && !_requests[calls.Key].Any()
+            && _failedMs.GetValueOrDefault(calls.First().Task, long.MaxValue) < status.InvokedMs - LateMs
+            && !calls.Any(call => call.IsOk && call.StartMs <= status.EndedMs)));
+}
