@@ -10,7 +10,8 @@ namespace bench;
 /// </summary>
 internal static class BurstProfile
 {
-    private const string Usage = "usage: burst [--tasks N] [--nodes N] [--turns N] [--server PATH] [--against PATH]";
+    private const string Usage =
+        "usage: burst [--tasks N] [--nodes N] [--turns N] [--retry-for SECONDS] [--server PATH] [--against PATH]";
 
     private static readonly TimeProvider Time = TimeProvider.System;
     private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(50);
@@ -21,13 +22,15 @@ internal static class BurstProfile
 
     public static async Task<int> RunAsync(string[] arguments)
     {
-        if (ProfileOptions.Read(arguments, Usage, "--tasks", "--nodes", "--turns") is not { } options)
+        if (ProfileOptions.Read(arguments, Usage, "--tasks", "--nodes", "--turns", "--retry-for") is not { } options)
             return 2;
 
         string?[] binaries = options.Against is null ? [options.Server] : [options.Server, options.Against];
         int[] clusters = options.Number("--nodes", 0) is > 0 and var only ? [only] : [1, 3];
         var (tasks, turns) = (options.Number("--tasks", 100_000), options.Number("--turns", 5));
-        var cases = clusters.SelectMany(nodes => binaries.Select(binary => new Case(nodes, binary))).ToArray();
+        var cases = clusters.SelectMany(nodes => binaries.Select(binary => new Case(nodes, binary))).ToList();
+        if (options.Number("--retry-for", 0) is > 0 and var seconds)
+            cases.AddRange(clusters.Select(nodes => new Case(nodes, options.Server, seconds)));
         using var receiver = new CheapReceiver();
         for (var turn = 1; turn <= turns; turn++)
         {
@@ -80,7 +83,7 @@ internal static class BurstProfile
         var servers = ServerProcess.Daemons(measured.Nodes, measured.Binary);
         try
         {
-            var due = await CreateAsync(servers, tasks, receiver.Url);
+            var due = await CreateAsync(servers, tasks, receiver.Url, measured.RetryFor);
             receiver.Reset();
             await Task.Delay(due - Time.GetUtcNow() - Look, Time);
             var (before, appliedBefore) = (ProcessorSeconds(servers), ApplierTime(servers));
@@ -105,12 +108,13 @@ internal static class BurstProfile
     }
 
     /// <summary>Creates the tasks, and returns when they are due.</summary>
-    private static async Task<DateTimeOffset> CreateAsync(ServerProcess[] servers, int tasks, string url)
+    private static async Task<DateTimeOffset> CreateAsync(ServerProcess[] servers, int tasks, string url, int retryFor)
     {
         var leadSeconds = 2 + ((long)tasks * (1 + servers.Length) / 100_000);
         var due = DateTimeOffset.FromUnixTimeSeconds(Time.GetUtcNow().ToUnixTimeSeconds() + 1 + leadSeconds);
         using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{servers[0].Port}") };
-        await new TaskLoad(client, url).RunAsync(tasks, _ => due.ToUnixTimeSeconds());
+        var retry = retryFor == 0 ? "" : $"\"retry\":{{\"for\":{retryFor}}},";
+        await new TaskLoad(client, url) { Options = retry }.RunAsync(tasks, _ => due.ToUnixTimeSeconds());
         return due - Time.GetUtcNow() > Recording
             ? due
             : throw new TimeoutException("The tasks were due before all were created. Is the machine busy?");
@@ -124,12 +128,13 @@ internal static class BurstProfile
 
     private static void Print(FormattableString line) => Console.WriteLine(FormattableString.Invariant(line));
 
-    private sealed record Case(int Nodes, string? Binary)
+    private sealed record Case(int Nodes, string? Binary, int RetryFor = 0)
     {
         public List<Burst> Bursts { get; } = [];
 
         public override string ToString() =>
-            $"{(Nodes == 1 ? "1 node" : $"{Nodes} nodes")}, {Binary ?? "compiled at run time"}";
+            $"{(Nodes == 1 ? "1 node" : $"{Nodes} nodes")}, {Binary ?? "compiled at run time"}"
+            + (RetryFor == 0 ? "" : ", with retry.for");
     }
 
     /// <param name="Share">The rate as a share of wrk's rate in the same turn.</param>

@@ -18,6 +18,9 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
     /// <summary>Further fields of each task, each with a comma after it.</summary>
     public string Options { get; init; } = "";
 
+    /// <summary>That of each callback in seconds, or null for the default.</summary>
+    public int? Timeout { get; init; }
+
     /// <summary>Creates the tasks and returns how many seconds it took.</summary>
     /// <param name="count">The number of tasks.</param>
     /// <param name="dueSeconds">Returns when the task with the given number is due, in Unix seconds.</param>
@@ -57,10 +60,11 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
         for (var i = first; i < first + count; i++)
         {
             batch.Append(CultureInfo.InvariantCulture, $"{(i == first ? "" : ",")}{{\"type\":2,\"format\":\"")
-                .Append(CultureInfo.InvariantCulture, $"{dueSeconds(i)}\",")
+                .Append(CultureInfo.InvariantCulture, $"{dueSeconds(i):0.###}\",")
                 .Append(Options)
                 .Append(queues == 0 ? "" : $"\"queue\":\"{QueueOf(i)}\",")
                 .Append(CultureInfo.InvariantCulture, $"\"callback\":{{\"url\":\"{callbackUrl}\",")
+                .Append(Timeout is null ? "" : $"\"timeout\":{Timeout},")
                 .Append("\"body\":").Append(BodyOf(i)).Append("}}");
         }
 

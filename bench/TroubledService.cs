@@ -1,0 +1,108 @@
+using System.Globalization;
+using System.Net;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.Logging;
+
+namespace bench;
+
+/// <summary>
+/// A web server on loopback with a fixed number of workers. An order with the query "?poison" always gets 500, and the
+/// path /price is always answered at once. Thread-safe.
+/// </summary>
+internal sealed class TroubledService : IAsyncDisposable
+{
+    private static readonly TimeProvider Time = TimeProvider.System;
+
+    private readonly WebApplication _app;
+    private readonly Lock _lock = new();
+    private readonly List<Request> _requests = [];
+    private readonly double[] _freeAtMs;
+    private readonly double _workMs;
+    private volatile Trouble _trouble;
+
+    private TroubledService(WebApplication app, int workers, double workMs) =>
+        (_app, _freeAtMs, _workMs) = (app, new double[workers], workMs);
+
+    public static double NowMs => (Time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMilliseconds;
+
+    public string Url => _app.Urls.First();
+
+    public double PerSecond => _freeAtMs.Length * 1000 / _workMs;
+
+    public Trouble Trouble
+    {
+        get => _trouble;
+        set => _trouble = value;
+    }
+
+    /// <summary>Those that have ended, in that order.</summary>
+    public Request[] Requests
+    {
+        get
+        {
+            lock (_lock)
+                return [.. _requests];
+        }
+    }
+
+    public static async Task<TroubledService> StartAsync(int workers, double workMs, Trouble trouble)
+    {
+        var builder = WebApplication.CreateSlimBuilder();
+        builder.Logging.ClearProviders();
+        builder.WebHost.ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
+        var service = new TroubledService(builder.Build(), workers, workMs) { Trouble = trouble };
+        service._app.Run(service.RespondAsync);
+        await service._app.StartAsync();
+        return service;
+    }
+
+    public async ValueTask DisposeAsync() => await _app.DisposeAsync();
+
+    private async Task RespondAsync(HttpContext context)
+    {
+        var (request, startMs) = (context.Request, NowMs);
+        var dueMs = 1000 * double.Parse(request.Headers["X-Xcron-Scheduled-Time"]!, CultureInfo.InvariantCulture);
+        var (task, isPrice) = (request.Headers["X-Xcron-Task-Id"].ToString(), request.Path == "/price");
+        var (status, endMs) = isPrice ? (200, startMs)
+            : request.Query.ContainsKey("poison") ? (500, startMs)
+            : Take(startMs);
+        await Task.Delay(TimeSpan.FromMilliseconds(endMs - startMs), Time, context.RequestAborted)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        var isServed = status == 200 && !context.RequestAborted.IsCancellationRequested;
+        context.Response.StatusCode = status;
+        lock (_lock)
+            _requests.Add(new Request(task, isServed, dueMs, startMs, NowMs));
+    }
+
+    private (int Status, double EndMs) Take(double nowMs)
+    {
+        lock (_lock)
+        {
+            var worker = Array.IndexOf(_freeAtMs, _freeAtMs.Min());
+            return Trouble switch
+            {
+                Trouble.Hangs => (504, nowMs + TimeSpan.FromHours(1).TotalMilliseconds),
+                Trouble.Down => (503, nowMs),
+                Trouble.Refuses when _freeAtMs[worker] > nowMs => (503, nowMs),
+                _ => (200, _freeAtMs[worker] = Math.Max(nowMs, _freeAtMs[worker]) + _workMs),
+            };
+        }
+    }
+
+    /// <summary>Its times are Unix milliseconds. It is served if it got 200 while xcron still waited.</summary>
+    internal sealed record Request(string Task, bool IsServed, double DueMs, double StartMs, double EndMs);
+}
+
+internal enum Trouble
+{
+    /// <summary>It answers 503 while all workers are busy.</summary>
+    Refuses,
+
+    /// <summary>It queues all requests, and also works on those that have timed out.</summary>
+    Queues,
+    Down,
+    Hangs,
+}
