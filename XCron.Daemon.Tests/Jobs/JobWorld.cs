@@ -103,6 +103,9 @@ internal sealed class JobWorld : IDisposable
     /// <summary>The body of the response to a call.</summary>
     public Func<Call, HttpContent> Content { get; set; } = static call => new StringContent($"I got {call.Token}");
 
+    /// <summary>What each response has in Retry-After, or null.</summary>
+    public int? RetryAfterSeconds { get; set; }
+
     public static Func<Call, Task<HttpStatusCode?>> Always(HttpStatusCode? status) => _ => Task.FromResult(status);
 
     public Task<ApiAnswer> PostAsync(string call, string body) => SendAsync("POST", call, body);
@@ -259,7 +262,11 @@ internal sealed class JobWorld : IDisposable
         };
         Calls.Add(call);
         return await Respond(call) is { } status
-            ? new HttpResponseMessage(status) { Content = Content(call) }
+            ? new HttpResponseMessage(status)
+            {
+                Content = Content(call),
+                Headers = { RetryAfter = RetryAfterSeconds is { } wait ? new(TimeSpan.FromSeconds(wait)) : null },
+            }
             : throw new HttpRequestException(HttpRequestError.ResponseEnded);
 
         string? HeaderOf(string name) =>

@@ -66,6 +66,20 @@ internal sealed class RetryForTests : IDisposable
         Assert.That((first, await RetryOfAsync(_world)), Is.EqualTo(("""{"for":60}""", expected)));
     }
 
+    [TestCase("""{"for": 60}""", 30, 31_000, "HTTP 503")]
+    [TestCase("""{"for": 60}""", 100, null, "Retry-After")]
+    [TestCase("""{"max_backoff": 5}""", 30, 6000, "max_backoff")]
+    public async Task Retry_After_is_obeyed_or_the_error_says_so(string retry, int seconds, int? nextMs, string says)
+    {
+        (_world.Respond, _world.RetryAfterSeconds) = (JobWorld.Always(HttpStatusCode.ServiceUnavailable), seconds);
+        await _world.CreateAsync(Name, "+1s", $"\"retry\": {retry}");
+
+        await _world.PassAsync(35);
+
+        Assert.That(_world.Calls.ElementAtOrDefault(1)?.AtMs, Is.EqualTo(nextMs));
+        Assert.That(Text((await _world.RunsAsync(Name)).Single(), "error"), Does.Contain(says));
+    }
+
     [Test]
     public async Task An_update_gives_a_retrying_run_more_time()
     {

@@ -71,6 +71,18 @@ internal sealed class ServiceInTroubleTests : IDisposable
     }
 
     [Test]
+    public void An_old_order_that_is_refused_in_the_backlog_is_soon_tried_again()
+    {
+        const int BackMs = 600_000;
+        Serve(ModelService.DownUntil(BackMs, ModelService.Workers(20, static () => 50)));
+        var orders = Create(6000, static i => i * 100);
+
+        GoOnTo(BackMs + 19_500);
+
+        Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+    }
+
+    [Test]
     public void A_service_that_refuses_beyond_its_capacity_is_kept_busy([Values] bool hasWorkers)
     {
         Serve(hasWorkers ? ModelService.Workers(20, static () => 50) : ModelService.TokenBucket(400, 40, workMs: 2));

@@ -14,6 +14,12 @@ internal static class RetryTime
     private const long MinWaitMs = 1000;
     private const long MaxWaitMs = 300_000;
 
+    /// <summary>
+    /// The wait is at most this times the square of the failures. That limits only a run that has grown old while it
+    /// waited for its endpoint. Its backlog would otherwise end minutes later, because of one refusal.
+    /// </summary>
+    private const double MsPerSquaredFailure = 100;
+
     /// <summary>The last attempt within retry.for is planned this long before its end, to have time to begin.</summary>
     private const long LastAttemptLeadMs = 250;
 
@@ -56,7 +62,9 @@ internal static class RetryTime
     private static long WithinWindow(TaskRecord record, OpenRun run, Attempt failed, double chance)
     {
         var sinceMs = run.RetrySinceMs != 0 ? run.RetrySinceMs : failed.StartMs;
-        var waitMs = Vary(Math.Max(MinWaitMs, ShareOfAge * (failed.EndMs - sinceMs)), MaxWaitMs, chance);
+        var failures = run.Failures + 1.0;
+        var usualMs = Math.Min(ShareOfAge * (failed.EndMs - sinceMs), MsPerSquaredFailure * failures * failures);
+        var waitMs = Vary(Math.Max(MinWaitMs, usualMs), MaxWaitMs, chance);
         var leftMs = RetryWindow.LastStartMs(record, run, sinceMs) - LastAttemptLeadMs - failed.EndMs;
         return leftMs < Math.Max(failed.RetryAfterMs, MinWaitMs / 2)
             ? 0
