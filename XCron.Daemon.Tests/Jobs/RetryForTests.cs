@@ -68,7 +68,7 @@ internal sealed class RetryForTests : IDisposable
 
     [TestCase("""{"for": 60}""", 30, 31_000, "HTTP 503")]
     [TestCase("""{"for": 60}""", 100, null, "Retry-After")]
-    [TestCase("""{"max_backoff": 5}""", 30, 6000, "max_backoff")]
+    [TestCase("""{"max_backoff": 5, "max_attempts": 99}""", 30, 6000, "max_backoff")]
     public async Task Retry_After_is_obeyed_or_the_error_says_so(string retry, int seconds, int? nextMs, string says)
     {
         (_world.Respond, _world.RetryAfterSeconds) = (JobWorld.Always(HttpStatusCode.ServiceUnavailable), seconds);

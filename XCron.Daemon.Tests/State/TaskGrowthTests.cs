@@ -2,7 +2,6 @@ using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
-using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;

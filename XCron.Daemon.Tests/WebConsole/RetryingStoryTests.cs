@@ -1,0 +1,37 @@
+using System.Net;
+using static Microsoft.Playwright.Assertions;
+
+namespace XCron.Daemon.Tests.WebConsole;
+
+[Category("EndToEnd")]
+[Category("Slow")]
+internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.ServiceUnavailable)
+{
+    private const string Question = "How long should xcron keep trying?";
+
+    [Test]
+    public async Task The_form_asks_how_long_to_try_and_a_retrying_order_can_be_paused_retried_and_dismissed()
+    {
+        await Tab.GoToAsync("/new");
+        await Expect(Tab.Page.GetByLabel(Question)).ToHaveCountAsync(0);
+        await Tab.Page.GetByLabel("Once", new() { Exact = true }).CheckAsync();
+        await Expect(Tab.Page.GetByLabel(Question)).ToHaveValueAsync("24h");
+        await Tab.FillAsync("URL to call", Receiver.Url);
+        await Tab.Page.Locator("#name").FillAsync("order/1");
+        await Tab.FillAsync(Question, "2h");
+        await Tab.ClickAsync("Create task");
+        await Tab.SeesAsync("Keeps trying for");
+
+        await Server.PostAsync("/xcron/updateTask", """{"name": "order/1", "format": "+0s"}""");
+        await Tab.SeesAsync("next attempt");
+        await Expect(Tab.Page.Locator("header .status")).ToHaveTextAsync("retrying");
+        await Expect(Tab.Button("Run now")).ToHaveCountAsync(0);
+        Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
+
+        await Tab.ClickAsync("Pause");
+        await Tab.Button("Resume").WaitForAsync();
+        await Tab.ClickAndConfirmAsync("Retry", "order/1");
+        await Tab.ClickAndConfirmAsync("Dismiss", "order/1");
+        await Tab.Page.Locator(".status.dismissed").First.WaitForAsync();
+    }
+}
