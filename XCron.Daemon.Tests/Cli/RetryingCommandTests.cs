@@ -26,6 +26,18 @@ internal sealed class RetryingCommandTests : CommandFixture
     }
 
     [Test]
+    public async Task An_order_that_waits_for_its_first_attempt_says_so([Values("retry", "dismiss")] string command)
+    {
+        await PostAsync("setQueue", """{"name": "held", "paused": true}""");
+        await DoAsync("create", $"held/{command}", "+0s", Receiver.Url, "--retry-for", "1h", "--queue", "held");
+        await ShowsAsync("waiting", "get", $"held/{command}");
+
+        var result = await Pipe.RunAsync(command, $"held/{command}", "--yes");
+
+        Assert.That(result.Errors, Does.Contain("no attempt yet").And.Contain("xcron delete"));
+    }
+
+    [Test]
     public async Task An_update_changes_how_a_task_retries()
     {
         await DoAsync("create", "order/2", "+1h", $"{Receiver.Url}/ok", "--attempts", "3");

@@ -95,6 +95,10 @@ internal static class Words
         : cli.Terminal.Width is null ? cli.Times.Exact(time)
         : cli.Times.Short(time);
 
+    /// <summary>When the next attempt comes. One whose time has passed waits for its service or its queue.</summary>
+    public static string? NextAttempt(this Invocation cli, Moment? moment, Func<Moment, string> format) =>
+        moment is not { } time ? null : time.UnixMs > cli.Times.Now.UnixMs ? format(time) : "when its turn comes";
+
     public static string NameOf(this Invocation cli, TaskTime time) =>
         $"{time.Name ?? time.TaskId ?? "another task"} for {cli.Cell(time.ScheduledTime).Text}";
 

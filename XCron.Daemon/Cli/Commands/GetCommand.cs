@@ -68,7 +68,7 @@ internal static class GetCommand
                 ("schedule", Words.Join("  ", task.Type == 1 ? task.Format : "once", task.Text("timezone"))),
                 ("", Styled.Dim(task.Type == 1 ? task.Description : null)),
                 ("next run", Full(cli, task.NextRunTime)),
-                ("next attempt", Full(cli, task.NextAttemptTime)),
+                ("next attempt", cli.NextAttempt(task.NextAttemptTime, cli.Times.Full)),
                 ("runs", $"{Words.Number(task.RunCount)}, of which {Words.Number(task.FailCount)} failed"),
                 ("outstanding", Styled.Red(task.Outstanding == 0
                     ? null
@@ -116,7 +116,7 @@ internal static class GetCommand
             ("body", run.OwnBody ? $"its own; see xcron changes {run.Name ?? run.TaskId}" : null),
             ("scheduled", Full(cli, run.ScheduledTime)),
             ("started", Full(cli, run.StartTime)),
-            ("next attempt", Full(cli, run.NextAttemptTime)),
+            ("next attempt", cli.NextAttempt(run.NextAttemptTime, cli.Times.Full)),
             ("last report", Full(cli, run.HeartbeatTime)),
             ("took", run.Took),
             ("url", run.UrlChanged ? Words.Join(" ", run.Url, "(the task has another URL now)") : run.Url),

@@ -33,9 +33,20 @@ internal static class RetryCommand
     };
 
     /// <summary>Finds a run between two attempts. Before max_attempts, next_repair may not name it.</summary>
-    public static async Task<TaskRunResponse?> FindRetryingAsync(Invocation cli, TaskResponse task) =>
-        await cli.Api.RunsOfAsync(task.TaskId).Select(static run => run.Data).TakeWhile(static run => run.IsOpen)
+    /// <exception cref="CommandException">The task has retry.for, and waits for its first attempt.</exception>
+    public static async Task<TaskRunResponse?> FindRetryingAsync(Invocation cli, TaskResponse task)
+    {
+        var run = await cli.Api.RunsOfAsync(task.TaskId).Select(static run => run.Data)
+            .TakeWhile(static run => run.IsOpen)
             .FirstOrDefaultAsync(static run => run.Error is not null, cli.Interrupt);
+        if (run is not null || task is not { RetriesForTime: true, State: "waiting", OpenFailure: null })
+            return run;
+        throw new CommandException(
+            ExitCode.Failed, $"{task.Label} has had no attempt yet; xcron sends it when its service and queue take it")
+        {
+            Details = [$"If it is not needed any more: xcron delete {task.Label}"],
+        };
+    }
 
     private static async Task<int> RunAsync(Invocation cli)
     {

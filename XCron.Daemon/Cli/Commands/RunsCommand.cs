@@ -64,7 +64,9 @@ internal static class RunsCommand
                 Words.Join(
                     "; ", run.OwnBody ? "own body" : null, run.Why, run.Missed > 1 ? SpanOf(cli, run) : null,
                     run.Detail, run.Status == "ok" && run.Answer != run.Message ? run.Answer : null,
-                    run.NextAttemptTime is null ? null : $"next attempt {cli.Cell(run.NextAttemptTime).Text}"));
+                    cli.NextAttempt(run.NextAttemptTime, time => cli.Cell(time).Text) is { } next
+                        ? $"next attempt {next}"
+                        : null));
         }
 
         return table;

@@ -39,7 +39,8 @@ export const drawState = task => drawStatus(task.next_attempt_time && !task.paus
   : task.state === 'scheduled' && isManual(task) ? 'manual' : task.state);
 
 /** @param {Pick<Run, 'next_attempt_time'>} about A run or a task. */
-export const drawNextAttempt = ({ next_attempt_time: next }) => next && [' · ', text.task.nextAttempt, time(next)];
+export const drawNextAttempt = ({ next_attempt_time: next }) =>
+  next && [' · ', text.task.nextAttempt, Number(next) < now() - HeldAfter ? text.task.inTurn : time(next)];
 
 /** An open run goes on although its time is dismissed. @param {Run} run */
 export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed'

@@ -248,6 +248,7 @@ export const chinese = {
     attempts: '尝试次数',
     retryFor: '持续尝试',
     nextAttempt: '下次尝试 ',
+    inTurn: '正在排队',
     expect: '预期的响应',
     okStatus: '其他成功状态码',
     jobTimeout: '长任务的时限',

@@ -257,6 +257,7 @@ export const english = {
     attempts: 'Attempts',
     retryFor: 'Keeps trying for',
     nextAttempt: 'next attempt ',
+    inTurn: 'when its turn comes',
     expect: 'Expected response',
     okStatus: 'Also success',
     jobTimeout: 'Time limit of a long job',
