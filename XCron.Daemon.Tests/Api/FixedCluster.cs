@@ -11,7 +11,7 @@ internal sealed class FixedCluster : IClusterView
 
     public NodeId Leader { get; set; } = new(2);
 
-    public LostBackup? Lost { get; init; }
+    public LostBackup[] Lost { get; init; } = [];
 
     public Guid? ClusterId { get; } = new(Id);
 

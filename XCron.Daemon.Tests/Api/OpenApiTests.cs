@@ -18,7 +18,7 @@ internal sealed class OpenApiTests
         "retry.for " +
         "timezone retry retry.max_attempts retry.min_backoff retry.max_backoff misfire tags deadline overlap jitter " +
         "start_at end_at max_runs paused alert queue async async.timeout! async.heartbeat async.must_report " +
-        "keep_runs if_exists if_past";
+        "keep_runs if_exists if_past renamed_from";
 
     /// <summary>Calls of the contract that are still to come.</summary>
     private static readonly string[] CallsToCome =
@@ -39,7 +39,10 @@ internal sealed class OpenApiTests
         + "after_run_id message hung_up work progress_millionths deciding_attempt missed missed_until url_changed"
         + Marks + " address worker log";
 
-    private const string Marks = " dismissed extra own_body had_failed backfill repeats_success";
+    private const string Marks =
+        " dismissed extra own_body had_failed backfill repeats_success off_schedule repeats_steps";
+
+    private const string EvenTimes = "first_time! step more";
 
     private const string DecidingAttempt =
         "run_sequence scheduled_time attempt status! http_status error response start_time end_time node message work "
@@ -67,7 +70,7 @@ internal sealed class OpenApiTests
             "updateTask",
             "post",
             "task_id note rewind dry_run " + Task.Replace("!", "").Replace(" paused", "").Replace(" "
-                + "if_exists if_past", ""),
+                + "if_exists if_past renamed_from", ""),
             [1001, 1002, 1003, 1005, 1010, 1011, 1020, 1030, 1040, 1041, 1050, 1051, 1052]),
         ("pauseTask", "post", "task_id name until note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("resumeTask", "post", "task_id name note", [1030, 1040, 1041, 1050, 1051, 1052]),
@@ -137,7 +140,10 @@ internal sealed class OpenApiTests
             "post",
             "part dry_run task_id create_time state due_time delay queued_time expire_time run_sequence run_count " +
             "fail_count missed_count runs_by_hand open_runs history body_text task queue failed_run task_type " +
-            "task_name task_title task_url task_queue unrepeated format version time xcron stale " +
+            "task_name task_title task_url task_queue unrepeated format version time xcron stale lost " +
+            "former_name settled_times " + Within("settled_times", "done dismissed extra forgotten") +
+            Within("settled_times.done", EvenTimes) + Within("settled_times.dismissed", EvenTimes) +
+            Within("settled_times.extra", EvenTimes) + Within("settled_times.forgotten", "first_time! last_time!") +
             "end queues failed_runs " +
             "tasks calendar calendars calendar_plan " + Within("calendar", "name! weekdays off on through") +
             Within("calendar_plan", "calendar_hash used_mark used_time queued_mark start_time first_mark") +

@@ -69,6 +69,44 @@ internal sealed class AutomaticBackupTests : DaemonFixture
     }
 
     [Test]
+    public async Task After_a_second_loss_the_backup_of_the_interim_cluster_does_not_stand_for_the_real_one()
+    {
+        var real = await Daemons.StartOneAsync();
+        var folder = Directory.CreateDirectory(Path.Join(real.Directory, "kept")).FullName;
+        await DeclareAsync(real, "pay/night");
+        await DeclareAsync(real, "pay/month");
+        await BackUpAsync(real, "aaaaaaaa", "20260101");
+        var interim = await Daemons.StartOneAsync(["--backup.to", folder]);
+        await StatusShowsAsync(interim, "cluster aaaaaaaa may be lost");
+        await DeclareAsync(interim, "pay/night");
+        var second = await BackUpAsync(interim, "bbbbbbbb", "20260102");
+        await interim.KillAsync();
+        foreach (var own in Directory.GetFiles(folder)
+            .Where(static path => !path.Contains("202601", StringComparison.Ordinal)))
+            File.Delete(own);
+
+        var node = await Daemons.StartOneAsync(["--backup.to", folder]);
+        var shell = new FakeShell(node.HttpAddress);
+        await StatusShowsAsync(node, "2 problems", "cluster aaaaaaaa", "cluster bbbbbbbb");
+        await shell.RunAsync("restore", second, "--yes");
+        await StatusShowsAsync(node, "1 problem", "cluster aaaaaaaa");
+        await TypeNextAsync(shell);
+
+        Assert.That((await shell.RunAsync("status")).Output, Does.Not.Contain("may be lost"));
+        Assert.That((await shell.RunAsync("list")).Output, Does.Contain("pay/month").And.Contain("pay/night"));
+
+        static Task DeclareAsync(DaemonProcess on, string name) => new FakeShell(on.HttpAddress).RunAsync(
+            "create", name, "0 1 1 1 *", $"{on.HttpAddress}/x", "--done-within", "5h");
+
+        async Task<string> BackUpAsync(DaemonProcess of, string cluster, string date)
+        {
+            var path = Path.Join(folder, $"xcron-{cluster}-1-00000001-{date}T000000Z.jsonl.gz");
+            await new FakeShell(of.HttpAddress).RunAsync("backup", path);
+            return path;
+        }
+    }
+
+    [Test]
     public async Task Without_a_majority_a_stale_backup_is_offered_and_marked()
     {
         await Daemons.StartThreeAsync();

@@ -28,4 +28,25 @@ internal sealed class FailedRepetitionTests
             run => $"{run.GetProperty("run_id")}" == $"{started.GetProperty("run_id")}");
         Assert.That($"{latest.GetProperty("status")} {latest.GetProperty("repair")}", Is.EqualTo($"failed {repair}"));
     }
+
+    [Test]
+    public async Task That_holds_for_a_follower_of_every_end_too()
+    {
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
+        await world.CreateAsync("job", "0 0 1 1 *");
+        await world.CreateAsync("report", "@after job ends", """ "retry": {"max_attempts": 1} """);
+        var started = await world.OnJobAsync("runTask", $"\"scheduled_time\": {DebtWorld.At(-3600)}");
+        await world.PassAsync(1);
+
+        world.Clock.Set(world.Clock.NowMs - 600_000);
+        world.Respond = static call =>
+            Task.FromResult<HttpStatusCode?>(call.Task == "job" ? HttpStatusCode.OK : HttpStatusCode.BadGateway);
+        await world.OnJobAsync("runTask", $"\"again\": \"{started.GetProperty("run_id")}\"");
+        await world.PassAsync(1);
+
+        Assert.That(
+            (await world.RunsAsync("report"))
+                .Select(static run => $"{run.GetProperty("status")} {run.GetProperty("repair")}"),
+            Does.Contain("failed retry"));
+    }
 }

@@ -44,7 +44,7 @@ internal sealed class JournalTests : IDisposable
     };
 
     private readonly JobWorld _world = new(
-        adapt: static parts => parts with { Cluster = new FixedCluster { Lost = new("5f2c81d0", "/x", new(1)) } })
+        adapt: static parts => parts with { Cluster = new FixedCluster { Lost = [new("5f2c81d0", "/x", new(1))] } })
     {
         Respond = JobWorld.Always(HttpStatusCode.InternalServerError),
     };

@@ -374,17 +374,18 @@ internal sealed class ReplacingRestoreTests : IDisposable
         Assert.That(NightsOf("job").Split(' '), Is.EquivalentTo(["20", "50"]));
     }
 
-    [TestCase(1, true)]
-    [TestCase(20, false)]
-    public async Task A_make_up_that_may_be_forgotten_is_named(int keptRuns, bool warns)
+    [Test]
+    public async Task A_make_up_stays_done_although_its_row_is_gone([Values(1, 20)] int keptRuns)
     {
         await LoseAsync(JobWorld.TaskOf("job", Every10, $"{Once}, \"keep_runs\": {keptRuns}"));
         await _new.DoAsync("runTask", $$"""{"name": "job", "scheduled_time": "{{(JobWorld.StartMs / 1000) + 30}}"}""");
         await _new.PassAsync(17);
 
-        var result = await _new.DoAsync($"{Replace}&dry_run=true", _backup);
+        await _new.DoAsync(Replace, _backup);
+        await _new.DoAsync("resumeTask", """{"name": "job"}""");
+        await _new.PassAsync(7);
 
-        Assert.That($"{result}".Contains("runs by hand", StringComparison.Ordinal), Is.EqualTo(warns));
+        Assert.That(await _new.OutstandingAsync(), Does.Contain("job 20").And.Not.Contain("job 30"));
     }
 
     public void Dispose()

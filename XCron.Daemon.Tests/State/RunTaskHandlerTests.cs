@@ -10,6 +10,8 @@ namespace XCron.Daemon.Tests.State;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class RunTaskHandlerTests
 {
+    private const long ByHand = 1_000_000_000_000_000;
+
     private readonly StateFixture _fixture = new();
 
     [Test]
@@ -116,7 +118,7 @@ internal sealed class RunTaskHandlerTests
         {
             Assert.That((record.Phase, record.ExpireAtMs), Is.EqualTo((TaskPhase.Failed, 20_000)));
             Assert.That(record.RunCount, Is.EqualTo(2));
-            Assert.That(record.History!.ToList().Select(run => run.Sequence), Is.EqualTo((long[])[2, 1]));
+            Assert.That(record.History!.ToList().Select(run => run.Sequence), Is.EqualTo((long[])[ByHand + 8000, 1]));
         }
     }
 
@@ -155,12 +157,13 @@ internal sealed class RunTaskHandlerTests
         var record = _fixture.Find(7);
         using (Assert.EnterMultipleScope())
         {
-            Assert.That((record.Runs.Count, record.Run!.Sequence, record.Run.Attempt), Is.EqualTo((2, 2, 1)));
+            Assert.That(
+                (record.Runs.Count, record.Run!.Sequence, record.Run.Attempt), Is.EqualTo((2, ByHand + 2000, 1)));
             Assert.That((record.RunCount, record.FailCount), Is.EqualTo((0, 0)));
             Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.Retry, nowMs: 99_000, runSequence: 1), Is.Zero);
         }
 
-        _fixture.Finish(Alpha, 7, AttemptOutcome.Succeeded, runSequence: 2);
+        _fixture.Finish(Alpha, 7, AttemptOutcome.Succeeded, runSequence: ByHand + 2000);
 
         Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.Retry, nowMs: 99_000, runSequence: 1), Is.EqualTo(1));
         Assert.That(_fixture.Find(7).Run!.Attempt, Is.EqualTo(2));

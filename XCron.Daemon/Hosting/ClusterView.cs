@@ -39,7 +39,7 @@ internal sealed class ClusterView(
     /// <summary>The machine's clock, also while the cluster overrules it. People must see how wrong it is.</summary>
     public required TimeProvider Clock { get; init; }
 
-    public required Func<LostBackup?> Lost { get; init; }
+    public required Func<IEnumerable<LostBackup>> Lost { get; init; }
 
     public required Func<IEnumerable<(string Setting, long EndMs)>> Certificates { get; init; }
 
@@ -100,9 +100,8 @@ internal sealed class ClusterView(
             {
                 NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0,
                 Error = own.Error,
-                Lost = Lost() is var (cluster, location, at)
-                    ? new() { Cluster = cluster, Location = location, TimeMs = at.UnixMs }
-                    : null,
+                Lost = Lost().Select(MessageOf).LastOrDefault(),
+                LostEarlier = { Lost().Select(MessageOf).SkipLast(1) },
             },
         },
     };
@@ -118,6 +117,9 @@ internal sealed class ClusterView(
             .Select(member => poll.AskAsync(member, Patience, cancellationToken)));
         return Show(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
     }
+
+    private static LostCluster MessageOf(LostBackup lost) =>
+        new() { Cluster = lost.Cluster, Location = lost.Location, TimeMs = lost.Time.UnixMs, OldestMs = lost.OldestMs };
 
     private static ulong IdOf(SeatClaim claim) => claim.Member.Id.Value;
 
@@ -253,10 +255,12 @@ internal sealed class ClusterView(
                 .OfType<string>().Min(StringComparer.Ordinal),
 
             // The answer can be older than the state.
-            Lost = condition?.Backups?.Lost is { } lost && !tasks.Start.IsRestored
-                && !tasks.Start.HasAccepted(lost.Cluster)
-                ? new(lost.Cluster, lost.Location, new Moment(lost.TimeMs))
-                : null,
+            Lost =
+            [
+                .. from lost in condition?.Backups is { Lost: { } newest } found ? found.LostEarlier.Append(newest) : []
+                   where !tasks.Start.HasSettled(lost.Cluster, lost.OldestMs)
+                   select new LostBackup(lost.Cluster, lost.Location, new Moment(lost.TimeMs)),
+            ],
             Backups = condition?.Backups is { } own
                 ? new MemberBackups { Newest = Moment.OrNull(own.NewestMs), Error = ResponseValue.OrNull(own.Error) }
                 : null,

@@ -117,7 +117,7 @@ internal sealed class Scheduler : IAsyncDisposable
             () => _backups?.Figures, _time)
         {
             Clock = around.Clock,
-            Lost = () => _loss?.Lost,
+            Lost = () => _loss?.Lost ?? [],
             Certificates = around.Certificates,
             IsMemoryFull = () => _memory.IsFull,
             OwnWrites = _writes.Read,
@@ -128,7 +128,7 @@ internal sealed class Scheduler : IAsyncDisposable
             TaskMemoryLimit = () => _memory.LimitBytes,
             Problems = () => Status!.FindUnwatched(),
             MayHaveLostData = () => _loss is { IsUndecided: true }
-                || _clusterView.Read().Members.Any(static member => member.Lost is not null),
+                || _clusterView.Read().Members.Any(static member => member.Lost.Count > 0),
         };
         _alerts = new AlertStation(
             _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
@@ -327,9 +327,12 @@ internal sealed class Scheduler : IAsyncDisposable
 
     private BackupStation BackupsOf(BackupOptions backup) => new(
         backup,
-        () => new(OpenBackupStore(), BackupName.PrefixOf(_raft.Membership.ClusterId, Session.Node), _logger),
+        () => new(OpenBackupStore(), BackupName.PrefixOf(_raft.Membership.ClusterId, Session.Node), _logger)
+        {
+            Lost = () => _loss!.Lost,
+        },
         ApiParts.State,
-        () => Readiness.IsUpToDate && _time.Settled.IsCompleted,
+        () => Readiness.IsUpToDate && _time.Settled.IsCompleted && !_loss!.IsUndecided,
         _logger);
 
     private IBackupStore OpenBackupStore()

@@ -180,4 +180,24 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A failed one-time task outlasts completed_retention, and its removal is counted.</summary>
     public static Rule KeptFailures => new(ClusterVersion.V07);
+
+    /// <summary>Watched tasks and steps of backfills store which times are settled, and runs mark what they repeat.
+    /// </summary>
+    public static Rule SettledTimes => new(ClusterVersion.V07);
+
+    /// <summary>The steps after a repetition by backfill are owed, also if the backfill is cancelled.</summary>
+    public static Rule OwedRepetitions => new(ClusterVersion.V07);
+
+    /// <summary>Followers owe the times that their predecessor has dismissed ahead with an until.</summary>
+    public static Rule OwedComingTimes => new(ClusterVersion.V07);
+
+    /// <summary>A restore settles only the losses that its backup makes good.</summary>
+    public static Rule SeveralLosses => new(ClusterVersion.V07);
+
+    /// <summary>A run by hand of a one-time task gets a number that no restored task gives to another run.</summary>
+    public static Rule UniqueRunsByHand => new(ClusterVersion.V07);
+
+    /// <summary>A follower in order can repair its oldest time even if it has all the open runs that it can get.
+    /// </summary>
+    public static Rule SpareRoomOfFollowers => new(ClusterVersion.V07);
 }

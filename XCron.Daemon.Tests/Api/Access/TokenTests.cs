@@ -78,6 +78,7 @@ internal sealed class TokenTests : IDisposable
     [TestCase("runFailed", """{"error":"HTTP"}""", false)]
     [TestCase("dismissRun", """{"name":"pay","scheduled_time":1700000000,"followers":"dismiss"}""", true)]
     [TestCase("dismissRun", """{"name":"pay","scheduled_time":1700000000,"followers":"run"}""", false)]
+    [TestCase("retryRun", """{"name":"pay","scheduled_time":1700002800}""", false)]
     public async Task The_role_operate_repairs_but_starts_no_new_work(string call, string body, bool isAllowed)
     {
         await _running.CreateAsync("pay");

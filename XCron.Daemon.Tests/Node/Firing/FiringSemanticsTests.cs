@@ -145,7 +145,7 @@ internal sealed class FiringSemanticsTests : IDisposable
         var record = _log.Tasks.Find(id)!;
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(_sent, Is.EqualTo((string[])["7-1 for 1699999995"]));
+            Assert.That(_sent, Is.EqualTo((string[])["7-1001700000000000 for 1699999995"]));
             Assert.That((record.RunCount, record.NextDueMs), Is.EqualTo((1, Start + 60 * Second)));
             Assert.That(record.Phase, Is.EqualTo(TaskPhase.Scheduled));
         }

@@ -1,5 +1,6 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
+using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
 using XCron.Daemon.Api.Stores;
 using XCron.Daemon.Node.Diagnostics;
@@ -15,6 +16,9 @@ internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger lo
     // The oldest first.
     private List<BackupName> _names = [];
     private bool _mayHaveUnfinished = true;
+
+    /// <summary>The clusters whose tasks this one lacks.</summary>
+    public Func<IEnumerable<LostBackup>> Lost { get; init; } = static () => [];
 
     /// <summary>As of the last listing or write.</summary>
     public BackupName? Newest => _names.LastOrDefault();
@@ -59,7 +63,7 @@ internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger lo
             await using (var gzip = new GZipStream(parts, CompressionLevel.Optimal, leaveOpen: true))
             {
                 var lines = PipeWriter.Create(gzip, new StreamPipeWriterOptions(leaveOpen: true));
-                var header = StateLines.HeaderOf(view, now.ToUnixTimeMilliseconds(), DaemonVersion.Number);
+                var header = StateLines.HeaderOf(view, now.ToUnixTimeMilliseconds(), DaemonVersion.Number, Lost());
                 await StateLines.WriteAsync(lines, view, header, deadline.Token);
                 await lines.CompleteAsync();
             }

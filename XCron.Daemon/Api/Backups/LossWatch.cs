@@ -35,10 +35,14 @@ internal sealed class LossWatch(
     /// <summary>Whether this cluster may be new, and has not looked yet. Any thread can ask.</summary>
     public bool IsUndecided => tasks.Version.IsInitial() ? tasks.Counters.Tasks == 0 : !_hasTried && IsYoung;
 
-    /// <summary>Null if nothing is lost. Any thread can ask.</summary>
-    public LostBackup? Lost => (tasks.Start.IsRestored ? [] : _others ?? Reported)
-        .Where(other => other.Time.UnixMs < tasks.Start.BeganMs && !tasks.Start.HasAccepted(other.Cluster))
-        .MaxBy(static other => other.Time.UnixMs);
+    /// <summary>The newest backup of each lost cluster, oldest first. Any thread can ask.</summary>
+    public LostBackup[] Lost =>
+    [
+        .. from other in _others ?? Reported
+           where other.Time.UnixMs < tasks.Start.BeganMs && !tasks.Start.HasSettled(other.Cluster, other.OldestMs)
+           orderby other.Time.UnixMs
+           select other,
+    ];
 
     private bool IsYoung => tasks.Start is { BeganMs: not 0 and var beganMs, IsRestored: false }
         && time.GetUtcNow().ToUnixTimeMilliseconds() - beganMs < LooksFor.TotalMilliseconds;
@@ -53,7 +57,7 @@ internal sealed class LossWatch(
     /// <summary>Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
-        var wait = Lost is not null || _last is { HasFailed: true } ? AgainIfLost : Again;
+        var wait = Lost is not [] || _last is { HasFailed: true } ? AgainIfLost : Again;
         if (!_look.IsCompleted || (_last is { } last && time.GetElapsedTime(last.At) < wait)
             || (!IsYoung && Reported is []))
             return;
@@ -81,7 +85,10 @@ internal sealed class LossWatch(
                group name by name.Cluster into same
                let newest = BackupName.NewestOf(same)
                select new LostBackup(
-                   same.Key, $"{location.TrimEnd('/')}/{newest}", new Moment(newest.Time.ToUnixTimeMilliseconds())),
+                   same.Key, $"{location.TrimEnd('/')}/{newest}", new Moment(newest.Time.ToUnixTimeMilliseconds()))
+               {
+                   OldestMs = same.Min(static name => name.Time).ToUnixTimeMilliseconds(),
+               },
         ];
     }
 }

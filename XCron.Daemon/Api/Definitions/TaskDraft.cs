@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Definitions;
 /// </summary>
 internal struct TaskDraft
 {
-    public const int MaxFields = 48;
+    public const int MaxFields = 52;
 
     /// <summary>In the order of their numbers, which is the order of the canonical encoding.</summary>
     private static readonly TaskField[] Stored =

@@ -300,6 +300,15 @@ internal static class TaskFields
         NotInUpdate = IfExists.NotInUpdate,
     };
 
+    public static readonly TextField RenamedFrom = new("renamed_from", TaskField.NotStored, Names.Expected)
+    {
+        Doc = "Only in apply: the task with this name gets the new one, and keeps its id, its days, its followers and "
+            + "the tasks that need it. It does nothing once that name is gone.",
+        NotInUpdate = "it is an option of apply; to rename a task here, send its task_id and the new name",
+        IsValid = Names.IsName,
+        TakesNumber = true,
+    };
+
     public static readonly FlagField DryRun = new("dry_run", TaskField.NotStored, byDefault: false)
     {
         Doc = "For createTask and updateTask: changes nothing, and returns the changes and warnings of the real call.",
@@ -352,6 +361,7 @@ internal static class TaskFields
             Paused,
             IfExists,
             IfPast,
+            RenamedFrom,
             DryRun,
             Rewind,
             TaskId,

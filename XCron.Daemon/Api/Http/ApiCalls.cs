@@ -325,7 +325,8 @@ internal static class ApiCalls
             Binding = Pipeline.Stream(
                 HttpMethods.Get,
                 ExportEndpoint.Parameters,
-                static scope => new ExportEndpoint(scope.State, scope.Settings, scope.Audit, isBackup: false)),
+                static scope => new ExportEndpoint(
+                    scope.State, scope.Settings, scope.Parts.Cluster, scope.Audit, isBackup: false)),
             ServesPrefix = true,
             Lines = TaskLineKind.Instance.Fields,
             Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
@@ -337,7 +338,8 @@ internal static class ApiCalls
             Binding = Pipeline.Stream(
                 HttpMethods.Get,
                 ExportEndpoint.Parameters,
-                static scope => new ExportEndpoint(scope.State, scope.Settings, scope.Audit, isBackup: true)),
+                static scope => new ExportEndpoint(
+                    scope.State, scope.Settings, scope.Parts.Cluster, scope.Audit, isBackup: true)),
             Lines = BackupFormat.Fields,
             Codes = [ApiCode.NoLeader, ApiCode.Overloaded],
         });

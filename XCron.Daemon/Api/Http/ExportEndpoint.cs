@@ -2,14 +2,15 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
+using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 
 namespace XCron.Daemon.Api.Http;
 
 /// <summary>GET /xcron/export and GET /xcron/backup: write the state of one moment as lines.</summary>
-internal sealed class ExportEndpoint(StateAccess state, ApiSettings settings, AuditTrail? audit, bool isBackup)
-    : IStreamEndpoint
+internal sealed class ExportEndpoint(
+    StateAccess state, ApiSettings settings, IClusterView cluster, AuditTrail? audit, bool isBackup) : IStreamEndpoint
 {
     /// <summary>Each call keeps a frozen view, which needs memory.</summary>
     private const int MaxAtOnce = 2;
@@ -53,7 +54,9 @@ internal sealed class ExportEndpoint(StateAccess state, ApiSettings settings, Au
             pace.MinDataRate = LeastPace;
         using var view = state.Tasks.View();
         await ResponseWriter.BeginLinesAsync(context, requestId);
-        var header = isBackup ? StateLines.HeaderOf(view, state.NowMs, settings.Version) : null;
+        var header = isBackup
+            ? StateLines.HeaderOf(view, state.NowMs, settings.Version, ClusterFindings.LostIn(cluster.Read()))
+            : null;
         if (isStale)
             header?.MarkStale();
         await StateLines.WriteAsync(context.Response.BodyWriter, view, header, context.RequestAborted);

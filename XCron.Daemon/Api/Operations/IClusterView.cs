@@ -129,8 +129,8 @@ internal sealed record MemberFigures
     /// <summary>Null if it writes no automatic backups.</summary>
     public MemberBackups? Backups { get; init; }
 
-    /// <summary>Null unless it has found the backups of a lost cluster.</summary>
-    public LostBackup? Lost { get; init; }
+    /// <summary>The lost clusters whose backups it has found.</summary>
+    public IReadOnlyList<LostBackup> Lost { get; init; } = [];
 
     /// <summary>Whether it refuses ordinary writes.</summary>
     public bool IsDiskFull { get; init; }
@@ -146,7 +146,11 @@ internal sealed record MemberFigures
 /// <param name="Cluster">The beginning of its id.</param>
 /// <param name="Location">The path or URL of the file.</param>
 /// <param name="Time">When it was made.</param>
-internal sealed record LostBackup(string Cluster, string Location, Moment Time);
+internal sealed record LostBackup(string Cluster, string Location, Moment Time)
+{
+    /// <summary>When the oldest known backup of that cluster was made.</summary>
+    public long OldestMs { get; init; } = Time.UnixMs;
+}
 
 /// <summary>The load of a member's machine.</summary>
 internal sealed record MachineLoad

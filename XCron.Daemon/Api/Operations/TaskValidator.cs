@@ -44,6 +44,9 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     private readonly CallbackUrls _urls = new(settings.RefuseTarget);
 
+    private static readonly ApiError RenameOutsideApply =
+        ApiError.BadRequest("renamed_from is given, but only apply takes it; use apply, or rename with updateTask");
+
     // The tasks of a batch mostly have the same schedule.
     private readonly LastText _formats = new();
     private readonly LastText _timezones = new();
@@ -123,6 +126,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     public ApiError? CompleteRest(ref TaskDraft task) =>
         CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CheckUpdatedFollower(in task)
         ?? ManualOptions.Check(in task) ?? CheckWatch(in task) ?? OrderOptions.Check(in task)
+        ?? (task.Has(TaskFields.RenamedFrom) ? RenameOutsideApply : null)
         ?? CheckMustReport(in task) ?? RetryOptions.Complete(ref task, DefaultRetryForMs);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>

@@ -63,6 +63,9 @@ internal sealed record BackfillProgress
     [Description("Whether its runs have new ids.")]
     public bool Again { get; init; }
 
+    [Description("Its plan. A call with it goes on with this backfill, and never starts another one.")]
+    public string? Plan { get; init; }
+
     [Description("How many scheduled times it has.")]
     public required int Total { get; init; }
 

@@ -87,8 +87,12 @@ internal sealed record ChangeResponse : ResponseWithChanges
     [Description("For retryRun: retry or make_up if it sends the time, otherwise wait or none.")]
     public string? Repair { get; init; }
 
-    [Description("For retryRun: true if the time needed no success, for example because it was dismissed.")]
+    [Description("For retryRun: true if the time needed no success, for example because it was dismissed. Also "
+        + "with forgotten, because unless_settled refuses both.")]
     public bool Settled { get; init; }
+
+    [Description("For retryRun: true if it is unknown whether the time is done, because the task has forgotten it.")]
+    public bool Forgotten { get; init; }
 
     [Description("For retryRun: true if the time was dismissed.")]
     public bool Dismissed { get; init; }

@@ -39,7 +39,7 @@ internal static class BackfillMessages
         };
         var command = CommandLines.Backfill(
             CommandLines.TargetOf(backfill.Name, backfill.TaskId), backfill.Since.UnixMs, backfill.Until.UnixMs,
-            backfill.Again, zone);
+            backfill.Again, zone) + (backfill is { Again: true, Plan: { } plan } ? $" --plan {plan}" : "");
         return new Message(title, Phrase.Sentences(cause, rest)).Advise(
             NextActions.ContinueBackfill,
             "Repeat its command to go on with the same run ids, or end it with --cancel.",

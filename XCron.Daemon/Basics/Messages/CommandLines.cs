@@ -30,16 +30,21 @@ internal static partial class CommandLines
             + (again ? " --again" : "");
     }
 
-    /// <summary>Repeats the whole days from one run to another, with all their steps.</summary>
+    /// <summary>
+    /// Plans to repeat the whole days from one run to another, with all their steps. It sends nothing, and shows the
+    /// command that does. That one names its plan, so it is safe to type twice.
+    /// </summary>
     public static string RepeatDays(string target, long firstMs, long lastMs, Zone zone) =>
-        Backfill(target, zone.StartOf(zone.DateOf(firstMs)), zone.EndOf(zone.DateOf(lastMs)) + 1, again: true, zone);
+        Backfill(target, zone.StartOf(zone.DateOf(firstMs)), zone.EndOf(zone.DateOf(lastMs)) + 1, again: true, zone)
+        + " --dry-run";
 
     public static string ResumeQueue(string name) => $"xcron queue resume {(name.StartsWith('-') ? "-- " : "")}{name}";
 
     public static string Rewind(IEnumerable<FoundTask> tasks) =>
         $"xcron update {string.Join(' ', tasks.Select(static task => TargetOf(task.Name, task.TaskId)))} --rewind";
 
-    public static string Restore(string path) => $"xcron restore {Quoted(path)} --paused";
+    /// <summary>The clients declare their tasks again by themselves, so the names are usually taken.</summary>
+    public static string Restore(string path) => $"xcron restore {Quoted(path)} --paused --replace";
 
     public static string RetryAll(string prefix) =>
         $"xcron retry --prefix{(prefix.StartsWith('-') ? '=' : ' ')}{Quoted(prefix)}";

@@ -62,6 +62,7 @@ internal static class StoredErrors
         ("its access_token cannot stand in a header", "access_token 不能放入请求头"),
         ("client_secret_file cannot be read: *", "无法读取 client_secret_file：{0}"),
         ("client_secret_file must have one line of at most * characters", "client_secret_file 只能有一行，最多 {0} 个字符"),
+        ("not started: its backfill was cancelled after *", "未开始：前一步已重做，随后补跑被取消"),
         ("not started: * earlier runs are still waiting, because *", "未开始：任务已暂停或繁忙，之前的 {0} 次执行仍在等待"),
         ("no token from *: #", "无法从 {0} 取得令牌：{1}"),
         ("no response within the callback's timeout", "在回调的超时时间内没有响应"),

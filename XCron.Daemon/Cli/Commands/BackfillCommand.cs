@@ -24,13 +24,16 @@ internal static class BackfillCommand
     private static readonly Option<bool> Again =
         Options.Switch("--again", "Also repeat what is done, with new run ids");
 
+    private static readonly Option<string> Plan =
+        Options.Text("--plan", "PLAN", "Send only this plan of a dry run, and only once");
+
     private static readonly Option<bool> Cancel = Options.Switch("--cancel", "End the backfill of this task");
     private static readonly Option<bool> Wait = Options.Switch("--wait", "Show the progress until it ends or stops");
 
     public static readonly CliCommand Command =
         new("backfill", "Run a range of past days, with all their steps", RunAsync)
     {
-        Takes = [Task, From, To, Again, Cancel, Wait],
+        Takes = [Task, From, To, Again, Plan, Cancel, Wait],
         Remarks = "It shows its plan, and asks. Without --again, it sends only the days before the task began. The "
             + "cluster sends one day after another, and stops at a failure. After a pause or a restore, the same "
             + "command continues it.",
@@ -53,6 +56,8 @@ internal static class BackfillCommand
             throw CommandException.Usage("give --from and --to; for one day, both are the same date");
         var task = (await cli.Api.FindTaskAsync(cli.Get(Task)!)).Data;
         var body = new JsonObject { ["task_id"] = task.TaskId };
+        if (cli.Get(Plan) is { } named)
+            body["plan"] = named;
         if (cli.Get(Cancel))
             return await CancelAsync(cli, task, body);
 
@@ -79,6 +84,8 @@ internal static class BackfillCommand
         {
             cli.Report(
                 starts ? $"Would send {what}." : $"This backfill exists: {Describe(cli, plan.Backfill!)}.", reply.Json);
+            if (starts && cli.Get(Again) && cli.Get(Plan) is null)
+                cli.Terminal.Note($"To send them once, repeat this with --plan {plan.Plan} in place of --dry-run.");
             return ExitCode.Ok;
         }
 

@@ -83,6 +83,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Until = new Moment(backfill.UntilMs),
             Timezone = ZoneOf(first).Timezone,
             Again = backfill.FirstSequence != 0,
+            Plan = BackfillPlan.Of(backfill).ToString(),
             Total = backfill.Total,
             Done = backfill.Done,
             ScheduledTime = isActive ? new Moment(backfill.Times[0]) : null,

@@ -1,11 +1,12 @@
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.State.Accounts;
 
 /// <summary>
-/// Answers "what is the state of Monday's run?". It joins the history, the open runs, the kept failure and the ledger
-/// with the cluster's log of failures. Not thread-safe.
+/// Answers "what is the state of Monday's run?". It joins the history, the open runs, the kept failure, the ledger and
+/// the settled times with the cluster's log of failures. Not thread-safe.
 /// </summary>
 internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordAccount(task)
 {
@@ -88,7 +89,14 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordA
             Work = runs.Select(static run => run.Work).Append(entry?.Work ?? skip?.Work ?? Work.None).Max(),
             HasFailed = entry?.Status == RunStatus.Failed || runs.Exists(static run => run.HasFailed),
         };
-        return time with { Standing = HasSucceeded(latest, runs) ? Standing.Succeeded : StandingOf(time) };
+
+        // The log of failures can know of a repetition that came after the backup of the task.
+        var isDone = HasSucceeded(latest, runs) || (Task.Settled?.IsDone(timeMs) == true && !hasOwnBody
+            && latest is not ({ IsOpen: true } or { IsOnlyListed: true, Sequence: > RunSequences.FirstRepetition }));
+        time = time with { Standing = isDone ? Standing.Succeeded : StandingOf(time) };
+        return time is { Latest: null, Debt: null, IsUnsettled: false } && !isDone && MayHaveForgotten(time)
+            ? time with { IsForgotten = true }
+            : time;
     }
 
     /// <summary>
@@ -98,7 +106,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordA
     private bool HasSucceeded(RunAccount? latest, List<RunAccount> runs) => latest?.Ended is { } last
         && (last.Status == RunStatus.Ok
             || (latest.IsOnlyListed && !listed.IsUnrepeated(Task.Id.Value, last.ScheduledMs, last.Sequence))
-            || ((last.Marks & (RunMarks.Backfill | RunMarks.RepeatsSuccess)) == 0
+            || ((last.Marks & (RunMarks.Backfill | RunMarks.RepeatsSuccess | RunMarks.RepeatsSteps)) == 0
                 && runs.Exists(run => run.Ended is { Status: RunStatus.Ok } success
                     && success.EndMs > (last.StartMs != 0 ? last.StartMs : last.EndMs))));
 
@@ -122,10 +130,15 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordA
         },
     };
 
+    private bool MayHaveForgotten(TimeAccount time) => Task.Settled is { } settled
+        ? settled.HasForgotten(time.ScheduledMs, time.ScheduledMs) && !settled.IsDismissed(time.ScheduledMs)
+        : time.Standing == Standing.Unknown && !Task.IsWatched && time.ScheduledMs <= ForgottenUntilMs
+            && (time.ScheduledMs > Task.CreateTimeMs || Task.History is { ByHand: > 0 });
+
     /// <summary>A watched task marks a row of several skipped times if any of them is dismissed.</summary>
     private bool IsDismissed(TimeAccount time) => time.Latest is { } latest
         ? latest.Marks.HasFlag(RunMarks.Dismissed)
-        : Task.Ledger?.Dismisses(time.ScheduledMs) == true
+        : Task.Ledger?.Dismisses(time.ScheduledMs) == true || Task.Settled?.IsDismissed(time.ScheduledMs) == true
             || (time.Skip is { IsDismissed: true } skip
                 && (Task.Ledger is null || !(IsOwedWithoutDebt(time) || (Task.IsFollower && skip.Missed > 1))));
 

@@ -34,8 +34,12 @@ internal sealed record TimeAccount(long ScheduledMs)
     /// </summary>
     public bool IsDueAgain { get; init; }
 
+    /// <summary>Whether it may have had a run, or have been dismissed, which the task no longer knows.</summary>
+    public bool IsForgotten { get; init; }
+
     /// <summary>Whether the task has no run, no debt and no dismissal for this time.</summary>
-    public bool IsUnheard => this is { Latest: null, Debt: null, Standing: not Standing.Dismissed };
+    public bool IsUnheard =>
+        this is { Latest: null, Debt: null, Standing: not (Standing.Dismissed or Standing.Succeeded) };
 
     public bool IsSettled => Standing is Standing.Succeeded or Standing.Dismissed or Standing.NotOwed;
 

@@ -9,7 +9,7 @@ namespace XCron.Daemon.State.Commands;
 
 /// <summary>
 /// Finds out whether the steps of an atomic batch would succeed, without changing anything. The proposer uses it to
-/// explain errors, and the applier to decide. All tasks of such a batch have names, and keep them.
+/// explain errors, and the applier to decide. All tasks of such a batch have names.
 /// </summary>
 internal sealed class BatchCheck(ITaskLookup state)
 {
@@ -17,8 +17,12 @@ internal sealed class BatchCheck(ITaskLookup state)
     private readonly Dictionary<string, string?> _tasks = new(StringComparer.Ordinal);
     private readonly Dictionary<string, int> _followers = new(StringComparer.Ordinal);
     private readonly Dictionary<long, UpdateTask> _updates = [];
+    private readonly List<string> _formerNames = [];
     private readonly HashSet<string> _newQueues = new(StringComparer.Ordinal);
     private readonly HashSet<string> _newCalendars = new(StringComparer.Ordinal);
+
+    /// <summary>After the last step: whether a task still follows the former name of a renamed one.</summary>
+    public bool LosesFollowers => _formerNames.Exists(name => CountFollowers(name) > 0);
 
     /// <summary>
     /// Returns the <see cref="ResultCode"/> of the next step. Later steps are checked as if it had succeeded. A pause
@@ -83,10 +87,15 @@ internal sealed class BatchCheck(ITaskLookup state)
         if (UpdateTaskHandler.RelinksStep(state, task, update.Definition.Span))
             return ResultCode.InBackfill;
         _updates[update.TaskId] = update;
-        var name = task.Definition.Name;
-        return name == update.Definition.View.Name
-            ? Define(name, update.Definition.Span)
-            : ResultCode.Invalid;
+        var (name, newName) = (task.Definition.Name, update.Definition.View.Name);
+        if (name == newName)
+            return Define(name, update.Definition.Span);
+        if (!update.Renames || name.Length == 0 || _tasks.ContainsKey(name) || state.FindHolder(newName) is not null)
+            return ResultCode.Invalid;
+
+        Link(name, null);
+        _formerNames.Add(name);
+        return Define(newName, update.Definition.Span);
     }
 
     private int Resume(ResumeTask resume)

@@ -32,7 +32,7 @@ internal static class BatchHandler
         var check = new BatchCheck(tables);
         var isRight = steps.Length == batch.Steps.Count
             && batch.Expected.All(expected => Expectations.Holds(expected, tables))
-            && Array.TrueForAll(steps, step => check.Next(step) == ResultCode.Ok)
+            && Array.TrueForAll(steps, step => check.Next(step) == ResultCode.Ok) && !check.LosesFollowers
             && !new OrderCheck(tables).Change(steps).Errors.Any();
         if (!isRight)
             return new ApplyResult(ResultCode.Changed);

@@ -1,4 +1,5 @@
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -41,6 +42,7 @@ internal static class ChainRewind
             History = early.Aggregate(task.History, static (history, row) => history!.Without(row)),
             KeptFailure = task.KeptFailure?.ScheduledMs > nowMs ? null : task.KeptFailure,
             ForgottenMs = Math.Min(task.ForgottenMs, nowMs),
+            Settled = SettledRules.Rewind(task.Settled, nowMs),
             RunCount = Math.Max(0, task.RunCount - runs),
             FailCount = Math.Max(0, task.FailCount - early.Count(static row => row.IsFailure)),
             Ledger = task.Ledger is { } ledger ? Forget(ledger, nowMs) : null,

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -19,7 +20,7 @@ internal static class DismissHandler
             return new ApplyResult(ResultCode.Changed);
 
         var before = Name(record, command);
-        var (after, debts) = EndDebts(before, command, DebtOf(tables, before, command.ScheduledMs));
+        var (after, debts) = EndDebts(before, command, DebtOf(tables, before, command.ScheduledMs), tables.Version);
         var others = 0;
         if (tables.Version.Has(Rule.StoredDismissals))
             (after, others) = MarkRuns(tables, before, after, command);
@@ -34,6 +35,8 @@ internal static class DismissHandler
             after = record.KeptUntilMs != 0 ? after with { ExpireAtMs = command.ExpireAtMs } : after;
             after = tables.Change(record, after with { Revision = record.Revision + 1 });
             PassOn(tables, record.IsFollower ? record : before, after, command.NowMs);
+            foreach (var timeMs in command.Coming is null ? [] : DebtPlanner.TimesOf(command.Coming))
+                tables.Chains.TimeDismissed(record.Id, timeMs, command.NowMs);
         }
 
         GoOn(tables, tables.Find(record.Id)!, command);
@@ -102,13 +105,19 @@ internal static class DismissHandler
         }
     }
 
-    private static (TaskRecord Task, long Debts) EndDebts(TaskRecord task, DismissRun command, long debtMs)
+    private static (TaskRecord Task, long Debts) EndDebts(
+        TaskRecord task, DismissRun command, long debtMs, ClusterVersion version)
     {
         if (task.Ledger is not { } before)
             return (task, 0);
 
+        // The coming times of a follower have not passed, so a later call can still take their dismissal back.
+        var coming = before.Debts.Where(debt => debt.Status == RunStatus.Skipped && debt.ScheduledMs > command.NowMs
+            && debt.ScheduledMs <= command.UntilMs && task.IsFollower && !task.IsInOrder && !before.IsOlder(debt)
+            && version.Has(Rule.OwedComingTimes)).ToList();
+        var passed = coming is [] ? before : before with { Debts = before.Debts.RemoveRange(coming) };
         var after = command.UntilMs != 0
-            ? DebtRules.DismissUntil(before, command.UntilMs, command.NowMs)
+            ? DebtRules.DismissUntil(passed, command.UntilMs, command.NowMs)
             : DebtRules.Dismiss(before, debtMs, command.NowMs);
         var debts = before.Terms.OnlyLatest
             ? before.Debts.Length == after.Debts.Length ? 0 : 1

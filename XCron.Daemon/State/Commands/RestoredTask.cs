@@ -67,6 +67,7 @@ internal static class RestoredTask
         if (task.TakenTimes.Count > 0 && !TakenTimes.AreValid(task.TakenTimes))
             return $"taken_times must be sorted, must not overlap, and must be at most {TakenTimes.MaxRanges}";
         return (task.Ledger is null ? null : RefuseDebts(task.Ledger)) ?? RefuseOwnBodies(task)
+            ?? (task.SettledTimes is null ? null : SettledTimes.Refusal(task.SettledTimes))
             ?? (task.Backfill is null ? null : BackfillState.Refusal(task.Backfill))
             ?? (task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task), version));
     }
@@ -137,7 +138,7 @@ internal static class RestoredTask
 
     private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs, ClusterVersion version)
     {
-        var most = Array.Exists(runs, static run => run.AfterRun.Length > 0) ? OpenRuns.MostOfFollower
+        var most = Array.Exists(runs, static run => run.AfterRun.Length > 0) ? OrderRules.MostOfFollower(version)
             : version.Has(Rule.SpareRoom) ? OpenRuns.MostInOrder
             : OpenRuns.Most;
         var ofBackfill = runs.Count(static run => ((RunMarks)run.Marks).HasFlag(RunMarks.Backfill));

@@ -40,16 +40,16 @@ internal static class RunTaskHandler
         // With the id of its time, a run with its own body could come back with the task's body once it is forgotten.
         var sequence = command.Again.Length > 0 || !body.IsEmpty
             ? RunSequences.OfRepetition(record, scheduledMs, nowMs, tables.Version)
-            : RunSequences.Next(record, scheduledMs, nowMs, tables.Version);
+            : RunSequences.OfRunByHand(record, scheduledMs, nowMs, tables.Version);
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, tables.Version) with
         {
             IsByHand = true,
             AfterRun = afterRun,
-            Marks = body.IsEmpty ? RunMarks.None : RunMarks.OwnBody,
+            Marks = body.IsEmpty ? KindOf(account, command, scheduledMs, tables.Version) : RunMarks.OwnBody,
         };
         if (tables.Version.Has(Rule.StoredDismissals) && command is not { ScheduledMs: 0, Again: "" }
             && account.At(scheduledMs) is var time && time.ScheduledMs == scheduledMs
-            && time is not { Result: null, Debt: null })
+            && (time is not { Result: null, Debt: null } || record.Settled?.IsDismissed(scheduledMs) == true))
             run = run with { Marks = run.Marks | MarksOf(time, sequence != scheduledMs, tables.Version) };
         if (command.ScheduledMs != 0 && tables.Version.Has(Rule.RetriesById))
         {
@@ -77,6 +77,15 @@ internal static class RunTaskHandler
     }
 
     private static ApplyResult Ok(ChangeResult answer) => new(ResultCode.Ok, answer.Encode());
+
+    /// <summary>All runs of a one-time task do the same work. A repetition is extra if its first run was.</summary>
+    private static RunMarks KindOf(TaskAccount account, RunTask command, long timeMs, ClusterVersion version) =>
+        !version.Has(Rule.SettledTimes) ? RunMarks.None
+        : account.IsOneTime
+            ? account.At(timeMs).Standing == Standing.Succeeded ? RunMarks.RepeatsSuccess : RunMarks.None
+        : command.Again.Length > 0 ? (account.At(timeMs).Latest?.Marks ?? RunMarks.None) & RunMarks.OffSchedule
+        : (command.Extra || command.ScheduledMs == 0) && SettledRules.AreKeptBy(account.Task) ? RunMarks.OffSchedule
+        : RunMarks.None;
 
     /// <summary>A new run of a dismissed time is dismissed too. One with the id of a failure continues it.</summary>
     private static RunMarks MarksOf(TimeAccount time, bool isRepetition, ClusterVersion version) =>

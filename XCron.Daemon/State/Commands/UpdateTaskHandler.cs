@@ -74,7 +74,8 @@ internal static class UpdateTaskHandler
             return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder.Id, 0).Encode());
         var code = !state.Queues.TryFind(definition, out _) ? ResultCode.NoSuchQueue
             : !state.Calendars.TryPlan(definition, null, out _) ? ResultCode.NoSuchCalendar
-            : !record.Followers.IsEmpty && definition.Name != record.Definition.Name ? ResultCode.HasFollowers
+            : !record.Followers.IsEmpty && definition.Name != record.Definition.Name
+                && !(command.Renames && order is null) ? ResultCode.HasFollowers
             : new Linking(state).FindPredecessor(definition, record.Id, out _, mayBeCycle: order is not null);
         if (code == ResultCode.Ok && order?.Refuses(record, definition) == true)
             code = ResultCode.BreaksOrder;
@@ -139,6 +140,7 @@ internal static class UpdateTaskHandler
             Revision = record.Revision + 1,
             DefinitionBytes = command.Definition.ToByteArray(),
             Queue = queue,
+            FormerName = command.Renames ? record.Definition.Name : record.FormerName,
             Runs = KeepBodies(record, definition, version),
             HasForgotten = record.HasForgotten || (version.Has(Rule.NotedForgetting)
                 && definition.KeptRuns > record.Definition.KeptRuns

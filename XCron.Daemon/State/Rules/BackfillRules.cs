@@ -10,6 +10,8 @@ namespace XCron.Daemon.State.Rules;
 /// </summary>
 internal static class BackfillRules
 {
+    public const string NotRepeated = "not started: its backfill was cancelled after the step before it was repeated";
+
     /// <summary>The number of the runs for its current time. Without again, that is the time itself.</summary>
     public static long SequenceOf(Backfill backfill) =>
         backfill.FirstSequence == 0 ? backfill.Times[0] : backfill.FirstSequence + backfill.Done;
@@ -21,10 +23,10 @@ internal static class BackfillRules
             .OrderByDescending(static run => run.IsOpen).FirstOrDefault();
 
     /// <summary>Gives a step its run for the current time. It waits for its turn like a manual run.</summary>
-    public static TaskRecord Open(TaskAccount step, Backfill backfill, long nowMs, ClusterVersion version)
+    public static TaskRecord Open(TaskAccount step, long sequence, long timeMs, long nowMs, ClusterVersion version)
     {
-        var (task, timeMs) = (step.Task, backfill.Times[0]);
-        var run = OpenRun.New(SequenceOf(backfill), timeMs, Math.Max(0, nowMs - timeMs), Math.Max(1, nowMs), version);
+        var task = step.Task;
+        var run = OpenRun.New(sequence, timeMs, Math.Max(0, nowMs - timeMs), Math.Max(1, nowMs), version);
         run = WorkRules.Begin(step, run) with { IsByHand = true, Marks = RunMarks.Backfill };
         return DueRules.Open(task, run, OwnerSession.None, nowMs) with
         {
@@ -33,6 +35,33 @@ internal static class BackfillRules
             ExpireAtMs = 0,
             History = RunHistory.AddByHand(task.History, 1),
         };
+    }
+
+    public static bool IsRepetition(FinishedRun run) => run.IsOfBackfill && run.Sequence > RunSequences.FirstRepetition;
+
+    /// <summary>Whether a follower was a step of the backfill with this run, and its time is not dismissed.</summary>
+    public static bool MustRepeat(TaskAccount follower, long sequence, long timeMs) =>
+        follower.Task.RunSequence >= sequence && follower.At(timeMs).Standing != Standing.Dismissed;
+
+    /// <summary>
+    /// The step before it has been repeated, and the backfill is cancelled. So the step owes the time. If it has no run
+    /// yet, it gets one that has failed: a retry then has the right id, even after the history has forgotten it.
+    /// </summary>
+    public static TaskRecord Leave(TaskAccount step, long sequence, long timeMs, long nowMs, ClusterVersion version)
+    {
+        var task = step.Task;
+        if (step.FindRun(sequence) is not { } run)
+        {
+            task = Open(step, sequence, timeMs, nowMs, version);
+            var failed = task.Runs.Find(sequence)!.EndedAs(RunStatus.Failed, nowMs);
+            task = RunEnding.End(task, failed with { Error = NotRepeated, Work = Work.NotStarted }, expireAtMs: 0);
+        }
+        else if (run.Ended?.Status == RunStatus.Ok)
+        {
+            return task;
+        }
+
+        return DebtRules.OweAgain(task, timeMs, nowMs) with { Revision = step.Task.Revision + 1 };
     }
 
     /// <summary>

@@ -95,6 +95,19 @@ internal static class DebtPlanner
         return dismissed;
     }
 
+    /// <summary>The future times that an until dismisses, as far as a ledger has room for them.</summary>
+    public static OwedTimes NameComing(Ledger ledger, DueTimes due, long nowMs, long untilMs)
+    {
+        var (coming, timeMs) = (new OwedTimes(), due.NextAfter(Math.Max(nowMs, ledger.SettledUntilMs)));
+        for (var count = 0; count < Ledger.MaxWaiting && timeMs != 0 && timeMs <= untilMs; count++)
+        {
+            Add(coming, timeMs);
+            timeMs = due.NextAfter(timeMs);
+        }
+
+        return coming;
+    }
+
     /// <summary>Sums up the due times from the first one until the oldest that a ledger lists. Null for none.</summary>
     public static SkippedTimes? OlderThan(long keptMs, DueTimes due, long firstMs) => keptMs > firstMs
         ? new() { FirstMs = firstMs, LastMs = due.Latest(firstMs, keptMs - 1), Count = due.Count(firstMs, keptMs) }

@@ -74,6 +74,20 @@ internal static class DebtRules
         return Limit(ledger, debts);
     }
 
+    /// <summary>A follower owes a time a second time, because a backfill has repeated the step before it.</summary>
+    public static TaskRecord OweAgain(TaskRecord task, long timeMs, long nowMs)
+    {
+        if (task.Ledger is not { Terms.OnlyLatest: false } ledger || ledger.Find(timeMs) is not null
+            || timeMs <= ledger.OlderUntilMs)
+            return task;
+
+        var debt = new Debt(timeMs, nowMs + ledger.Terms.WithinMs);
+        if (task.Runs.FindAt(timeMs) is null && new RecordAccount(task).Runs.Find(run => run.ScheduledMs == timeMs)
+            is { Ended: { Status: not RunStatus.Ok } last })
+            debt = NoteEnd(debt, last);
+        return task with { Ledger = Limit(ledger, [.. ledger.Debts.Append(debt).OrderBy(one => one.ScheduledMs)]) };
+    }
+
     /// <summary>After a change of the calendar, the named times replace the debts that have no run yet.</summary>
     public static TaskRecord Replan(TaskRecord task, OwedTimes? owed, long nowMs)
     {
@@ -239,6 +253,8 @@ internal static class DebtRules
 
         if (debt.ScheduledMs <= task.RunSequence)
         {
+            if (task.Settled?.IsDone(debt.ScheduledMs) == true)
+                return;
             var ended = account.Rows;
             for (var older = ended.Count - 1; older >= 0; older--)
             {

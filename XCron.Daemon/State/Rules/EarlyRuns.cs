@@ -12,9 +12,13 @@ internal static class EarlyRuns
     /// <summary>A run that is less early than this can come from clocks that merely differ.</summary>
     public const long MarginMs = 60_000;
 
+    /// <summary>The beginning of 2025, before xcron existed. If the clock shows less, it is the wrong one.</summary>
+    public const long FirstRightMs = 1_735_689_600_000;
+
     /// <summary>Whether the task has sent runs that are not due yet, and waits beyond its next time.</summary>
     public static bool IsAhead(TaskRecord task, CalendarTable calendars, long nowMs) =>
-        task.NextDueMs > nowMs + MarginMs && new RecordAccount(task).LastDueMs > nowMs + MarginMs
+        nowMs >= FirstRightMs && task.NextDueMs > nowMs + MarginMs
+        && new RecordAccount(task).LastDueMs > nowMs + MarginMs
         && NextRunAfter(task, calendars, nowMs).DueMs is not 0 and var dueMs && dueMs < task.NextDueMs;
 
     /// <summary>The next run as if none had been sent early. 0 if the task has no due times.</summary>

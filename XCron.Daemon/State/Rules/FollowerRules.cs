@@ -37,7 +37,7 @@ internal static class FollowerRules
             : (followed ?? follower) with
             {
                 Revision = follower.Revision + 1,
-                Ledger = DebtRules.PassOn(follower, run, deadlineMs),
+                Ledger = DebtRules.PassOn(follower with { Ledger = (followed ?? follower).Ledger }, run, deadlineMs),
             };
 
     /// <summary>Whether a time is within its start_at, end_at and max_runs. In order, it may come late.</summary>
@@ -64,8 +64,12 @@ internal static class FollowerRules
     private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
         var account = TaskAccount.WithoutFailureLog(follower);
-        var hasRun = account.Remembers(ended.ScheduledMs) || follower.IsTaken(ended.ScheduledMs);
-        if (hasRun && after.When == AfterWhen.Succeeds)
+        var hasRun = account.Remembers(ended.ScheduledMs) || follower.IsTaken(ended.ScheduledMs)
+            || follower.Settled?.IsDone(ended.ScheduledMs) == true;
+        var repeats = after.When == AfterWhen.Succeeds && ended.Marks.HasFlag(RunMarks.RepeatsSteps)
+            && BackfillRules.MustRepeat(account, ended.Sequence, ended.ScheduledMs)
+            && account.FindRun(ended.Sequence) is null && follower.Runs.FindAt(ended.ScheduledMs) is null;
+        if (hasRun && after.When == AfterWhen.Succeeds && !repeats)
             return null;
 
         if (follower.Skips(ended.ScheduledMs))
@@ -77,14 +81,25 @@ internal static class FollowerRules
         var isRepetition = hasRun || (after.When != AfterWhen.Succeeds
             && ended.Sequence > RunSequences.FirstRepetition && account.ForgottenUntilMs >= ended.ScheduledMs);
         var (scheduledMs, nowMs) = (ended.ScheduledMs, Math.Max(ended.EndMs, ended.ScheduledMs));
-        var sequence = isRepetition
-            ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, Rule.IdsOfTimes.Since)
+        var sequence = repeats ? ended.Sequence
+            : isRepetition ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, Rule.IdsOfTimes.Since)
             : scheduledMs;
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version);
         run = WorkRules.Begin(account, run) with { AfterRun = RunId.Format(follower.Predecessor, ended.Sequence) };
+        if (version.Has(Rule.SettledTimes))
+        {
+            var isDone = isRepetition && account.At(scheduledMs).Standing == Standing.Succeeded;
+            run = run with
+            {
+                Marks = (ended.Marks & RunMarks.OffSchedule) | (repeats ? RunMarks.RepeatsSteps : RunMarks.None)
+                    | (isDone ? RunMarks.RepeatsSuccess : RunMarks.None),
+            };
+        }
+
         var others = follower.Runs.Without(follower.Runs.OfBackfill?.Sequence ?? 0);
         var hasRoom = others.CountNotBegun() < OpenRuns.MaxWaiting && others.Count < OpenRuns.MostOfFollower;
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
+        opened = repeats ? DebtRules.OweAgain(opened, scheduledMs, nowMs) : opened;
         if (hasRoom)
             return opened;
 

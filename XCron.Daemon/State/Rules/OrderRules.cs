@@ -55,8 +55,11 @@ internal static class OrderRules
     public static bool HasSpareRoom(TaskRecord task, long timeMs, ClusterVersion version) =>
         version.Has(Rule.SpareRoom) && task.Ordering.WaitsForEarlierTimes
         && task.Ledger?.Owes(timeMs) == true && new RecordAccount(task).FirstUnsettledMs == timeMs
-        && task.Runs.Count < OpenRuns.MostOfFollower
+        && task.Runs.Count < MostOfFollower(version)
         && task.Runs.Count(static run => run.AfterRun.Length == 0) < OpenRuns.MostInOrder;
+
+    public static int MostOfFollower(ClusterVersion version) =>
+        version.Has(Rule.SpareRoomOfFollowers) ? OpenRuns.MostOfFollowerInOrder : OpenRuns.MostOfFollower;
 
     public static TaskRecord Hasten(
         TaskRecord task, OpenRun run, long nowMs, ClusterVersion version) => task.WithRun(run with

@@ -17,6 +17,8 @@ internal static class ReopenRules
         // Unless a backfill waits for the run, its success starts the followers like that of any other.
         var isAwaited = record.Backfill?.StoppedRun?.Sequence == ended.Sequence;
         var marks = isAwaited ? ended.Marks | RunMarks.Backfill : ended.Marks & ~RunMarks.Backfill;
+        if (!isAwaited && BackfillRules.IsRepetition(ended) && version.Has(Rule.OwedRepetitions))
+            marks |= RunMarks.RepeatsSteps;
         var delayMs = Math.Max(0, nowMs - ended.ScheduledMs);
         var run = OpenRun.New(ended.Sequence, ended.ScheduledMs, delayMs, nowMs, version) with
         {

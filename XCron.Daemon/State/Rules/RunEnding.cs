@@ -25,7 +25,7 @@ internal static class RunEnding
             run = run with { IsUrlChanged = true };
         if (open is { Marks: not RunMarks.None } && run.Status != RunStatus.Ok)
             run = WithMarks(run, open);
-        else if (open is { HasOwnBody: true } or { IsOfBackfill: true })
+        else if (open is not null && (open.Marks & StoredMarks.KeptBySuccess) != 0)
             run = run with { Marks = open.Marks & StoredMarks.KeptBySuccess };
         return record.WithEnded(run) with
         {

@@ -25,9 +25,18 @@ internal static class RunSequences
         return version.Has(Rule.IdsOfTimes) || scheduledMs >= next ? scheduledMs : Math.Max(next, nowMs);
     }
 
+    /// <summary>A restored one-time task uses earlier numbers again, so its runs by hand do not count.</summary>
+    public static long OfRunByHand(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version) =>
+        record.Definition.Type != TaskType.Periodic && version.Has(Rule.UniqueRunsByHand)
+            ? AboveAll(record, nowMs)
+            : Next(record, scheduledMs, nowMs, version);
+
     /// <summary>For another run of a time that has had one. Its number is higher than all earlier ones.</summary>
     public static long OfRepetition(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version) =>
-        !version.Has(Rule.IdsOfTimes) || record.Definition.Type != TaskType.Periodic
-            ? Next(record, scheduledMs, nowMs, version)
-            : Math.Max(FirstRepetition + nowMs, record.RunSequence + 1);
+        version.Has(Rule.IdsOfTimes) && record.Definition.Type == TaskType.Periodic
+            ? AboveAll(record, nowMs)
+            : OfRunByHand(record, scheduledMs, nowMs, version);
+
+    private static long AboveAll(TaskRecord record, long nowMs) =>
+        Math.Max(FirstRepetition + nowMs, record.RunSequence + 1);
 }

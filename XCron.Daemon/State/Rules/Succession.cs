@@ -22,14 +22,18 @@ internal sealed class Succession
     private readonly ClusterVersion _version;
     private readonly List<TimeAccount> _times;
 
+    /// <summary>Null until the cluster has 0.7, because a command for older nodes cannot carry them.</summary>
+    private readonly SettledTimes? _settled;
+
     /// <param name="replaced">It has no attempt under way.</param>
+    /// <param name="chain">That task and the steps before it.</param>
     /// <param name="listed">The log of failures.</param>
     /// <param name="dueTimesOf">The due times of a task's chain; null if it has none.</param>
     /// <param name="nowMs">The time of the restore.</param>
     /// <param name="version">The version in force.</param>
     public Succession(
-        TaskRecord replaced, IFailedRuns listed, Func<TaskRecord, DueTimes?> dueTimesOf, long nowMs,
-        ClusterVersion version)
+        TaskRecord replaced, IEnumerable<TaskRecord> chain, IFailedRuns listed, Func<TaskRecord, DueTimes?> dueTimesOf,
+        long nowMs, ClusterVersion version)
     {
         // The command carries the result, so a cluster of 0.5 can keep these dismissals too.
         _version = version.AtLeast(Rule.LastingDismissals);
@@ -44,6 +48,7 @@ internal sealed class Succession
         _replaced = new TaskAccount(DebtRules.Carry(replaced, _version), listed);
         _times = [.. _replaced.Times.Select(_replaced.At)];
         (_dueTimesOf, _nowMs) = (dueTimesOf, nowMs);
+        _settled = version.Has(Rule.SettledTimes) ? SettledRules.Of(replaced, chain) : null;
     }
 
     /// <summary>The times for which the replaced task remembers a run that has ended, oldest first.</summary>
@@ -52,15 +57,20 @@ internal sealed class Succession
     public long RunCount => Replaced.RunCount;
 
     /// <summary>Whether it may have made up times from before its create, and forgotten which.</summary>
-    public bool MayLackMakeUps => Replaced.History is { ByHand: > 0 } && _replaced.ForgottenUntilMs != 0;
+    public bool MayLackMakeUps =>
+        Replaced is { History.ByHand: > 0, Settled: null } && _replaced.ForgottenUntilMs != 0;
 
     private TaskRecord Replaced => _replaced.Task;
 
-    public TaskRecord PassTo(TaskRecord task)
+    /// <param name="task">The restored task.</param>
+    /// <param name="zone">That of its chain, if that has one time of day. See <see cref="BusinessDays"/>.</param>
+    public TaskRecord PassTo(TaskRecord task, Zone? zone)
     {
         var due = _dueTimesOf(task with { Taken = null });
         var own = TaskAccount.WithoutFailureLog(task);
-        task = MoveSchedule(task with { Taken = FindTaken(task, due) }, task.IsFollower ? null : due);
+        var others = SettledRules.AreKeptBy(task) && due is not null && zone is not null ? OtherHours(due, zone) : [];
+        task = MoveSchedule(task with { Taken = FindTaken(task, due, others) }, task.IsFollower ? null : due);
+        task = TakeSettled(task, others);
 
         // A time that the restored task has settled stays so.
         List<TimeAccount> times =
@@ -104,8 +114,8 @@ internal sealed class Succession
     }
 
     private static RunMarks MarksOf(TaskRecord task, TimeAccount time, FinishedRun run) =>
-        run.Status == RunStatus.Ok ? run.Marks & RunMarks.OwnBody
-        : (run.Marks & (RunMarks.HadFailed | RunMarks.OwnBody))
+        run.Status == RunStatus.Ok ? run.Marks & (RunMarks.OwnBody | RunMarks.OffSchedule)
+        : (run.Marks & (RunMarks.HadFailed | RunMarks.OwnBody | RunMarks.OffSchedule))
             | (time.IsSettled ? RunMarks.Dismissed : RunMarks.None)
             | (task.Ledger?.Owes(run.ScheduledMs) == false ? RunMarks.Extra : RunMarks.None);
 
@@ -113,7 +123,43 @@ internal sealed class Succession
         || time.Debt is { Status: RunStatus.Failed or RunStatus.Cancelled }
         || (time.Standing == Standing.Dismissed && !Replaced.IsStillDue(time.ScheduledMs));
 
-    private TakenTimes? FindTaken(TaskRecord task, DueTimes? due)
+    /// <summary>The due times of the restored task on the days that the replaced one has had at another hour.</summary>
+    private List<long> OtherHours(DueTimes due, Zone zone)
+    {
+        var used = _times.Where(time => !time.HasOwnBody && IsUsed(time) && !BusinessDays.IsExtra(time))
+            .Select(static time => time.ScheduledMs).Concat(_settled?.Between(1, _nowMs).Take(MaxCompared) ?? []);
+        return
+        [
+            .. from times in used.Where(BusinessDays.IsOfCron).GroupBy(zone.DateOf)
+               let ownMs = due.NextAfter(zone.StartOf(times.Key) - 1)
+               where ownMs != 0 && ownMs <= zone.EndOf(times.Key) && !times.Contains(ownMs)
+               select ownMs,
+        ];
+    }
+
+    /// <summary>The run at the other hour stands for its day, so the task's own time needs no success.</summary>
+    private TaskRecord TakeSettled(TaskRecord task, List<long> otherHours)
+    {
+        if (_settled is not null && SettledRules.AreKeptBy(task))
+        {
+            var times = SettledRules.Of(task, [task]).ToDraft();
+            times.TakeOver(_settled);
+            task = task with { Settled = times.Build() };
+        }
+
+        foreach (var timeMs in otherHours.Where(timeMs => task.Ledger?.Owes(timeMs) == true))
+        {
+            var ledger = DebtRules.Dismiss(task.Ledger!, timeMs, _nowMs);
+            var runs = task.Runs.FindAt(timeMs) is { IsWithWorker: false } open
+                ? task.Runs.Without(open.Sequence)
+                : task.Runs;
+            task = MarkRules.Dismiss(task with { Ledger = ledger, Runs = runs }, timeMs, timeMs);
+        }
+
+        return task;
+    }
+
+    private TakenTimes? FindTaken(TaskRecord task, DueTimes? due, List<long> otherHours)
     {
         var times = _times.Where(time => !time.HasOwnBody && IsUsed(time)).Select(static time => time.ScheduledMs);
         var ranges = (task.Taken?.Ranges ?? []).Concat(Replaced.Taken?.Ranges ?? [])
@@ -131,6 +177,7 @@ internal sealed class Succession
             ranges = ranges.Append((Replaced.NextDueMs, ledger.DismissedUntilMs));
 
         List<TimeRange> merged = [];
+        times = times.Concat(task.IsFollower ? [] : otherHours);
         foreach (var (firstMs, lastMs) in ranges.Concat(times.Select(static timeMs => (timeMs, timeMs))).Order())
         {
             if (firstMs > lastMs)

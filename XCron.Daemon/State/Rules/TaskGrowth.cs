@@ -22,7 +22,7 @@ internal static class TaskGrowth
     private const int EarlierRun = 37;
     private const int Token = 18;
     private const int AfterRun = 36;
-    private const int PauseTag = 3;
+    private const int LongTag = 3;
 
     /// <summary>A run that waits in a follower, with its share of the old frames in its page.</summary>
     private const int WaitingRun = 100;
@@ -35,6 +35,9 @@ internal static class TaskGrowth
 
     /// <summary>The ledger of a watched task without its debts, and its entry in the table of debts.</summary>
     private const int EmptyLedger = 160;
+
+    /// <summary>The settled times of a schedule with one rhythm. More rows are counted when they come.</summary>
+    private const int FirstSettled = 64;
 
     private const int OneDebt = 8;
     private const int OneNeed = 512;
@@ -55,12 +58,16 @@ internal static class TaskGrowth
             record.Ledger?.Debts.Length ?? 0);
         bytes += Math.Max(0, later - (record.IsFollower ? WaitingRun * record.Runs.Count : 0));
 
+        bytes -= record is { Ledger: not null, Settled: { } settled }
+            ? Math.Min(FirstSettled, settled.Bytes.Length + LongTag)
+            : 0;
+
         // Its entry among the tasks that give way when their queue is deleted.
         bytes += record is { KeptUntilMs: not 0, Queue: not null } ? TableEntry : 0;
 
         // A pause works when memory is full. It lives on what is reserved for the runs that it holds back.
         return record.Pause is { } pause
-            ? Math.Max(Timer, bytes - pause.CalculateSize() - PauseTag) + (pause.UntilMs == 0 ? 0 : PauseEnd)
+            ? Math.Max(Timer, bytes - pause.CalculateSize() - LongTag) + (pause.UntilMs == 0 ? 0 : PauseEnd)
             : bytes;
     }
 
@@ -130,5 +137,6 @@ internal static class TaskGrowth
 
     private static int OfLedger(WatchTerms watch, int debts) => watch.WithinMs == 0
         ? 0
-        : EmptyLedger + (OneDebt * Math.Max(0, (watch.OnlyLatest ? 2 : Ledger.MaxDebts) - debts));
+        : EmptyLedger + (watch.OnlyLatest ? 0 : FirstSettled)
+            + (OneDebt * Math.Max(0, (watch.OnlyLatest ? 2 : Ledger.MaxDebts) - debts));
 }

@@ -20,8 +20,11 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     /// <summary>A follower has room for its waiting runs in addition.</summary>
     public const int MostOfFollower = Most + MaxWaiting;
 
+    /// <summary>In order, a follower has one more for the repair of its oldest time.</summary>
+    public const int MostOfFollowerInOrder = MostOfFollower + 1;
+
     /// <summary>The run of a backfill takes no room from the others. A task has at most one.</summary>
-    public const int MostWithBackfill = MostOfFollower + 1;
+    public const int MostWithBackfill = MostOfFollowerInOrder + 1;
 
     // Invariant: all sequences are different.
     private readonly OpenRun[]? _runs;

@@ -26,16 +26,26 @@ internal enum RunMarks
 
     /// <summary>The run repeats work that was done, so no other run of its time can make up for its failure.</summary>
     RepeatsSuccess = 32,
+
+    /// <summary>Its time is none of the schedule, so it is not the run of its day. A success keeps this mark.</summary>
+    OffSchedule = 64,
+
+    /// <summary>
+    /// It goes on with the repetition of a backfill that has ended, so the followers repeat the time too. A success
+    /// keeps this mark.
+    /// </summary>
+    RepeatsSteps = 128,
 }
 
 internal static class StoredMarks
 {
     /// <summary>Those that say what kind of run it is.</summary>
-    public const RunMarks KeptBySuccess = RunMarks.OwnBody | RunMarks.Backfill;
+    public const RunMarks KeptBySuccess =
+        RunMarks.OwnBody | RunMarks.Backfill | RunMarks.OffSchedule | RunMarks.RepeatsSteps;
 
     /// <exception cref="InvalidDataException">The number is of a newer version.</exception>
     public static RunMarks Read(long stored) =>
-        stored is >= 0 and < 2 * (int)RunMarks.RepeatsSuccess
+        stored is >= 0 and < 2 * (int)RunMarks.RepeatsSteps
             ? (RunMarks)stored
             : throw new InvalidDataException($"This version does not know the marks {stored} of a run.");
 }

@@ -68,6 +68,9 @@ internal static class RecordCodec
         if (record.Backfill is { } backfill)
             fields.PresentBytes(TaskRecordMessage.BackfillFieldNumber, backfill.ToMessage().ToByteArray());
         fields.Number(TaskRecordMessage.KeptUntilMsFieldNumber, record.KeptUntilMs);
+        if (record.Settled is { } settled)
+            fields.PresentBytes(TaskRecordMessage.SettledTimesFieldNumber, settled.Bytes);
+        fields.Text(TaskRecordMessage.FormerNameFieldNumber, record.FormerName);
         fields.End(start);
         return fields.Length;
     }
@@ -138,6 +141,10 @@ internal static class RecordCodec
                     BackfillStateMessage.Parser.ParseFrom(fields.Bytes(TaskRecordMessage.BackfillFieldNumber)))
                 : null,
             KeptUntilMs = fields.Number(TaskRecordMessage.KeptUntilMsFieldNumber),
+            Settled = fields.Has(TaskRecordMessage.SettledTimesFieldNumber)
+                ? new SettledTimes(fields.Bytes(TaskRecordMessage.SettledTimesFieldNumber).ToArray())
+                : null,
+            FormerName = fields.Text(TaskRecordMessage.FormerNameFieldNumber),
         };
         fields.RequireEnd("a task");
         return record;

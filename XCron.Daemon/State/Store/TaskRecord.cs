@@ -89,21 +89,21 @@ internal sealed record TaskRecord
     public TakenTimes? Taken
     {
         get => _rare?.Taken;
-        init => _rare = RareFields.Of(Pause, value, OwnBodies, Backfill, KeptUntilMs);
+        init => _rare = ReferenceEquals(value, Taken) ? _rare : (Rare with { Taken = value }).OrNull;
     }
 
     /// <summary>Null unless runTask has given a run a body of its own.</summary>
     public OwnBodies? OwnBodies
     {
         get => _rare?.OwnBodies;
-        init => _rare = RareFields.Of(Pause, Taken, value, Backfill, KeptUntilMs);
+        init => _rare = ReferenceEquals(value, OwnBodies) ? _rare : (Rare with { OwnBodies = value }).OrNull;
     }
 
     /// <summary>Null unless the task takes or took part in a backfill.</summary>
     public BackfillState? Backfill
     {
         get => _rare?.Backfill;
-        init => _rare = RareFields.Of(Pause, Taken, OwnBodies, value?.OrNull, KeptUntilMs);
+        init => _rare = ReferenceEquals(value, Backfill) ? _rare : (Rare with { Backfill = value?.OrNull }).OrNull;
     }
 
     /// <summary>
@@ -112,7 +112,21 @@ internal sealed record TaskRecord
     public long KeptUntilMs
     {
         get => _rare?.KeptUntilMs ?? 0;
-        init => _rare = RareFields.Of(Pause, Taken, OwnBodies, Backfill, value);
+        init => _rare = value == KeptUntilMs ? _rare : (Rare with { KeptUntilMs = value }).OrNull;
+    }
+
+    /// <summary>Null unless the task has been watched, or a step of a backfill, with 0.7.</summary>
+    public SettledTimes? Settled
+    {
+        get => _rare?.Settled;
+        init => _rare = ReferenceEquals(value, Settled) ? _rare : (Rare with { Settled = value }).OrNull;
+    }
+
+    /// <summary>What it was called before an apply renamed it, or empty.</summary>
+    public string FormerName
+    {
+        get => _rare?.FormerName ?? "";
+        init => _rare = value == FormerName ? _rare : (Rare with { FormerName = value }).OrNull;
     }
 
     /// <summary>Null unless the task is watched.</summary>
@@ -122,7 +136,7 @@ internal sealed record TaskRecord
     public PauseMessage? Pause
     {
         get => _rare?.Pause;
-        init => _rare = RareFields.Of(value, Taken, OwnBodies, Backfill, KeptUntilMs);
+        init => _rare = ReferenceEquals(value, Pause) ? _rare : (Rare with { Pause = value }).OrNull;
     }
 
     /// <summary>
@@ -186,7 +200,7 @@ internal sealed record TaskRecord
     {
         Runs.IsEmpty: true, History: null, QueuedDueMs: 0, ExpireAtMs: 0, RunSequence: 0, RunCount: 0, FailCount: 0,
         MissedCount: 0, Links: null, Plan: null, KeptFailure: null, HasForgotten: false, Ledger: null, Pause: null,
-        ForgottenMs: 0, Taken: null, OwnBodies: null, Backfill: null, KeptUntilMs: 0,
+        ForgottenMs: 0, Taken: null, OwnBodies: null, Backfill: null, KeptUntilMs: 0, Settled: null, FormerName: "",
     };
 
     /// <summary>Whether the task is finished and will be removed.</summary>
@@ -325,6 +339,8 @@ internal sealed record TaskRecord
     public long FollowerEndMs(in ScheduleTerms terms) =>
         terms.MaxRuns != 0 && CountedRuns >= terms.MaxRuns ? 1 : terms.EndAtMs;
 
+    private RareFields Rare => _rare ?? RareFields.None;
+
     /// <summary>About how much memory this object holds. Whoever keeps many records must limit the sum.</summary>
     public int EstimateBytes()
     {
@@ -334,6 +350,7 @@ internal sealed record TaskRecord
             + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()))
             + (Taken is null ? 0 : ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2))
             + (Backfill is null ? 0 : ObjectBytes + (2 * Backfill.ToMessage().CalculateSize()))
+            + (Settled is null ? 0 : ObjectBytes + Settled.Bytes.Length) + (sizeof(char) * FormerName.Length)
             + (Pause is null ? 0 : ObjectBytes + (sizeof(char) * Pause.CalculateSize()));
         foreach (var run in Runs)
         {
@@ -361,14 +378,14 @@ internal sealed record TaskRecord
         : IsNeverSwept ? 0
         : Math.Max(ExpireAtMs, KeptUntilMs);
 
+    /// <summary>Most tasks have none of these, and then no such object.</summary>
     private sealed record RareFields(
-        PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies, BackfillState? Backfill, long KeptUntilMs)
+        PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies, BackfillState? Backfill, long KeptUntilMs,
+        SettledTimes? Settled, string FormerName)
     {
-        public static RareFields? Of(
-            PauseMessage? pause, TakenTimes? taken, OwnBodies? ownBodies, BackfillState? backfill, long keptUntilMs) =>
-            pause is null && taken is null && ownBodies is null && backfill is null && keptUntilMs == 0
-                ? null
-                : new(pause, taken, ownBodies, backfill, keptUntilMs);
+        public static readonly RareFields None = new(null, null, null, null, 0, null, "");
+
+        public RareFields? OrNull => this == None ? null : this;
     }
 }
 

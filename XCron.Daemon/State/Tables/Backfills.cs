@@ -83,9 +83,21 @@ internal sealed class Backfills(StateTables tables)
 
     public void Cancel(TaskRecord first, long nowMs)
     {
-        foreach (var step in StepsOf(first.Backfill!.Active!).Where(static step => step.Runs.OfBackfill is not null))
+        var backfill = first.Backfill!.Active!;
+        foreach (var step in StepsOf(backfill).Where(static step => step.Runs.OfBackfill is not null))
             Change(BackfillRules.EndWaiting(step, nowMs));
         End(first.Id, nowMs);
+        if (backfill.FirstSequence == 0 || !tables.Version.Has(Rule.OwedRepetitions))
+            return;
+
+        var (sequence, timeMs) = (BackfillRules.SequenceOf(backfill), backfill.Times[0]);
+        foreach (var next in NextSteps(backfill).Where(next => !next.LeftOut.Contains(timeMs)))
+        {
+            if (tables.Find(new TaskId(next.TaskId)) is { } step
+                && new TaskAccount(step, tables.Failures) is var account
+                && BackfillRules.MustRepeat(account, sequence, timeMs))
+                Change(BackfillRules.Leave(account, sequence, timeMs, nowMs, tables.Version));
+        }
     }
 
     /// <summary>A step was paused, whether or not it was paused before.</summary>
@@ -110,6 +122,20 @@ internal sealed class Backfills(StateTables tables)
     }
 
     private static TaskId TurnOf(Backfill backfill) => new(backfill.Steps[backfill.Step].TaskId);
+
+    /// <summary>The steps that have yet to do the current time, and whose predecessors have passed it on.</summary>
+    private static IEnumerable<BackfillStep> NextSteps(Backfill backfill)
+    {
+        var depth = int.MaxValue;
+        foreach (var step in backfill.Steps.Skip(backfill.Step))
+        {
+            if (step.Depth > depth)
+                continue;
+            depth = step.Depth;
+            if (depth > 0)
+                yield return step;
+        }
+    }
 
     private void Stop(TaskRecord first, string cause)
     {
@@ -177,7 +203,8 @@ internal sealed class Backfills(StateTables tables)
         var task = step.Task;
         if (failed is null)
         {
-            tables.Change(task, BackfillRules.Open(step, backfill, nowMs, tables.Version));
+            var sequence = BackfillRules.SequenceOf(backfill);
+            tables.Change(task, BackfillRules.Open(step, sequence, backfill.Times[0], nowMs, tables.Version));
             return;
         }
 

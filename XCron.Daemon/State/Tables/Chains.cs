@@ -164,6 +164,14 @@ internal sealed class Chains(StateTables tables)
                     continue;
                 }
 
+                if (HasForgotten(follower, ended.Run))
+                {
+                    // A repetition by hand leaves its followers as they are.
+                    if (ended.DeadlineMs != 0 || ended.Run.Sequence == ended.Run.ScheduledMs)
+                        Owe(follower, RunEnding.Skipped(ended.Run.ScheduledMs, default, 1, ended.Run.EndMs, 0));
+                    continue;
+                }
+
                 var changed = FollowerRules.Follow(follower, after, ended.Run, tables.Version);
                 if (ended.DeadlineMs != 0 && follower.Ledger is not null)
                     changed = FollowerRules.Owe(follower, changed, ended.Run, ended.DeadlineMs);
@@ -184,6 +192,14 @@ internal sealed class Chains(StateTables tables)
     private static IEnumerable<long> ListedTimes(TaskRecord task) =>
         new RecordAccount(task).Debts.Select(static debt => debt.ScheduledMs);
 
+    /// <summary>Whether the follower may have done this time. It then owes it, and a person decides.</summary>
+    private static bool HasForgotten(TaskRecord follower, FinishedRun run) => run.Status == RunStatus.Ok
+        && (run.Marks & (RunMarks.RepeatsSteps | RunMarks.OffSchedule)) == 0
+        && follower is { Ledger: not null, Settled: { } settled }
+        && settled.HasForgotten(run.ScheduledMs, run.ScheduledMs) && FollowerRules.Takes(follower, run.ScheduledMs)
+        && run.ScheduledMs > follower.Ledger.SettledUntilMs
+        && TaskAccount.WithoutFailureLog(follower).At(run.ScheduledMs).IsForgotten;
+
     private void NotePassed(TaskRecord before, IEnumerable<long> times, long nowMs)
     {
         foreach (var timeMs in times.Where(timeMs => before.IsStillDue(timeMs) && before.Skips(timeMs)))
@@ -196,6 +212,18 @@ internal sealed class Chains(StateTables tables)
     /// <summary>A backfill opens the run itself. The debt stays if the backfill is cancelled before that.</summary>
     private void OweBackfilled(TaskRecord follower, FinishedRun run, long deadlineMs)
     {
+        if (run.Status == RunStatus.Ok && BackfillRules.IsRepetition(run) && tables.Version.Has(Rule.OwedRepetitions)
+            && follower.Definition.After!.When == AfterWhen.Succeeds
+            && !Backfills.HasYetToDo(tables.Find(follower.Predecessor)!, run.ScheduledMs, tables)
+            && new TaskAccount(follower, tables.Failures) is var step
+            && BackfillRules.MustRepeat(step, run.Sequence, run.ScheduledMs))
+        {
+            // The attempt was in progress when its backfill was cancelled.
+            tables.ChangeFollower(
+                follower, BackfillRules.Leave(step, run.Sequence, run.ScheduledMs, run.EndMs, tables.Version));
+            return;
+        }
+
         if (deadlineMs == 0 || !follower.IsWatched || !FollowerRules.Takes(follower, run.ScheduledMs))
             return;
         var ledger = DebtRules.PassOn(follower, run, deadlineMs);

@@ -79,6 +79,11 @@ internal sealed class ManualRunCheck(StateTables tables)
             && (run.Sequence > (former?.Sequence ?? 0) || (run.IsOpen && run == former)));
         if (known is not null)
             return new Known(known);
+        if (command.Again.Length == 0 && time is { Latest: null, Standing: Standing.Succeeded })
+        {
+            return new Known(
+                new(null, new() { Sequence = timeMs, ScheduledMs = timeMs, Attempt = 0, Status = RunStatus.Ok }));
+        }
 
         // The id of a run with its own body does not follow from its time, so a receiver would take this for new work.
         if (hasOwnBody && command.Again.Length == 0 && time.Skip is null)

@@ -81,10 +81,15 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     public DebtCause CauseOf(TaskRecord task, Debt debt)
     {
         var cause = DebtCauses.Of(task, debt);
-        return cause is DebtCause.Late or DebtCause.Queue or DebtCause.Retrying
-            && HoldOf(task, debt.ScheduledMs) is { } hold
-            ? hold.IsNeed ? DebtCause.Needs : DebtCause.EarlierRun
-            : cause;
+        if (cause is DebtCause.Late or DebtCause.Queue or DebtCause.Retrying
+            && HoldOf(task, debt.ScheduledMs) is { } hold)
+            return hold.IsNeed ? DebtCause.Needs : DebtCause.EarlierRun;
+
+        // An extra run goes first, also between its attempts.
+        return cause == DebtCause.Late && task.IsInOrder && NextStart(task).Run is { IsRetrying: true } extra
+            && extra.ScheduledMs != debt.ScheduledMs
+                ? DebtCause.EarlierRun
+                : cause;
     }
 
     /// <inheritdoc cref="OrderCheck.Refuses"/>

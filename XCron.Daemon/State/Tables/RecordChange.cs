@@ -26,7 +26,7 @@ internal readonly record struct RecordChange(
         if (after is { KeptUntilMs: not 0 } and ({ IsUnrepairedOneTime: false } or { IsNeverSwept: true }))
             after = after with { KeptUntilMs = 0 };
 
-        // 2. The marks of new runs and skipped times. This reads dismissals that pass 5 removes.
+        // 2. The marks of new runs and skipped times. This reads dismissals that pass 6 removes.
         if (version.Has(Rule.StoredDismissals))
             after = MarkRules.Carry(before, FormerRules.KeepDismissalsOf04(before, after, failures));
 
@@ -37,7 +37,11 @@ internal readonly record struct RecordChange(
         // 4. Whether a due time had to wait for a backfill. This depends on no other pass.
         after = BackfillRules.Carry(before, after);
 
-        // 5. The debts. The other passes need the ledger as it was, and so do the followers.
+        // 5. The settled times. This reads the marks of pass 2, and the dismissals that pass 6 removes.
+        if (after.Settled is not null)
+            after = SettledRules.Carry(before, after);
+
+        // 6. The debts. The other passes need the ledger as it was, and so do the followers.
         var owed = after.Ledger;
         after = DebtRules.Carry(after, version);
         var stored = after.JustEnded.IsEmpty ? after : AsStored(after, version);

@@ -17,9 +17,16 @@ internal sealed class StartTable
     /// <summary>0 if the cluster began before 0.6, or has not raised its version yet.</summary>
     public long BeganMs => _start?.BeganMs ?? 0;
 
+    /// <summary>Before 0.7, any restore settled all losses.</summary>
     public bool IsRestored => _start is { IsRestored: true };
 
     public bool HasAccepted(string cluster) => _start?.AcceptedLosses.Contains(cluster) == true;
+
+    /// <summary>Whether the tasks of a cluster were restored, or their loss was accepted.</summary>
+    /// <param name="cluster">The beginning of its id.</param>
+    /// <param name="livedMs">A time at which it wrote a backup. The oldest one gives the best answer.</param>
+    public bool HasSettled(string cluster, long livedMs) => IsRestored || HasAccepted(cluster)
+        || _start?.Restored.Any(backup => livedMs <= backup.TimeMs && !backup.Lost.Contains(cluster)) == true;
 
     public void Begin(long nowMs) => _start = nowMs == 0 ? null : new ClusterStart { BeganMs = nowMs };
 
@@ -30,8 +37,10 @@ internal sealed class StartTable
     public ApplyResult Apply(SettleLoss command, ChangeRecorder changes)
     {
         var start = _start?.Clone() ?? new();
-        if (command.Cluster.Length == 0)
-            start.IsRestored = true;
+        if (command.Backup is null)
+            start.IsRestored |= command.Cluster.Length == 0;
+        else if (!start.Restored.Contains(command.Backup))
+            start.Restored.Add(command.Backup);
         if (command.Cluster.Length > 0 && !HasAccepted(command.Cluster))
         {
             start.AcceptedLosses.Add(command.Cluster);
@@ -40,6 +49,8 @@ internal sealed class StartTable
 
         if (start.AcceptedLosses.Count > MaxAcceptedLosses)
             start.AcceptedLosses.RemoveAt(0);
+        if (start.Restored.Count > MaxAcceptedLosses)
+            start.Restored.RemoveAt(0);
         _start = start;
         return new ApplyResult(ResultCode.Ok);
     }

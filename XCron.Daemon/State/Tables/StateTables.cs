@@ -1,3 +1,4 @@
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -195,6 +196,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     public TaskRecord Dismiss(TaskRecord task, long firstMs, long lastMs)
     {
         Failures.Dismiss(task.Id, firstMs, lastMs);
+        task = SettledRules.Dismiss(new TaskAccount(WithSettled(task, task), Failures), firstMs, lastMs);
         return MarkRules.Dismiss(task, firstMs, lastMs);
     }
 
@@ -254,7 +256,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>The one place where a run ends. It changes no other task, and never calls itself.</summary>
     private TaskRecord Store(TaskRecord before, TaskRecord changed)
     {
-        var change = RecordChange.Of(before, changed, Version, Failures);
+        var change = RecordChange.Of(before, WithSettled(changed, before), Version, Failures);
         var (after, ended) = (change.After, change.Ended);
 
         Tasks.Put(after);
@@ -274,6 +276,12 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         observers.TaskChanged(after.Id, after);
         return after;
     }
+
+    /// <summary>A task gets its settled times with its first change, before that change can forget a run.</summary>
+    private TaskRecord WithSettled(TaskRecord task, TaskRecord before) =>
+        task.Settled is null && SettledRules.AreKeptBy(task) && Version.Has(Rule.SettledTimes)
+            ? task with { Settled = SettledRules.Of(before, Order.Up(before)) }
+            : task;
 
     /// <summary>
     /// One change can end several runs, because a new due time ends all runs that are waiting for retries.

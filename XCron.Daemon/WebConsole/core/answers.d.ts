@@ -15,8 +15,8 @@ interface TaskTime {
 
 interface Backfill {
   task_id: string; name?: string; state: string; since: string; until: string; timezone: string; again?: boolean;
-  total: number; done: number; scheduled_time?: string; step?: string; stopped_by?: string; run?: TaskTime;
-  message?: string; next?: NextStep; start_time: string; end_time?: string;
+  plan?: string; total: number; done: number; scheduled_time?: string; step?: string; stopped_by?: string;
+  run?: TaskTime; message?: string; next?: NextStep; start_time: string; end_time?: string;
 }
 
 interface Queue {
@@ -138,8 +138,9 @@ interface CreateTasksAnswer {
 
 interface UpdateTaskAnswer {
   task_id: string; running: boolean; run_id?: string; existing?: boolean; missed?: number; runs_now?: string;
-  scheduled_time?: string; repair?: string; settled?: boolean; dismissed?: boolean; started?: number;
-  remaining?: number; left_out?: number; dry_run?: boolean; changes?: CreateTaskAnswerChanges[]; warnings?: string[];
+  scheduled_time?: string; repair?: string; settled?: boolean; forgotten?: boolean; dismissed?: boolean;
+  started?: number; remaining?: number; left_out?: number; dry_run?: boolean; changes?: CreateTaskAnswerChanges[];
+  warnings?: string[];
 }
 
 interface ChangeTasksAnswerTasks {

@@ -43,7 +43,7 @@ internal sealed class ClusterFindingsTests
     [Test]
     public void A_team_learns_of_lost_data_but_not_where_the_backups_are()
     {
-        var cluster = ClusterOf(static member => member with { Lost = new("5f2c81d0", "/backups/x", new(1)) });
+        var cluster = ClusterOf(static member => member with { Lost = [new("5f2c81d0", "/backups/x", new(1))] });
         Assert.That(NamePrefix.TryParse("pay/", out var team));
 
         Assert.That(

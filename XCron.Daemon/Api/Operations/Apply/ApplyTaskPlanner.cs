@@ -1,4 +1,5 @@
 using System.Text;
+using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Tasks;
@@ -25,6 +26,7 @@ internal sealed class ApplyTaskPlanner
     private readonly ITaskReader _state;
     private readonly TaskValidator _validator;
     private readonly TaskPlanner _planner;
+    private readonly Renames _renames;
     private readonly byte[] _set;
     private readonly long _nowMs;
     private readonly long _leadMs;
@@ -42,6 +44,7 @@ internal sealed class ApplyTaskPlanner
         (_plan, _request, _state) = (plan, request, plan.State.Tasks);
         _validator = new TaskValidator(plan.State, settings, plan.Calendars);
         _planner = new TaskPlanner(plan.State, settings, _validator);
+        _renames = new Renames(plan, request.Set);
         _set = Encoding.UTF8.GetBytes(request.Set);
         _nowMs = plan.State.NowMs;
         _leadMs = leadMs;
@@ -56,15 +59,21 @@ internal sealed class ApplyTaskPlanner
     /// <summary>Adds the steps. Returns about how much more memory they need.</summary>
     public long AddSteps()
     {
-        foreach (var (item, json) in _plan.ItemsOf(ApplyItem.Task, _request.Tasks))
-            PlanTask(item, json);
+        // A task can come before the renamed one that it follows.
+        foreach (var read in _plan.ItemsOf(ApplyItem.Task, _request.Tasks).ConvertAll(one => Read(one.Item, one.Json)))
+            PlanTask(read);
         if (_request.Prunes)
             PlanPrune();
+        PlanDependents();
+        var mayBeRenamed = WarnOfHiddenRename();
 
         var warnings = new ChangeEffects(
             _plan.State,
             _plan.Calendars,
-            name => _tasks.GetValueOrDefault(name).Task is { Steps.Count: > 0 } task ? task : null);
+            name => _tasks.GetValueOrDefault(name).Task is { Steps.Count: > 0 } task ? task : null)
+        {
+            AdvisesBackfills = !mayBeRenamed,
+        };
 
         // A predecessor is defined before its followers. Deletes come last, and begin at the ends of chains.
         var changed = _tasks.Values.Where(static one => one.Task.Steps.Count > 0).ToArray();
@@ -78,7 +87,8 @@ internal sealed class ApplyTaskPlanner
                     _plan.Report.Refuse(item, error);
             }
 
-            bytes += growth.Add(task.Before, task.Definition.Span);
+            bytes += growth.Add(task.Before, task.Definition.Span)
+                + (task.Steps is [{ Update.Renames: true }, ..] ? task.Before!.Definition.Utf8Name.Length : 0);
             _plan.Report.Add(TaskDifference.Of(task, _plan.Values, _set));
             _plan.Report.WarnOfEffects(item, warnings.Of(task));
         }
@@ -117,13 +127,37 @@ internal sealed class ApplyTaskPlanner
         }
     }
 
-    private void PlanTask(ApplyItem item, ReadOnlyMemory<byte> json)
+    private ReadTask Read(ApplyItem item, ReadOnlyMemory<byte> json)
     {
         var task = new TaskDraft();
         var errors = TaskItem.Read(json, _set, ref task);
-        var record = item.Name is null ? null : _state.FindHolder(item.Name);
+        var (from, record) = (task.Text(TaskFields.RenamedFrom), (TaskRecord?)null);
+        task.Reset(TaskFields.RenamedFrom);
+        if (item.Name is not null && _renames.Find(item.Name, from, out record) is { } refusal)
+            errors.Add(refusal);
+        if (errors.Count == 0 && record is not null && record.Definition.Name != from)
+        {
+            _plan.Report.Warn(
+                item,
+                [
+                    $"{record.Definition.Name} had this name before, so it is renamed back. It keeps its id and its "
+                        + "days. To get a new task instead, delete it first.",
+                ]);
+        }
+
+        record ??= item.Name is null ? null : _state.FindHolder(item.Name);
         if (record is not null && RefuseOwner(record) is { } foreign)
-            errors.Add(foreign);
+        {
+            var field = record.Definition.Name == item.Name ? "name" : TaskFields.RenamedFrom.Path;
+            errors.Add(new ApiError(ApiCode.Conflict, $"{field} belongs to {foreign}", ApiReason.NameTaken));
+        }
+
+        return new ReadTask(item, task, record, errors);
+    }
+
+    private void PlanTask(ReadTask read)
+    {
+        var (item, task, record, errors) = read;
         PlannedTask? planned = null;
         if (errors.Count == 0 && PlanTask(ref task, record, out planned) is { } error)
         {
@@ -133,11 +167,23 @@ internal sealed class ApplyTaskPlanner
                 errors.Add(other);
         }
 
+        if (planned is not null && _renames.FindOldNameIn(planned.Definition.Span) is { } old)
+        {
+            errors.Add(ApiError.BadRequest(
+                $"format or needs has {old}, which the request renames; write {_renames.NewNameOf(old)} there"));
+        }
+
         errors.ForEach(each => _plan.Report.Refuse(item, each));
-        if (planned is null)
+        if (planned is null || errors.Count > 0)
             return;
         _tasks[item.Name!] = (item, planned);
-        _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, record));
+        _plan.Batch.Expected.Add(Expectations.OfTask(record?.Definition.Name ?? item.Name!, record));
+        if (record is not null && record.Definition.Name != item.Name)
+        {
+            planned.Steps[0].Update.Renames = true;
+            _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, null));
+        }
+
         _plan.Report.Warn(item, TaskWarnings.Of(planned.Definition.Span));
         if (record is { IsFinished: true } && !planned.MovesRuns)
             _plan.Report.Warn(item, ["The task has finished and does not run. Change end_at or max_runs to go on."]);
@@ -155,18 +201,81 @@ internal sealed class ApplyTaskPlanner
         if (_planner.Normalize(ref task, record.CreateTimeMs) is { } error)
             return error;
         TaskItem.KeepSameJson(ref task, TaskDraft.Decode(record.DefinitionBytes));
-        return _planner.Update(ref task, record, _nowMs + _leadMs, out planned);
+
+        // To follow a rename is no new schedule.
+        var followed = _renames.Follow(record);
+        if (_planner.Update(ref task, followed, _nowMs + _leadMs, out planned) is { } wrong)
+            return wrong;
+        if (!ReferenceEquals(followed, record) && planned!.Steps is not [{ Update: not null }, ..])
+            planned.Steps.Insert(0, StepTo(followed));
+        planned = planned! with { Before = record };
+        return null;
     }
 
-    private ApiError? RefuseOwner(TaskRecord record)
+    private static TaskCommand StepTo(TaskRecord followed) => new()
+    {
+        Update = new()
+        {
+            TaskId = followed.Id.Value,
+            Revision = followed.Revision,
+            Definition = UnsafeByteOperations.UnsafeWrap(followed.DefinitionBytes),
+        },
+    };
+
+    /// <summary>Says whose task it is if the request cannot have it. Otherwise null.</summary>
+    private string? RefuseOwner(TaskRecord record)
     {
         var set = record.Definition.Set;
-        var why = record.Definition.Type != TaskType.Periodic
+        return record.Definition.Type != TaskType.Periodic
             ? "a one-time task; choose another name, or delete that task"
             : set.IsEmpty ? _request.Adopts ? null : "a task of no set; to take it over, apply with adopt"
             : set.SequenceEqual(_set) ? null
             : $"a task of the set {Shown.Text(set)}; choose another name, or change its set with updateTask";
-        return why is null ? null : new ApiError(ApiCode.Conflict, $"name belongs to {why}", ApiReason.NameTaken);
+    }
+
+    /// <summary>Gives the new names to the followers and needs of tasks that the request does not declare.</summary>
+    private void PlanDependents()
+    {
+        foreach (var id in _renames.Dependents)
+        {
+            var record = _state.Find(id);
+            var item = new ApplyItem(ApplyItem.Task, null, _renames.NewNameOf(record?.Definition.Name ?? ""));
+            if (item.Name is "")
+            {
+                _plan.Report.Refuse(item with { Name = null }, new ApiError(
+                    ApiCode.Conflict,
+                    "a renamed task is followed or needed by a task that has no name, or that this key does not see; "
+                    + "give that task a name, or use a key that sees it",
+                    ApiReason.HasFollowers));
+            }
+            else if (!_plan.Lists(ApplyItem.Task, item.Name!) && !_tasks.ContainsKey(item.Name!))
+            {
+                var followed = _renames.Follow(record!);
+                _tasks[item.Name!] = (item, new PlannedTask(record, followed, [StepTo(followed)]));
+                _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, record));
+                _plan.Report.Warn(item, ["It follows or needs a renamed task. Declare it with the new name."]);
+            }
+        }
+    }
+
+    /// <summary>A new task does not know the days of the one that it replaces. Returns whether it has warned.</summary>
+    private bool WarnOfHiddenRename()
+    {
+        var created = _tasks.Values.Where(static one => one.Task is { Before: null, After: { } after }
+            && (after.IsInOrder || after.Definition.Watch.WithinMs != 0 || after.Definition.After is not null))
+            .ToList();
+        var dropped = created.Count == 0 ? [] : _renames.Dropped.Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
+        foreach (var (item, _) in dropped.Count == 0 ? [] : created.Take(MaxNamed))
+        {
+            _plan.Report.WarnOfEffects(
+                item,
+                [
+                    $"This creates {item.Name}, and no longer declares {string.Join(", ", dropped)}. If that is the "
+                        + "same job, give it renamed_from. A new task has other run ids, so a day can be done twice.",
+                ]);
+        }
+
+        return dropped.Count > 0;
     }
 
     private void PlanPrune()
@@ -176,7 +285,7 @@ internal sealed class ApplyTaskPlanner
         foreach (var record in members.Order().Select(_state.Find).OfType<TaskRecord>())
         {
             var name = record.Definition.Name;
-            if (_plan.Lists(ApplyItem.Task, name) || !record.Definition.Set.SequenceEqual(_set))
+            if (_plan.Lists(ApplyItem.Task, name) || _renames.Has(name) || !record.Definition.Set.SequenceEqual(_set))
                 continue;
             _tasks[name] = (new ApplyItem(ApplyItem.Task, null, name), PlannedTask.OfDelete(record));
             _plan.Batch.Expected.Add(Expectations.OfTask(name, record));
@@ -237,4 +346,7 @@ internal sealed class ApplyTaskPlanner
         var names = listed.Select(static one => one.Key).Concat(others).Take(MaxNamed);
         return string.Join(", ", names.DefaultIfEmpty(StateErrors.UnseenTasks));
     }
+
+    /// <summary>An item as it was read, with the task that it is about.</summary>
+    private sealed record ReadTask(ApplyItem Item, TaskDraft Task, TaskRecord? Record, List<ApiError> Errors);
 }

@@ -117,8 +117,9 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         {
             if (replaced.Ledger is { OlderCount: > 0 })
                 return CannotReplace(line, "it has more outstanding runs than it can list; dismiss the oldest first");
-            var succession = new Succession(replaced, state.Tasks.Failures, DueTimesOf, nowMs, state.Tasks.Version);
-            task = succession.PassTo(task);
+            var succession = new Succession(
+                replaced, state.Tasks.Order.Up(replaced), state.Tasks.Failures, DueTimesOf, nowMs, state.Tasks.Version);
+            task = succession.PassTo(task, BusinessDays.ZoneOf(Up(task)[^1]));
             Expect(command, replaced, isReplaced: true);
             shown.Add(Describe(task, replaced, succession));
             if (succession.MayLackMakeUps)

@@ -46,6 +46,7 @@ internal sealed class FileImport(
     private BackupFormat.LastLine? _backup;
     private long _lastLine;
     private bool _isCutOff;
+    private string[] _stillLost = [];
 
     // Not null once the cluster was asked. The error is null if the cluster has the newest version.
     private Task<ApiError?>? _upgrade;
@@ -90,7 +91,10 @@ internal sealed class FileImport(
         if (target is DryRunTarget || options.IsPart || report.Error is not null || Chains.BackupMs == 0
             || state.Tasks.Start.IsRestored || Chains.BackupMs >= state.Tasks.Start.BeganMs)
             return;
-        var outcome = await state.Replica.ProposeAsync(new TaskCommand { Settle = new() }.ToByteArray());
+        var settle = new SettleLoss();
+        if (state.Tasks.Version.Has(Rule.SeveralLosses))
+            settle.Backup = new() { TimeMs = Chains.BackupMs, Lost = { _stillLost } };
+        var outcome = await state.Replica.ProposeAsync(new TaskCommand { Settle = settle }.ToByteArray());
         if (WriteOutcome.Of(outcome) is not null)
             report.Warn("All tasks are restored. If status still says that tasks are lost, use xcron accept-loss.");
     }
@@ -285,7 +289,7 @@ internal sealed class FileImport(
 
         error ??= await state.RefuseUntilUpgradedAsync(Rule.Backups, "a backup", cancellationToken);
         _backup = error is null ? new() : null;
-        (_batch.MayExceed, Chains.BackupMs) = (true, first.TimeMs);
+        (_batch.MayExceed, Chains.BackupMs, _stillLost) = (true, first.TimeMs, first.Lost);
         if (error is not null)
         {
             await _batch.WriteAsync();

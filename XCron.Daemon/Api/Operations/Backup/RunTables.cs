@@ -125,6 +125,8 @@ internal static class RunTables
         table = Add("own_body", RunMarks.OwnBody).Doc("Whether runTask has given it a body of its own.");
         table = Add("backfill", RunMarks.Backfill).Doc("Whether a backfill has opened it.");
         table = Add("repeats_success", RunMarks.RepeatsSuccess).Doc("Whether it repeats work that was done.");
+        table = Add("off_schedule", RunMarks.OffSchedule).Doc("Whether its time was none of the schedule.");
+        table = Add("repeats_steps", RunMarks.RepeatsSteps).Doc("Whether the followers repeat its time too.");
         return Add("had_failed", RunMarks.HadFailed).Doc("Whether it had failed before it was opened again.");
 
         LineTable<T> Add(string name, RunMarks mark) => table.Flag(

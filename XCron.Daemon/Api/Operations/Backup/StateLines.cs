@@ -10,7 +10,8 @@ namespace XCron.Daemon.Api.Operations.Backup;
 internal static class StateLines
 {
     /// <summary>The first line of a backup, in the newest format that all members read.</summary>
-    public static BackupHeader HeaderOf(StateView view, long nowMs, string release) => new()
+    public static BackupHeader HeaderOf(
+        StateView view, long nowMs, string release, IEnumerable<LostBackup> lost) => new()
     {
         Version = (ClusterVersion)view.Header.Version switch
         {
@@ -22,6 +23,9 @@ internal static class StateLines
         },
         TimeMs = nowMs,
         Release = release,
+        Lost = ((ClusterVersion)view.Header.Version).Has(Rule.SeveralLosses)
+            ? [.. lost.Select(static backup => backup.Cluster).TakeLast(BackupHeader.MaxLost)]
+            : [],
     };
 
     /// <summary>Writes an export if there is no header. Ends early if the reader of the destination has left.</summary>

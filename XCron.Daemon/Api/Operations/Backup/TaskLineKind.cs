@@ -29,16 +29,15 @@ internal sealed class TaskLineKind : ILineKind
 
     private const int MaxOwnBodiesBytes = OwnBodies.MaxKept * ((6 * OwnBodies.MaxBodyBytes) + MaxFinishedRunBytes);
 
-    private const int MaxLedgerBytes = (160 * (Ledger.MaxDebts + 10)) + (80 * TakenTimes.MaxRanges);
+    private const int MaxNameLength = 128;
+
+    private const int MaxLedgerBytes = (160 * (Ledger.MaxDebts + 10)) + (80 * TakenTimes.MaxRanges)
+        + (80 * (SettledTimes.MaxDone + SettledTimes.MaxDismissed + SettledTimes.MaxExtra + SettledTimes.MaxForgotten));
 
     private static readonly LineTable<PauseMessage> Pause = new LineTable<PauseMessage>("pause.")
         .Time("time", one => one.TimeMs, (one, value) => one.TimeMs = value)
         .Time("until", one => one.UntilMs, (one, value) => one.UntilMs = value)
         .Person(one => (one.By, one.User, one.Note), (one, to) => (one.By, one.User, one.Note) = to);
-
-    private static readonly LineTable<TimeRange> Range = new LineTable<TimeRange>("taken_times.")
-        .Time("first_time", one => one.FirstMs, (one, value) => one.FirstMs = value).Required()
-        .Time("last_time", one => one.LastMs, (one, value) => one.LastMs = value).Required();
 
     private static readonly LineTable<TaskLine> Line = new LineTable<TaskLine>("")
         .TaskId("task_id", line => line.Record.TaskId, (line, value) => line.Record.TaskId = value).Required()
@@ -87,8 +86,14 @@ internal sealed class TaskLineKind : ILineKind
             .Doc("For a task with done_within, and for the followers of its successes.")
         .List("debts", Ledger.MaxDebts + 1, LedgerTables.Debt, line => line.Debts)
             .Doc("With ledger: the due times that have not succeeded, oldest first.")
-        .List("taken_times", TakenTimes.MaxRanges, Range, line => line.Record.TakenTimes)
+        .List("taken_times", TakenTimes.MaxRanges, LedgerTables.Range("taken_times."), line => line.Record.TakenTimes)
             .Doc("The times that a task had run before a restore replaced it by this one. They are not sent again.")
+        .Object(
+            "settled_times", LedgerTables.Settled,
+            line => line.Record.SettledTimes, (line, value) => line.Record.SettledTimes = value)
+            .Doc("For a task with done_within, and for a step of a backfill: which times are done or dismissed.")
+        .Text("former_name", MaxNameLength, line => line.Record.FormerName, (line, to) => line.Record.FormerName = to)
+            .Doc("What it was called before an apply renamed it.")
         .List("own_bodies", OwnBodies.MaxKept, RunTables.OwnBody("own_bodies."), line => line.Record.OwnBodies)
             .Doc("The bodies that runTask has given to extra runs, oldest first.")
         .Object("backfill", BackfillTables.State, line => line.Record.Backfill, (line, to) => line.Record.Backfill = to)

@@ -44,6 +44,9 @@ internal sealed class ChangeEffects
             new Timetables(name => findChanged(name)?.After ?? state.Tasks.FindByName(name), calendars, _schedules);
     }
 
+    /// <summary>False if a new task may stand for an old one, which has done its past days.</summary>
+    public bool AdvisesBackfills { get; init; } = true;
+
     private bool KeepsDebts => _state.Tasks.Version.Has(Rule.FollowersKeepDebts);
 
     /// <summary>For a request that changes one task.</summary>
@@ -72,7 +75,7 @@ internal sealed class ChangeEffects
     public string[] Of(PlannedTask change)
     {
         if (change.Before is not { } task)
-            return OfPastStart(change.After!.Definition, _state.NowMs);
+            return AdvisesBackfills ? OfPastStart(change.After!.Definition, _state.NowMs) : [];
         _changed.Add(task.Id);
         if (change.After is not { } after)
             return [.. _warned.Add(task.Id) ? DebtWarnings.OfDelete(task) : [], .. OfWaitingRuns(task)];
@@ -81,6 +84,7 @@ internal sealed class ChangeEffects
         return
         [
             .. change.IsReplacement ? OfLostOptions(task, after) : [],
+            .. change.IsNew ? OfRestart(task, after) : [],
             .. task.IsWatched ? OfDebts(change, task, watch) : [],
             .. OfRuns(task, after, task.IsWatched && watch is { WithinMs: not 0 }),
             .. change.IsNew ? OfPastStart(after.Definition, _state.NowMs) : OfOpenRuns(change, task, after),
@@ -124,6 +128,17 @@ internal sealed class ChangeEffects
                 : $"To send those runs: {command}"),
         ];
     }
+
+    private static string[] OfRestart(TaskRecord task, TaskRecord after) =>
+        task is { IsFinished: true, RunCount: > 0 } && task.Definition.Type == TaskType.Periodic
+        && after.Definition.Type == TaskType.Periodic
+            ?
+            [
+                $"{DebtWarnings.NameOf(task)} had finished after {Phrase.Count(task.RunCount, "run", "runs")}. The "
+                    + "replace starts it from the beginning, with new run ids. To only change it, use updateTask or "
+                    + "xcron update.",
+            ]
+            : [];
 
     private static IEnumerable<string> OfLostOptions(TaskRecord task, TaskRecord after)
     {

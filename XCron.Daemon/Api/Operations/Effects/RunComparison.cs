@@ -46,6 +46,7 @@ internal sealed class RunComparison(
         IEnumerable<string?> all =
         [
             isWatched ? OfRarer(before, after) : null,
+            OfMoreOften(before, after),
             .. period is null ? [] : Around(period).Select(first => Of(period, first, isWatched)),
             OfDismissals(),
         ];
@@ -143,6 +144,18 @@ internal sealed class RunComparison(
             ? null
             : $"After this change, {Name} runs less than half as often. Its runs in a year fall from about "
                 + $"{before / Years} to {after / Years}, and done_within reports only times that are due.";
+    }
+
+    /// <summary>A slip such as "* 1 * * *" for "0 1 * * *" gives a daily job sixty runs a day.</summary>
+    private string? OfMoreOften(long before, long after)
+    {
+        const int Factor = 10;
+        const int Years = Timetables.Shared.CountedYears;
+        var daily = Periods[^1].MaxRunsInYear * Years;
+        return before is 0 || before > daily + 1 || after <= Math.Max(daily + 1, Factor * before)
+            ? null
+            : $"After this change, {Name} runs much more often, and several times a day. Its runs in a year rise from "
+                + $"about {before / Years} to {after / Years}. Each has its own run id.";
     }
 
     /// <summary>A dismissal names one time, and does not move with the schedule.</summary>

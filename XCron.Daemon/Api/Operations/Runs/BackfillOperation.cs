@@ -5,6 +5,7 @@ using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;

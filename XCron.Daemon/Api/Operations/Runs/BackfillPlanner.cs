@@ -39,6 +39,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
     private TaskRecord Head => _earlier.LastOrDefault(task);
 
+    private Lazy<Zone?> ZoneOfDays => field ??= new(() => BusinessDays.ZoneOf(Head));
+
     private Zone Zone => state.Tasks.ZoneOf(Head) ?? Zone.Utc;
 
     /// <summary>Returns the error, or null. The backfill has no times if all its runs are done or dismissed.</summary>
@@ -81,10 +83,13 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private static string Names(IEnumerable<TaskRecord> tasks) =>
         string.Join(", ", tasks.Take(MaxNamed).Select(NameOf));
 
+    private BusinessDays DaysOf(TaskRecord step) =>
+        BusinessDays.Of(step, state.Tasks.Order.Up(step), state.Tasks.Failures, ZoneOfDays.Value);
+
     /// <summary>Each step is followed by the steps after it.</summary>
     private ApiError? FindSteps()
     {
-        for (var next = new Stack<Step>([new(state.AccountOf(task), null, 0)]); next.TryPop(out var step);)
+        for (var next = new Stack<Step>([new(DaysOf(task), null, 0)]); next.TryPop(out var step);)
         {
             if (_steps.Count == BackfillState.MaxSteps)
                 return Limit(
@@ -95,7 +100,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
                 if (state.Tasks.Find(id) is not { } follower)
                     return state.Guard is null ? StateErrors.Restless : Unseen();
                 if (follower.Definition.After?.When == AfterWhen.Succeeds)
-                    next.Push(new(state.AccountOf(follower), step, step.Depth + 1));
+                    next.Push(new(DaysOf(follower), step, step.Depth + 1));
             }
         }
 
@@ -147,13 +152,14 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         if (CountAfter(sinceMs - 1, lastMs) is > BackfillState.MaxTimes and var count)
             return Limit($"the range has {count} times; must have at most {BackfillState.MaxTimes}, so split it");
         for (var timeMs = due.NextAfter(sinceMs - 1); timeMs != 0 && timeMs <= lastMs; timeMs = due.NextAfter(timeMs))
-            times.Add(timeMs);
+            times.Add(_steps.Select(step => step.Days.FindRun(timeMs)).FirstOrDefault(ms => ms is not null) ?? timeMs);
 
         if (CountAfter(lastMs, usedMs) is > 0 and var later)
         {
             _warnings.Add(
                 $"Left out: {Phrase.Count(later, "run", "runs")} from after the task began. xcron retry --all sends "
-                + "those that are not done, and again repeats all.");
+                + "those that are owed, and again repeats all.");
+            WarnOfUnowed(due, Math.Max(lastMs, sinceMs - 1), usedMs);
         }
 
         if (CountAfter(usedMs, pastMs) is > 0 and var coming)
@@ -168,10 +174,28 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             Math.Max(afterMs, sinceMs - 1) is var fromMs && fromMs < upToMs ? due.Count(fromMs, upToMs) : 0;
     }
 
+    /// <summary>An earlier schedule did not have these times, so no list of repairs has them.</summary>
+    private void WarnOfUnowed(DueTimes due, long afterMs, long lastMs)
+    {
+        var (days, unowed) = (_steps[0].Days, new List<long>());
+        for (var count = 0; count < BackfillState.MaxTimes; count++)
+        {
+            if ((afterMs = due.NextAfter(afterMs)) == 0 || afterMs > lastMs)
+                break;
+            if (days.FindRun(afterMs) is null && !days.IsForgotten(afterMs)
+                && days.Account.At(afterMs) is { Skip: null, Standing: not Standing.Dismissed })
+                unowed.Add(afterMs);
+        }
+
+        if (unowed.Count > 0)
+            _warnings.Add($"These have had no run and are not owed: {Name(unowed)}. xcron retry --at sends one.");
+    }
+
     private ApiError? RefuseOpenRuns(List<long> times)
     {
+        var (firstMs, lastMs) = (Math.Min(sinceMs, times[0]), Math.Max(untilMs - 1, times[^1]));
         var open =
-            Tasks.FirstOrDefault(one => one.Runs.Any(run => sinceMs <= run.ScheduledMs && run.ScheduledMs < untilMs));
+            Tasks.FirstOrDefault(one => one.Runs.Any(run => firstMs <= run.ScheduledMs && run.ScheduledMs <= lastMs));
         if (!task.IsInOrder)
         {
             return open is null ? null : new ApiError(
@@ -180,7 +204,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
                 ApiReason.RunInProgress);
         }
 
-        var earlier = state.Tasks.Order.EarlierThan(task, sinceMs)?.Task
+        var earlier = state.Tasks.Order.EarlierThan(task, firstMs)?.Task
             ?? _earlier.Find(step => new RecordAccount(step).FirstUnsettledMs <= times[^1]);
         return (earlier ?? open) is not { } cause ? null : new ApiError(
             ApiCode.Conflict,
@@ -193,53 +217,62 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     /// <summary>Notes the steps that get no run, and removes the times for which none does.</summary>
     private ApiError? LeaveOut(List<long> times)
     {
-        var before = _earlier.ConvertAll(state.AccountOf);
-        Warn(
-            times.FindAll(timeMs => before.Exists(step => step.At(timeMs).IsUnsettled)), "an earlier step is not done");
-        var (dismissed, done) = (new SortedSet<long>(), new SortedSet<long>());
+        var before = _earlier.ConvertAll(DaysOf);
+        var early = times.FindAll(timeMs => before.Exists(step => TimeOf(step, timeMs).IsUnsettled));
+        if (times.RemoveAll(early.Contains) > 0)
+            _warnings.Add($"Left out: {Name(early)} for which an earlier step is not done.");
+
+        List<(long TimeMs, Verdict Verdict)> verdicts = [];
         foreach (var step in _steps)
         {
-            List<Backfill> former =
-            [
-                .. state.Tasks.Order.Up(step.Task).SelectMany(static one => one.Backfill?.All ?? [])
-                    .Where(one => one.BeganMs >= step.Task.CreateTimeMs),
-            ];
             var endMs = step.Task.Definition.Terms.EndAtMs;
-            foreach (var time in times.Select(step.Account.At))
+            foreach (var timeMs in times)
             {
-                var timeMs = time.ScheduledMs;
-
-                // "dismiss --until" also covers the times before the task, which nobody has meant.
-                var isDismissed = time.Standing == Standing.Dismissed
-                    && (time.Result is not null || step.Account.Debts.Any(debt => debt.ScheduledMs == timeMs));
-                var isDone = time.Standing == Standing.Succeeded || (!time.IsUnsettled && !isDismissed
-                    && (step.Task.IsTaken(timeMs)
-                        || former.Exists(one => one.SinceMs <= timeMs && timeMs <= one.DoneUntilMs)));
-                var needsBefore = again || time.Standing != Standing.Succeeded;
-                if (isDismissed || (endMs != 0 && timeMs > endMs)
-                    || (needsBefore && step.Before?.Blocked.Contains(timeMs) == true))
+                var time = TimeOf(step.Days, timeMs);
+                var verdict = Judge(step, time, timeMs);
+                if (verdict is not (Verdict.Send or Verdict.Done) || (endMs != 0 && timeMs > endMs)
+                    || (verdict != Verdict.Done && step.Before?.Blocked.Contains(timeMs) == true))
                     step.Blocked.Add(timeMs);
-                if (step.Blocked.Contains(timeMs) || (isDone && !again))
+                if (step.Blocked.Contains(timeMs) || verdict == Verdict.Done)
                     step.LeftOut.Add(timeMs);
                 else if (!again && time.IsUnsettled && Repair.IsInDoubt(step.Task, time, keepsId: true))
                     return InDoubt(step.Task, timeMs);
-                (isDismissed ? dismissed : isDone && !again ? done : null)?.Add(timeMs);
+                verdicts.Add((timeMs, verdict));
             }
         }
 
-        if (dismissed.Count > 0)
-            _warnings.Add($"Dismissed steps and those after them are left out, in {Name([.. dismissed])}.");
-        if (done.Count > 0)
-            _warnings.Add($"Steps that are done are left out, in {Name([.. done])}.");
+        foreach (var same in verdicts.Where(static one => one.Verdict != Verdict.Send)
+            .GroupBy(static one => one.Verdict, static one => one.TimeMs).OrderBy(static same => same.Key))
+            _warnings.Add(WarningOf(same.Key, Name([.. same.Distinct().Order()])));
         times.RemoveAll(timeMs => _steps.TrueForAll(step => step.LeftOut.Contains(timeMs)));
         return null;
-
-        void Warn(List<long> leftOut, string why)
-        {
-            if (times.RemoveAll(leftOut.Contains) > 0)
-                _warnings.Add($"Left out: {Name(leftOut)} for which {why}.");
-        }
     }
+
+    private static TimeAccount TimeOf(BusinessDays step, long timeMs) =>
+        step.Account.At(step.FindRun(timeMs) ?? timeMs);
+
+    private Verdict Judge(Step step, TimeAccount time, long plannedMs)
+    {
+        // "dismiss --until" also covers the times before the task, which nobody has meant.
+        var isDismissed = time is { Standing: Standing.Dismissed, IsForgotten: false }
+            && (time.Result is not null || step.Days.FindRun(plannedMs) is not null
+                || time.ScheduledMs > step.Task.CreateTimeMs);
+        return isDismissed ? Verdict.Dismissed
+            : again ? Verdict.Send
+            : time.Standing == Standing.Succeeded ? Verdict.Done
+            : time.ScheduledMs != plannedMs ? Verdict.AtOtherHour
+            : !time.IsUnsettled && step.Days.IsForgotten(plannedMs) ? Verdict.Unknown
+            : Verdict.Send;
+    }
+
+    private static string WarningOf(Verdict verdict, string times) => verdict switch
+    {
+        Verdict.Dismissed => $"Dismissed steps and those after them are left out, in {times}.",
+        Verdict.Done => $"Steps that are done are left out, in {times}.",
+        Verdict.AtOtherHour => $"Steps that have a run at another hour of the day are left out, in {times}. Retry it.",
+        _ => $"It is unknown whether steps were done, because xcron has forgotten it, in {times}. They and the steps "
+            + "after them are left out. Ask the service, and then use again, or xcron retry --at.",
+    };
 
     private ApiError InDoubt(TaskRecord step, long timeMs) => new(
         ApiCode.Conflict,
@@ -257,9 +290,10 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             _warnings.Add($"A backfill ignores start_at, deadline and needs. This concerns {Names(limited)}.");
         if (tasks.FindAll(static one => one.Phase == TaskPhase.Paused) is [_, ..] paused)
             _warnings.Add($"The backfill also sends the runs of paused tasks: {Names(paused)}.");
-        if (_steps.Exists(step => times.Exists(timeMs => timeMs > step.Task.CreateTimeMs
-            && timeMs <= step.Account.ForgottenUntilMs && step.Account.At(timeMs) is { Result: null, Debt: null })))
-            _warnings.Add("The chain has forgotten runs of this range (keep_runs). Some may have been dismissed.");
+        if (again && _steps.Exists(step => times.Exists(step.Days.IsForgotten)))
+            _warnings.Add("The chain has forgotten runs of this range. Some may have been dismissed.");
+        if (times.FindAll(timeMs => _steps.Exists(step => step.Days.HasExtraRun(timeMs))) is [_, ..] extra)
+            _warnings.Add($"There was an extra run on the day of {Name(extra)}. It may have done that work.");
         if (again && task.Backfill?.All.LastOrDefault(one =>
             one.FirstSequence != 0 && one.SinceMs <= times[^1] && times[0] <= one.DoneUntilMs) is { } former)
             _warnings.Add(
@@ -290,9 +324,19 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         return BinaryPrimitives.ReadUInt64LittleEndian(hash.GetHashAndReset());
     }
 
-    private sealed record Step(TaskAccount Account, Step? Before, int Depth)
+    /// <summary>What a step gets for a time. All but the first leave it out.</summary>
+    private enum Verdict
     {
-        public TaskRecord Task => Account.Task;
+        Send,
+        Dismissed,
+        Done,
+        AtOtherHour,
+        Unknown,
+    }
+
+    private sealed record Step(BusinessDays Days, Step? Before, int Depth)
+    {
+        public TaskRecord Task => Days.Account.Task;
 
         public HashSet<long> LeftOut { get; } = [];
 

@@ -126,6 +126,14 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             });
         }
 
+        var order = state.Tasks.Order;
+        if (order.Down(first).Exists(step => !state.Shows(step.Id) && order.OwesDismissed(step)))
+        {
+            warnings.Add(
+                "A later step belongs to another team, so it is not dismissed. It still has to do these times, and "
+                + "other runs wait for it. Ask its owner to retry or dismiss them.");
+        }
+
         var dismissed = done.Sum(static step => step.Dismissed);
         if (dismissed == 0 && request.UntilMs == 0
             && state.AccountOf(first).At(request.ScheduledMs).Standing != Standing.Dismissed)
@@ -193,6 +201,11 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             command.ExpireAtMs = settings.ExpireAtMs(nowMs);
             command.Ahead = foundMs is not null && check.IsAhead(request.Skips);
         }
+
+        // In order, the followers hear of a dismissed time when the schedule skips it.
+        if (command.UntilMs > nowMs && due is not null && state.Tasks.Version.Has(Rule.OwedComingTimes)
+            && task is { Ledger: { Terms.OnlyLatest: false } ledger, IsInOrder: false, Followers.IsEmpty: false })
+            command.Coming = DebtPlanner.NameComing(ledger, due, nowMs, command.UntilMs);
 
         if (check.Refuse(request.Skips) is { } refusal)
             return refusal;

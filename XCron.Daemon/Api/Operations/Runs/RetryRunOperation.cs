@@ -32,7 +32,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.TimeMs)
                 && (request.TimeMs != 0 || json.Refuse(table, field)))
         .Flag(
-            "unless_settled", "Refuses a time that has succeeded, was dismissed or is no longer owed.",
+            "unless_settled", "Refuses a time that has succeeded, was dismissed, is no longer owed or is forgotten.",
             static (request, value) => request.UnlessSettled = value)
         .Flag(
             "all", "With task_id or name: retries all runs that are not done, oldest first, from scheduled_time on.",
@@ -88,7 +88,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
 
         var times = new ScheduledTimes(state, account);
         return times.Find(request.TimeMs) is { } timeMs
-            ? await RepairAsync(request, check, account, account.At(timeMs))
+            ? await RepairAsync(request, check, account, account.At(times.OfSameDay(timeMs)))
             : times.NoSuchTime(request.TimeMs);
     }
 
@@ -99,8 +99,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         if (plan.Error is not null)
             return plan.Error;
 
-        var repair = Repair.ForNamed(time);
-        var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? 0)
+        var (repair, isDone) = (Repair.ForNamed(time), time.Standing == Standing.Succeeded);
+        var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? (isDone ? time.ScheduledMs : 0))
         {
             Running = repair is Repair.Wait,
             Existing = plan.Outcome == SendOutcome.Known,
@@ -120,7 +120,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             Repair = !result.Existing ? (repair is Repair.MakeUp ? RepairWords.MakeUp : RepairWords.Retry)
                 : result.Running ? RepairWords.Wait
                 : RepairWords.None,
-            Settled = time.IsSettled,
+            Settled = time.IsSettled || time.IsForgotten,
+            Forgotten = time.IsForgotten,
             Dismissed = time.Standing == Standing.Dismissed,
         };
     }
@@ -132,9 +133,12 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             && account.Task.Definition.After?.When == AfterWhen.Succeeds
             && state.AccountOf(earlier).At(time.ScheduledMs).IsUnsettled =>
             "The task before this one has not succeeded for this time. Its success would start this one.",
-        Standing.NotOwed => "This run is not needed. It may be done, or have been dismissed.",
-        Standing.Unknown when time.ScheduledMs <= account.ForgottenUntilMs =>
+        _ when time.IsForgotten || (account.Task.Settled is null && time.Standing == Standing.Unknown
+            && time.ScheduledMs <= account.ForgottenUntilMs) =>
             "The task has forgotten this run (keep_runs). It may have succeeded or have been dismissed.",
+        Standing.NotOwed when account.Task.Settled is null || time.Result is not null =>
+            "This run is not needed. It may be done, or have been dismissed.",
+        Standing.NotOwed => "This time has had no run, and the task does not owe it.",
         _ => null,
     };
 

@@ -73,7 +73,20 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             && await state.RefuseUntilUpgradedAsync(Rule.OwnBodies, "a run with a body", caller.Aborted) is { } tooOld)
             return tooOld;
 
+        // The run of a day may be known under another time.
+        if (request.ScheduledMs != 0 && !await state.Replica.ReadBarrierAsync(caller.Aborted))
+            return WriteOutcome.OfBarrier;
         var (task, check) = (key.FindIn(state.Tasks), new SendCheck(state, budget, caller.Role));
+        var isExtra = false;
+        if (task is not null && request.ScheduledMs != 0 && SettledRules.AreKeptBy(task))
+        {
+            var times = new ScheduledTimes(state, state.AccountOf(task));
+            isExtra = state.Tasks.Version.Has(Rule.SettledTimes)
+                && times.Find(request.ScheduledMs) != request.ScheduledMs;
+            if ((request.ScheduledMs = times.OfSameDay(request.ScheduledMs)) > request.NowMs)
+                return state.ErrorOf(ResultCode.StillDue, key)!;
+        }
+
         if (task is not null && task.Runs.FindAt(request.ScheduledMs) is null
             && check.RefuseMemory(task) is { } noMemory)
             return noMemory;
@@ -100,6 +113,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             Again = request.Again,
             OffSchedule = task is not null && IsOffSchedule(task, request.ScheduledMs),
             Body = body,
+            Extra = isExtra,
         }));
         return state.ResultOf(key, outcome, task is null ? null : WarningsOf(task, request));
     }

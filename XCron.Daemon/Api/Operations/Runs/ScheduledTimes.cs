@@ -30,7 +30,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     public long? Find(long givenMs)
     {
         var lastMs = givenMs % SecondMs == 0 ? givenMs + SecondMs - 1 : givenMs;
-        foreach (var times in (IEnumerable<long>[])[account.Times, Around(givenMs), TimesOfChain])
+        var stored = account.Task.Settled?.Between(givenMs, lastMs) ?? [];
+        foreach (var times in (IEnumerable<long>[])[account.Times.Concat(stored), Around(givenMs), TimesOfChain])
         {
             var found = times.Where(timeMs => givenMs <= timeMs && timeMs <= lastMs).Distinct().ToList();
             if (found.Count > 0)
@@ -38,6 +39,16 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
         }
 
         return null;
+    }
+
+    /// <summary>For a due time whose day has a run at another hour: the time of that run. Otherwise the same time.
+    /// </summary>
+    public long OfSameDay(long timeMs)
+    {
+        var (task, first) = (account.Task, Predecessors.LastOrDefault() ?? account.Task);
+        return SettledRules.AreKeptBy(task) && Around(timeMs).Contains(timeMs) && BusinessDays.ZoneOf(first) is { } zone
+            ? BusinessDays.Of(task, Predecessors.Prepend(task), state.Tasks.Failures, zone).FindRun(timeMs) ?? timeMs
+            : timeMs;
     }
 
     public ApiError NoSuchTime(long givenMs)

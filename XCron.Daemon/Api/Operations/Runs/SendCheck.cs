@@ -22,6 +22,12 @@ internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole 
         "this run may have been sent and done; to repeat it anyway, select it by error or id",
         ApiReason.RunInDoubt);
 
+    private static readonly ApiError Forgotten = new(
+        ApiCode.Conflict,
+        "it is unknown whether this run is done, because the task has forgotten it; nothing was sent. Ask the service, "
+        + "and then repeat the call without unless_settled",
+        ApiReason.TimeSettled);
+
     private static readonly ApiError PastDeadline = new(
         ApiCode.Conflict,
         "this failure is older than completed_retention, and its deadline has passed; to send it anyway, name the run");
@@ -49,6 +55,8 @@ internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole 
         var task = account.Task;
         if (RefuseRole() is { } notAllowed)
             return new(SendOutcome.Refused) { Error = notAllowed };
+        if (UnlessSettled && time.IsForgotten)
+            return new(SendOutcome.Settled) { Error = Forgotten };
         if (RefuseTime(task, time) is not ResultCode.Ok and var code)
             return Refuse(task, code);
         if (time.Latest is null && RefuseEarly(task, time.ScheduledMs) is { } tooEarly)
@@ -65,6 +73,8 @@ internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole 
         {
             SendVerdict.Known => new(SendOutcome.Known),
             SendVerdict.Refused { Code: not ResultCode.TooManyRuns } refused => Refuse(task, refused.Code),
+            _ when opens && !time.IsUnsettled && role.Lacks(ApiRole.Write, "a run that needs no repair") is { } more =>
+                new(SendOutcome.Refused) { Error = more },
             _ when opens && !IsChosen && Repair.IsInDoubt(task, time, KeepsIds) =>
                 new(SendOutcome.InDoubt) { Error = InDoubt },
             _ when opens && IsBulk && task is { KeptUntilMs: not 0, Definition.DeadlineMs: not 0 and var deadlineMs }

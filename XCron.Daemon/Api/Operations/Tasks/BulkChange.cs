@@ -166,6 +166,8 @@ internal sealed class BulkChange(
 
         if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.TakesEnd(task))
             _warnings.Add(DebtWarnings.NameOf(task), [PauseEnd.NotTaken]);
+        else if (PauseEnd.WarningsOf(task, UntilMs, state) is { } held)
+            _warnings.Add(DebtWarnings.NameOf(task), held);
         if (code == ResultCode.Ok && action == BulkAction.Resume)
             _resumes[task.Id] = TaskResume.Make(task, state, settings);
         if (action == BulkAction.Delete && task.IsWatched)

@@ -30,6 +30,20 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
         json.Time(table, field, nowMs, out untilMs) && (untilMs > nowMs || json.Fail(ApiError.BadRequest(
             $"until is {UnixTime.Format(untilMs)}, which has passed; must be later than now, such as \"+2h\"")));
 
+    /// <summary>Says which owed times fall into a pause. One of them is no surprise.</summary>
+    public static string[]? WarningsOf(TaskRecord? task, long untilMs, StateAccess state)
+    {
+        if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false }
+            || WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
+            return null;
+        var fate = task.IsInOrder ? "They are sent when it ends" : "They are not sent";
+        return
+        [
+            $"The pause holds back {WaitingTimes.Name(times, task, state.Tasks)}. {fate}, and each becomes "
+                + "outstanding after done_within. If they are not needed, dismiss them with until.",
+        ];
+    }
+
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     /// <exception cref="InvalidDataException">This machine does not have the time zone of a task.</exception>
     public async Task TurnAsync()

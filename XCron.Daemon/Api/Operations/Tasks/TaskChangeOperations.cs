@@ -82,7 +82,9 @@ internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
         var outcome = await state.Replica.ProposeAsync(new TaskCommand { Pause = pause }.ToByteArray());
         var isEndless = request.UntilMs != 0
             && key.FindIn(state.Tasks) is { Phase: TaskPhase.Paused } and not { Pause.UntilMs: not 0 };
-        return state.ResultOf(key, outcome, isEndless ? [PauseEnd.NotTaken] : null);
+        return state.ResultOf(
+            key, outcome,
+            isEndless ? [PauseEnd.NotTaken] : PauseEnd.WarningsOf(key.FindIn(state.Tasks), request.UntilMs, state));
     }
 }
 

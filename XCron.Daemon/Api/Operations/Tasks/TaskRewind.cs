@@ -20,6 +20,8 @@ internal static class TaskRewind
     {
         error = !task.IsFollower ? null : ApiError.BadRequest(
             "rewind is true, but the task runs after another one; rewind the first task of its chain");
+        error ??= nowMs >= EarlyRuns.FirstRightMs ? null : new ApiError(
+            ApiCode.Conflict, "rewind is true, but the clock of this node is years behind; correct the clock instead");
         if (error is not null || !EarlyRuns.IsAhead(task, state.Calendars, nowMs))
             return null;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.Api.Operations.Runs;
+namespace XCron.Daemon.State.Runs;
 
 /// <summary>
 /// The field plan of backfill. It has the number of the first new run, so a plan that is sent again after a restore
