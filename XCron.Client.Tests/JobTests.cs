@@ -177,6 +177,19 @@ internal sealed class JobTests
     }
 
     [Test]
+    public async Task A_renamed_job_keeps_its_task()
+    {
+        await using var shop = new Shop(_server, "moved");
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("moved/new", Yearly, new() { RenamedFrom = "moved/old" });
+        await shop.Client.ApplyAsync(new() { Name = "moved", Tasks = [XCronTask.Cron("moved/old", Yearly, "/a")] });
+        var id = (await shop.Client.QueryAsync("moved/old"))!.Id;
+
+        await shop.StartAsync(HealthStatus.Healthy, "declared");
+
+        Assert.That((await shop.Client.QueryAsync("moved/new"))?.Id, Is.EqualTo(id));
+    }
+
+    [Test]
     public async Task A_leftover_that_cannot_be_pruned_yet_holds_back_no_job()
     {
         await using var shop = new Shop(_server, "held", static options => options.Prune = true);

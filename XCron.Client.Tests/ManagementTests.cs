@@ -28,7 +28,7 @@ internal sealed class ManagementTests
         WorkingDays = [1], DoneWithin = Hour, OnlyLatest = true, Alert = false, Jitter = Hour,
         StartAt = DateTimeOffset.UnixEpoch, EndAt = DateTimeOffset.UnixEpoch, MaxRuns = 1, Paused = true, Set = "s",
         Method = HttpMethod.Put, Text = "x", OkStatus = [302], InOrder = true, Needs = ["n"], MustReport = true,
-        RunIfPast = true, RetryFor = Hour,
+        RunIfPast = true, RetryFor = Hour, RenamedFrom = "r",
     };
 
     private readonly WarningLog _log = new();

@@ -244,6 +244,18 @@ internal sealed class TestingTests : IDisposable
     }
 
     [Test]
+    public async Task The_fake_renames_a_task_and_keeps_its_id()
+    {
+        await Fake.ApplyAsync(new() { Name = "set", Tasks = [XCronTask.Cron("a", "@daily", "/a")] });
+        var id = (await Fake.QueryAsync("a"))!.Id;
+
+        var renamed = XCronTask.Cron("b", "@daily", "/a", options: new() { RenamedFrom = "a" });
+        await Fake.ApplyAsync(new() { Name = "set", Tasks = [renamed], Prune = true });
+
+        Assert.That(((await Fake.QueryAsync("b"))!.Id, Fake.Tasks.ContainsKey("a")), Is.EqualTo((id, false)));
+    }
+
+    [Test]
     public void The_real_client_cannot_be_taken_by_mistake() => Assert.That(
         _application.Services.GetRequiredService<XCronClient>,
         Throws.InvalidOperationException.With.Message.Contains(nameof(IXCronClient)));

@@ -51,6 +51,8 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
             fields["if_exists"] = "replace";
         if (task.Options.RunIfPast)
             fields["if_past"] = "run";
+        if (task.Options.RenamedFrom is { } former)
+            fields["renamed_from"] = former;
         return fields;
     }
 

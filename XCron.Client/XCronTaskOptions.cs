@@ -104,6 +104,12 @@ public sealed class XCronTaskOptions
     public bool RunIfPast { get; init; }
 
     /// <summary>
+    /// For a job or a task of a set: its former name. That task is renamed, and keeps its id and its days, so no day is
+    /// done twice. It does nothing once that name is gone. Needs xcron 0.7.
+    /// </summary>
+    public string? RenamedFrom { get; init; }
+
+    /// <summary>
     /// The fields that a 2xx response must have to count as a success, such as <c>new { code = 0 }</c>. It is
     /// serialized like the body. A string is the whole text of the response, such as <c>"OK"</c>. It does not
     /// apply to the 202 of a long job.

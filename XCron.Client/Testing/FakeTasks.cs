@@ -52,7 +52,10 @@ internal sealed class FakeTasks(TaskFields fields)
         {
             if (FindFault(task.Name) is { } fault)
                 throw fault;
-            var known = _entries.GetValueOrDefault(task.Name);
+            var (known, former) = (_entries.GetValueOrDefault(task.Name), FormerOf(task));
+            if (known is not null && former is not null)
+                throw new XCronException($"{task.Name} and its former name exist", Servers.Conflict, "name_taken");
+            known ??= former;
             if (task.Schedule is null)
                 throw new XCronException($"{task.Name} is not periodic", Servers.BadRequest, "invalid_request");
             if (known is not null && known.Set != taskSet.Name && !(known.Set is null && taskSet.Adopt))
@@ -62,15 +65,23 @@ internal sealed class FakeTasks(TaskFields fields)
         }
 
         var pruned = _entries.Values.Where(entry => taskSet.Prune && entry.Set == taskSet.Name)
-            .Select(static entry => entry.Task.Name).Except(taskSet.Tasks.Select(static task => task.Name)).ToList();
+            .Select(static entry => entry.Task.Name).Except(taskSet.Tasks.Select(static task => task.Name))
+            .Except(taskSet.Tasks.Select(static task => task.Options.RenamedFrom).OfType<string>()).ToList();
         changes.AddRange(pruned.Select(static name => new XCronChange("delete", "task", name, [])));
         if (taskSet.DryRun)
             return changes;
 
         pruned.ForEach(name => _entries.Remove(name));
         foreach (var task in taskSet.Tasks)
+        {
+            if (FormerOf(task) is { } former && _entries.Remove(former.Task.Name))
+                _entries[task.Name] = former;
             Put(task, taskSet.Name);
+        }
+
         return changes;
+
+        Entry? FormerOf(XCronTask task) => _entries.GetValueOrDefault(task.Options.RenamedFrom ?? "");
     }
 
     /// <returns>Whether the task has changed.</returns>

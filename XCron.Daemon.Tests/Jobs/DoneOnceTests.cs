@@ -289,6 +289,86 @@ internal sealed class DoneOnceTests : IDisposable
         Assert.That(_world.CallsOf("next").Select(static call => call.Time), Is.EqualTo([DebtWorld.At(10)]));
     }
 
+    [Test]
+    public async Task A_day_before_start_at_is_done_at_every_hour()
+    {
+        await _world.CreateAsync("job", "0 4 * * *", $"{Watched}, \"start_at\": {On(9)}");
+        await _world.BackfillAsync(-3, -2);
+        await _world.OnJobAsync("updateTask", """ "format": "0 6 * * *" """);
+
+        await _world.OnJobAsync("runTask", $"\"scheduled_time\": {On(-3, 6)}");
+        await _world.PassAsync(1);
+
+        Assert.That(_world.DaysOf(), Is.EqualTo("-3 -2"));
+    }
+
+    [Test]
+    public async Task A_replacing_restore_at_another_hour_pays_each_day_once([Values] bool wasPaused)
+    {
+        await _world.CreateAsync("job", "0 4 * * *", Watched);
+        var backup = await _world.BackupAsync();
+        using var next = new JobWorld { Respond = _world.Respond };
+        await next.PassHoursAsync(1);
+        await next.CreateAsync("job", "0 6 * * *", $"{Watched}, \"paused\": {(wasPaused ? "true" : "false")}");
+        await next.PassHoursAsync(49);
+
+        await next.DoAsync("import?paused=true&replace=true", backup);
+        await next.OnJobAsync("resumeTask");
+        await next.PassAsync(2);
+        await next.OnJobAsync("retryRun", "\"all\": true");
+        await next.PassAsync(2);
+        await next.OnJobAsync("runTask", $"\"scheduled_time\": {On(1, 4)}");
+        await next.PassHoursAsync(24);
+
+        Assert.That(next.Calls.Select(DayWorld.DayOf), Is.EquivalentTo([1, 2, 3]));
+    }
+
+    [Test]
+    public async Task A_restore_warns_of_a_task_with_the_former_name()
+    {
+        await _world.DoAsync("apply", SetOf(Declared("job", "job", "0 4 * * *", Watched)));
+        await _world.DoAsync(
+            "apply", SetOf(Declared("daily", "job", "0 4 * * *", $"{Watched}, \"renamed_from\": \"job\"")));
+        using var next = new JobWorld();
+        await next.PassAsync(1);
+        await next.CreateAsync("job", "0 4 * * *", Watched);
+
+        var result = await next.DoAsync("import?paused=true&replace=true", await _world.BackupAsync());
+
+        Assert.That($"{result}", Does.Contain("was once called"));
+    }
+
+    [TestCase("updateTask", """ "format": "0 6 * * *" """)]
+    [TestCase("dismissRun", """ "until": 1799999000 """)]
+    public async Task A_follower_owes_no_night_that_is_no_longer_dismissed_ahead(string call, string fields)
+    {
+        await _world.CreateAsync("job", "0 4 * * *", Watched);
+        await _world.CreateAsync("check", "@after job");
+        await _world.CreateAsync("month", "0 9 18 * *", $"{InOrder}, \"needs\": [\"check\"]");
+        await _world.OnJobAsync("dismissRun", $"\"until\": {On(5)}");
+
+        await _world.OnJobAsync(call, fields);
+        await _world.PassHoursAsync(96);
+
+        Assert.That(
+            (_world.DaysOf("check"), _world.DaysOf("month"), await _world.OutstandingAsync()),
+            Is.EqualTo(("1 2 3 4", "3", "")));
+    }
+
+    [Test]
+    public async Task A_skipped_day_that_an_until_has_dismissed_stays_so_at_a_later_hour()
+    {
+        await _world.CreateAsync("job", "0 4 * * *", $"{Watched}, \"paused\": true");
+        await _world.PassHoursAsync(48);
+        await _world.OnJobAsync("resumeTask");
+        await _world.OnJobAsync("dismissRun", $"\"until\": {On(1, 4)}");
+        await _world.OnJobAsync("updateTask", """ "format": "0 6 * * *" """);
+
+        var plan = await _world.BackfillAsync(1, 1, ", \"again\": true, \"dry_run\": true");
+
+        Assert.That(plan.GetProperty("times").GetArrayLength(), Is.Zero, $"{plan}");
+    }
+
     private static string Chain(string name, string more) => SetOf(
         Declared("next", "next", $"@after {name}"), Declared(name, "job", "0 4 * * *", Watched + more));
 }

@@ -1,7 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -22,6 +21,8 @@ internal static class DismissHandler
         var before = Name(record, command);
         var (after, debts) = EndDebts(before, command, DebtOf(tables, before, command.ScheduledMs), tables.Version);
         var others = 0;
+        if (command.UntilMs != 0 && after.Settled is not null)
+            after = SettledRules.DismissDebts(before, after, command.NowMs);
         if (tables.Version.Has(Rule.StoredDismissals))
             (after, others) = MarkRuns(tables, before, after, command);
         if (!record.IsWatched && ReferenceEquals(after, before))
@@ -35,8 +36,8 @@ internal static class DismissHandler
             after = record.KeptUntilMs != 0 ? after with { ExpireAtMs = command.ExpireAtMs } : after;
             after = tables.Change(record, after with { Revision = record.Revision + 1 });
             PassOn(tables, record.IsFollower ? record : before, after, command.NowMs);
-            foreach (var timeMs in command.Coming is null ? [] : DebtPlanner.TimesOf(command.Coming))
-                tables.Chains.TimeDismissed(record.Id, timeMs, command.NowMs);
+            if (command.Coming is not null)
+                tables.Chains.TimesDismissedAhead(record.Id, command.Coming, command.NowMs);
         }
 
         GoOn(tables, tables.Find(record.Id)!, command);
@@ -112,10 +113,9 @@ internal static class DismissHandler
             return (task, 0);
 
         // The coming times of a follower have not passed, so a later call can still take their dismissal back.
-        var coming = before.Debts.Where(debt => debt.Status == RunStatus.Skipped && debt.ScheduledMs > command.NowMs
-            && debt.ScheduledMs <= command.UntilMs && task.IsFollower && !task.IsInOrder && !before.IsOlder(debt)
-            && version.Has(Rule.OwedComingTimes)).ToList();
-        var passed = coming is [] ? before : before with { Debts = before.Debts.RemoveRange(coming) };
+        var passed = version.Has(Rule.OwedComingTimes)
+            ? DebtRules.WithoutComing(task, command.NowMs, command.UntilMs)
+            : before;
         var after = command.UntilMs != 0
             ? DebtRules.DismissUntil(passed, command.UntilMs, command.NowMs)
             : DebtRules.Dismiss(before, debtMs, command.NowMs);

@@ -52,6 +52,8 @@ internal static class UpdateTaskHandler
         tables.Redefine(record, OrderRules.Switch(record, WaitForEnds(after)), name);
         if (command is { ReplacesDue: true, Skipped: { } skipped })
             tables.Chains.TimesPassed(record, command.Owed, skipped.LastMs, command.NowMs);
+        if (command.Coming is not null)
+            tables.Chains.TimesDismissedAhead(record.Id, command.Coming, command.NowMs);
         if (command.CorrectedMs != 0)
         {
             foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(record.Id)!, tables.Find, command.CorrectedMs))

@@ -95,10 +95,16 @@ internal static class DebtPlanner
         return dismissed;
     }
 
-    /// <summary>The future times that an until dismisses, as far as a ledger has room for them.</summary>
-    public static OwedTimes NameComing(Ledger ledger, DueTimes due, long nowMs, long untilMs)
+    /// <summary>
+    /// The future times that an until dismisses, as far as a ledger has room for them. Null if no follower hears of
+    /// them now: in order, that happens when the schedule skips them.
+    /// </summary>
+    public static OwedTimes? NameComing(TaskRecord task, DueTimes? due, long nowMs, long untilMs)
     {
-        var (coming, timeMs) = (new OwedTimes(), due.NextAfter(Math.Max(nowMs, ledger.SettledUntilMs)));
+        if (due is null || task is not { Ledger.Terms.OnlyLatest: false, IsInOrder: false, Followers.IsEmpty: false })
+            return null;
+
+        var (coming, timeMs) = (new OwedTimes(), due.NextAfter(nowMs));
         for (var count = 0; count < Ledger.MaxWaiting && timeMs != 0 && timeMs <= untilMs; count++)
         {
             Add(coming, timeMs);

@@ -198,6 +198,16 @@ internal static class DebtRules
         };
     }
 
+    /// <summary>The ledger of a watched task without the future times that the step before it has dismissed.</summary>
+    public static Ledger WithoutComing(TaskRecord task, long nowMs, long untilMs)
+    {
+        var ledger = task.Ledger!;
+        var debts = !task.IsFollower || task.IsInOrder ? ledger.Debts : ledger.Debts.RemoveAll(debt =>
+            debt is { Status: RunStatus.Skipped, State: not DebtState.Dismissed } && nowMs < debt.ScheduledMs
+            && debt.ScheduledMs <= untilMs && !ledger.IsOlder(debt) && task.Runs.FindAt(debt.ScheduledMs) is null);
+        return debts.Length == ledger.Debts.Length ? ledger : ledger with { Debts = debts };
+    }
+
     /// <summary>Whether a time is never named again, so that the ledger can drop its dismissal.</summary>
     private static bool IsPassed(TaskRecord task, Debt debt, ClusterVersion version)
     {

@@ -86,6 +86,21 @@ internal static class SettledRules
         return account.Task with { Settled = times.Build() };
     }
 
+    /// <summary>Stores the past times whose debts an until has just ended. Some have had no run.</summary>
+    public static TaskRecord DismissDebts(TaskRecord before, TaskRecord after, long nowMs)
+    {
+        var times = after.Settled!.ToDraft();
+        foreach (var debt in new RecordAccount(before).Debts)
+        {
+            if (debt.ScheduledMs <= nowMs && after.Ledger?.Find(debt.ScheduledMs) is null)
+                times.Dismiss(debt.ScheduledMs);
+        }
+
+        return times.Build() is var settled && settled.Bytes.SequenceEqual(after.Settled.Bytes)
+            ? after
+            : after with { Settled = settled };
+    }
+
     public static SettledTimes? Rewind(SettledTimes? settled, long nowMs)
     {
         var times = settled?.ToDraft();

@@ -68,15 +68,17 @@ internal sealed class Succession
     {
         var due = _dueTimesOf(task with { Taken = null });
         var own = TaskAccount.WithoutFailureLog(task);
-        var others = SettledRules.AreKeptBy(task) && due is not null && zone is not null ? OtherHours(due, zone) : [];
+        var (others, twins) = SettledRules.AreKeptBy(task) && due is not null && zone is not null
+            ? (OtherHours(due, zone), FindTwins(task, due, zone))
+            : ([], []);
         task = MoveSchedule(task with { Taken = FindTaken(task, due, others) }, task.IsFollower ? null : due);
         task = TakeSettled(task, others);
 
         // A time that the restored task has settled stays so.
         List<TimeAccount> times =
         [
-            .. _times.Where(time =>
-                own.At(time.ScheduledMs).Standing is not (Standing.Succeeded or Standing.Dismissed)),
+            .. _times.Where(time => !twins.Contains(time.ScheduledMs)
+                && own.At(time.ScheduledMs).Standing is not (Standing.Succeeded or Standing.Dismissed)),
         ];
         task = TakeDebts(task, times.FindAll(static time => !time.HasOwnBody), due);
         foreach (var body in Replaced.OwnBodies?.All ?? [])
@@ -134,6 +136,28 @@ internal sealed class Succession
                let ownMs = due.NextAfter(zone.StartOf(times.Key) - 1)
                where ownMs != 0 && ownMs <= zone.EndOf(times.Key) && !times.Contains(ownMs)
                select ownMs,
+        ];
+    }
+
+    /// <summary>
+    /// The open times of the replaced task that would be a second debt for their day. The restored task has settled
+    /// that day at another hour, or has yet to do it while the replaced one has not tried.
+    /// </summary>
+    private HashSet<long> FindTwins(TaskRecord task, DueTimes due, Zone zone)
+    {
+        var own = TaskAccount.WithoutFailureLog(task with { Settled = SettledRules.Of(task, [task]) });
+        var days = new BusinessDays(own, zone);
+        return
+        [
+            .. from time in _times
+               where time is { IsUnsettled: true, HasOwnBody: false } && !BusinessDays.IsExtra(time)
+               let day = zone.DateOf(time.ScheduledMs)
+               let dueMs = due.NextAfter(zone.StartOf(day) - 1)
+               let ownMs = days.FindRun(time.ScheduledMs)
+                   ?? (dueMs <= zone.EndOf(day) && task.IsStillDue(dueMs) ? dueMs : 0)
+               where ownMs != 0 && ownMs != time.ScheduledMs
+                   && (!IsUsed(time) || own.At(ownMs).Standing is Standing.Succeeded or Standing.Dismissed)
+               select time.ScheduledMs,
         ];
     }
 

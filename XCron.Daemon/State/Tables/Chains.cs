@@ -98,6 +98,20 @@ internal sealed class Chains(StateTables tables)
         PassOn();
     }
 
+    /// <summary>These replace the future times that the task has dismissed before.</summary>
+    public void TimesDismissedAhead(TaskId task, OwedTimes coming, long nowMs)
+    {
+        foreach (var step in tables.Order.Down(tables.Find(task)!).Where(static step => step.IsWatched))
+        {
+            if (DebtRules.WithoutComing(step, nowMs, long.MaxValue) is var left && !ReferenceEquals(left, step.Ledger))
+                tables.ChangeFollower(step, step with { Revision = step.Revision + 1, Ledger = left });
+        }
+
+        foreach (var timeMs in DebtPlanner.TimesOf(coming))
+            NoteDismissed(task, timeMs, nowMs);
+        PassOn();
+    }
+
     /// <summary>The work of a time was done by hand, so the followers of successes go on as after a success.</summary>
     public void DoneByHand(TaskRecord task, TimeAccount time, long nowMs)
     {

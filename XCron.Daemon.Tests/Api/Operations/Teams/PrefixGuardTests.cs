@@ -92,6 +92,34 @@ internal sealed class PrefixGuardTests
     }
 
     [Test]
+    public async Task A_dismissal_of_the_chain_says_that_a_step_of_another_team_stays_open()
+    {
+        const string InOrder = ""","in_order":true""";
+        await _host.Running.CreateAsync("pay/night", more: InOrder + ""","done_within":60""");
+        await _host.Running.CreateAsync(
+            "shop/check", when: "\"type\":1,\"format\":\"@after pay/night\"", more: InOrder);
+
+        var answer = await _host.PostAsync(
+            "dismissRun", """{"name":"pay/night","until":"+2d","skip":true,"followers":"dismiss"}""");
+
+        Assert.That(answer.Text, Does.Contain("belongs to another team").And.Not.Contain("shop/check"));
+    }
+
+    [Test]
+    public async Task A_rename_neither_takes_nor_reveals_the_task_of_another_team()
+    {
+        var (taken, free) = (await RenameAsync("shop/sync"), await RenameAsync("shop/none"));
+
+        Assert.That((taken.Code, free.Code), Is.EqualTo((0, 0)), taken.Text);
+        Assert.That($"{taken.Data.GetProperty("changes")}", Is.EqualTo($"{free.Data.GetProperty("changes")}"));
+
+        Task<ApiAnswer> RenameAsync(string from) => _host.PostAsync("apply", $$"""
+            {"set":"pay/all","adopt":true,"dry_run":true,
+             "tasks":[{"name":"pay/new","renamed_from":"{{from}}",{{TeamHost.Hourly}},{{TeamHost.Callback}} }]}
+            """);
+    }
+
+    [Test]
     public async Task What_other_tasks_depend_on_stays_and_the_error_does_not_name_them()
     {
         await _host.AsOperatorAsync("updateTask", """{"name":"pay/report","queue":null,"set":"pay/all"}""");

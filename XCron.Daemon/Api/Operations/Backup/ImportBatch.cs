@@ -129,6 +129,12 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         {
             report.Warn(line, target.WarningsOf(task));
             Needs.NoteCreated(task);
+            if (task.FormerName.Length > 0 && target.FindByName(task.FormerName) is { IsWatched: true })
+            {
+                report.Warn(
+                    $"\"{task.Definition.View.Name}\" was once called \"{task.FormerName}\", and a task has that name. "
+                    + "If both do the same work, delete that task and dismiss the days that it has done.");
+            }
         }
 
         if (code == ResultCode.Ok)

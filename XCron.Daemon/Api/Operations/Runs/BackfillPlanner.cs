@@ -257,11 +257,14 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         var isDismissed = time is { Standing: Standing.Dismissed, IsForgotten: false }
             && (time.Result is not null || step.Days.FindRun(plannedMs) is not null
                 || time.ScheduledMs > step.Task.CreateTimeMs);
+
+        // A follower cannot have done a day that the step before it has yet to do.
+        var mayBeDone = step.Before?.LeftOut.Contains(plannedMs) != false && step.Days.IsForgotten(plannedMs);
         return isDismissed ? Verdict.Dismissed
             : again ? Verdict.Send
             : time.Standing == Standing.Succeeded ? Verdict.Done
             : time.ScheduledMs != plannedMs ? Verdict.AtOtherHour
-            : !time.IsUnsettled && step.Days.IsForgotten(plannedMs) ? Verdict.Unknown
+            : !time.IsUnsettled && mayBeDone ? Verdict.Unknown
             : Verdict.Send;
     }
 

@@ -202,11 +202,9 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             command.Ahead = foundMs is not null && check.IsAhead(request.Skips);
         }
 
-        // In order, the followers hear of a dismissed time when the schedule skips it.
-        if (command.UntilMs > nowMs && due is not null && state.Tasks.Version.Has(Rule.OwedComingTimes)
-            && task is { Ledger: { Terms.OnlyLatest: false } ledger, IsInOrder: false, Followers.IsEmpty: false })
-            command.Coming = DebtPlanner.NameComing(ledger, due, nowMs, command.UntilMs);
-
+        if (Math.Max(command.UntilMs, account.DismissedUntilMs) > nowMs && command.UntilMs != 0
+            && state.Tasks.Version.Has(Rule.OwedComingTimes))
+            command.Coming = DebtPlanner.NameComing(task, due, nowMs, command.UntilMs);
         if (check.Refuse(request.Skips) is { } refusal)
             return refusal;
 

@@ -82,7 +82,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         {
             var times = new ScheduledTimes(state, state.AccountOf(task));
             isExtra = state.Tasks.Version.Has(Rule.SettledTimes)
-                && times.Find(request.ScheduledMs) != request.ScheduledMs;
+                && times.Find(request.ScheduledMs) != request.ScheduledMs && !times.IsOfSchedule(request.ScheduledMs);
             if ((request.ScheduledMs = times.OfSameDay(request.ScheduledMs)) > request.NowMs)
                 return state.ErrorOf(ResultCode.StillDue, key)!;
         }

@@ -46,9 +46,21 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     public long OfSameDay(long timeMs)
     {
         var (task, first) = (account.Task, Predecessors.LastOrDefault() ?? account.Task);
-        return SettledRules.AreKeptBy(task) && Around(timeMs).Contains(timeMs) && BusinessDays.ZoneOf(first) is { } zone
+        return SettledRules.AreKeptBy(task) && IsOfSchedule(timeMs) && BusinessDays.ZoneOf(first) is { } zone
             ? BusinessDays.Of(task, Predecessors.Prepend(task), state.Tasks.Failures, zone).FindRun(timeMs) ?? timeMs
             : timeMs;
+    }
+
+    /// <summary>As for a backfill, this includes the times before start_at, and those that a restore has taken out.
+    /// </summary>
+    public bool IsOfSchedule(long timeMs)
+    {
+        var (first, cache) = (Predecessors.LastOrDefault() ?? account.Task, new ScheduleCache());
+        var terms = first.Definition.Terms;
+        var schedule = FindSchedule() is null || ScheduleParser.CountsFromStart(terms.Format) ? null
+            : first.Plan is null ? cache.Find(terms, state.NowMs)
+            : cache.FindPlanner(first, terms, state.Tasks.Calendars)?.Schedule;
+        return schedule?.NextAfter(timeMs - 1) == timeMs || Around(timeMs).Contains(timeMs);
     }
 
     public ApiError NoSuchTime(long givenMs)

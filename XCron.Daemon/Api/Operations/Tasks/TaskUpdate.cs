@@ -4,6 +4,8 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -113,7 +115,21 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         if (isChanged && backlog is null
             && (error = new NewHour(tasks, validator.Calendars, record, nowMs).KeepDay(update)) is not null)
             return null;
+        if (update.ReplacesDue && tasks.Version.Has(Rule.OwedComingTimes))
+            update.Coming = ComingAfter(update, record, nowMs);
         return isChanged || !update.Definition.Span.SequenceEqual(record.DefinitionBytes) ? update : null;
+    }
+
+    /// <summary>The times of the new schedule that are dismissed ahead. Null if none was.</summary>
+    private OwedTimes? ComingAfter(UpdateTask update, TaskRecord record, long nowMs)
+    {
+        var untilMs = new RecordAccount(record).DismissedUntilMs;
+        if (untilMs <= nowMs || update.NowMs == 0)
+            return null;
+
+        var after = UpdateTaskHandler.Preview(record, update, tasks.Version) with { Links = record.Links };
+        var due = after.NextDueMs == 0 ? null : new ScheduleCache().FindDueTimes(after, validator.Calendars);
+        return due is null ? new() : DebtPlanner.NameComing(after, due, Math.Max(nowMs, after.NextDueMs - 1), untilMs);
     }
 
     /// <summary>The zone and the URL that the task had count as given, unless they were given anew.</summary>

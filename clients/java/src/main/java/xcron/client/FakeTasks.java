@@ -70,9 +70,12 @@ final class FakeTasks {
         List<String> pruned = entries.keySet().stream()
             .filter(name -> set.prune && set.name.equals(entries.get(name).set)).collect(Collectors.toList());
         for (XCronTask task : set.tasks) {
-            Entry known = entries.get(task.getName());
+            Entry known = entries.getOrDefault(task.getName(), entries.get(formerNameOf(task)));
             if (!hasValidName(task)) {
                 throw wrongName(task);
+            }
+            if (entries.containsKey(task.getName()) && entries.containsKey(formerNameOf(task))) {
+                throw new XCronException(task + " and its former name exist", XCronException.CONFLICT, "name_taken");
             }
             if (!task.getSchedule().isPresent()) {
                 throw new XCronException(task + " is not periodic", XCronException.BAD_REQUEST, "invalid_request");
@@ -83,14 +86,22 @@ final class FakeTasks {
             if (known == null || known.set == null || !known.fields.equals(fieldsOf(task))) {
                 change.accept(known == null ? "create" : "update", task.getName());
             }
-            pruned.remove(task.getName());
+            pruned.removeAll(Arrays.asList(task.getName(), formerNameOf(task)));
         }
         pruned.forEach(name -> change.accept("delete", name));
         if (!set.dryRun) {
             pruned.forEach(entries::remove);
-            set.tasks.forEach(task -> put(task, set.name));
+            for (XCronTask task : set.tasks) {
+                entries.computeIfAbsent(task.getName(), name -> entries.get(formerNameOf(task)));
+                entries.remove(formerNameOf(task));
+                put(task, set.name);
+            }
         }
         return new XCronApplied(result);
+    }
+
+    private static String formerNameOf(XCronTask task) {
+        return ApiValues.text(task.getOptions(), "renamed_from").orElse("");
     }
 
     void change(String name, XCronClient.Action action) {
@@ -140,7 +151,7 @@ final class FakeTasks {
 
     private ObjectNode fieldsOf(XCronTask task) {
         ObjectNode fields = task.toCreate("", mapper);
-        fields.remove(Arrays.asList("if_exists", "if_past", "paused"));
+        fields.remove(Arrays.asList("if_exists", "if_past", "paused", "renamed_from"));
         try {
             return (ObjectNode) ApiValues.JSON.readTree(ApiValues.bytesOf(ApiValues.JSON, fields));
         } catch (IOException failure) {

@@ -210,7 +210,7 @@ public final class XCronTask {
     /** Turns a create into an update, in which an option that is not set is null. */
     static ObjectNode toUpdate(ObjectNode create) {
         ObjectNode request = create.deepCopy();
-        request.remove(Arrays.asList("paused", "if_exists", "if_past"));
+        request.remove(Arrays.asList("paused", "if_exists", "if_past", "renamed_from"));
         for (String option : OPTIONS) {
             String[] names = option.split("\\.");
             if (!request.path(names[0]).isNull()) {
@@ -345,6 +345,15 @@ public final class XCronTask {
          */
         public Builder runIfPast() {
             fields.put("if_past", "run");
+            return this;
+        }
+
+        /**
+         * For a task of a set: its former name. That task is renamed, and keeps its id and its days, so no day is done
+         * twice. It does nothing once that name is gone. Needs xcron 0.7.
+         */
+        public Builder renamedFrom(String name) {
+            fields.put("renamed_from", name);
             return this;
         }
 

@@ -75,13 +75,14 @@ public class ManagementTest {
             .expect("e").keepRuns(1).calendar("c").dayOff(XCronTask.DayOff.NEXT).workingDays(1).doneWithin(HOUR)
             .onlyLatest(true).alert(false).jitter(HOUR).startAt(Instant.EPOCH).endAt(Instant.EPOCH).maxRuns(1)
             .paused(true).set("s").method("PUT").text("x").okStatus(302).inOrder(true).needs("n")
-            .mustReport(true).runIfPast();
+            .mustReport(true).runIfPast().renamedFrom("r");
 
         Set<String> sent = pathsOf(all.build().toCreate("", ApiValues.JSON), "");
-        sent.addAll(pathsOf(all.text(null).body("b").build().toCreate("", ApiValues.JSON), ""));
+        sent.addAll(pathsOf(all.text(null).body("b").retryFor(HOUR).build().toCreate("", ApiValues.JSON), ""));
         Set<String> reset =
             pathsOf(XCronTask.toUpdate(cron("a").jobTimeout(HOUR).build().toCreate("", ApiValues.JSON)), "");
-        reset.addAll(Arrays.asList("if_exists", "if_past", "paused", "set"));
+        reset.addAll(Arrays.asList("if_exists", "if_past", "paused", "renamed_from", "set"));
+        reset.add("retry.for"); // Only one-time tasks have it, and the client replaces those.
 
         assertEquals(pathsOf(schema, "/properties"), sent);
         assertEquals(sent, reset);

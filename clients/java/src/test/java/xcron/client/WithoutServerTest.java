@@ -205,6 +205,18 @@ public class WithoutServerTest {
     }
 
     @Test
+    public void theFakeRenamesATaskAndKeepsItsId() {
+        FakeXCronClient fake = new FakeXCronClient();
+        fake.apply(XCronTaskSet.named("set").task(XCronTask.manual("a", "/a").build()).build());
+        String id = fake.query("a").get().getId();
+
+        fake.apply(XCronTaskSet.named("set").task(XCronTask.manual("b", "/a").renamedFrom("a").build()).build());
+
+        assertEquals(Collections.singleton("b"), fake.getTasks().keySet());
+        assertEquals(id, fake.query("b").get().getId());
+    }
+
+    @Test
     public void aTestCallCanBeCancelledAndLeavesNoInterrupt() {
         XCronOutcome outcome = XCronTestCall.of(TASK).cancelled().call(run -> {
             new CountDownLatch(1).await();

@@ -81,11 +81,13 @@ final class Job {
     private XCronTask periodicTask() {
         if (settings.resolve(options.cron()).filter(SWITCHED_OFF::equals).isPresent()) {
             XCronTask.Builder manual = withRunOptions(XCronTask.manual(name, path()));
+            settings.resolve(options.renamedFrom()).ifPresent(manual::renamedFrom);
             return (options.keepRuns() == 0 ? manual : manual.keepRuns(options.keepRuns())).build();
         }
         XCronTask.Builder builder = withRunOptions(settings.resolve(options.cron())
             .map(cron -> XCronTask.cron(name, cron, path())).orElseGet(() -> XCronTask.manual(name, path())));
         settings.resolve(options.zone()).map(ZoneId::of).ifPresent(builder::timeZone);
+        settings.resolve(options.renamedFrom()).ifPresent(builder::renamedFrom);
         settings.resolve(options.calendar()).ifPresent(builder::calendar);
         duration("doneWithin", options.doneWithin()).ifPresent(builder::doneWithin);
         if (options.keepRuns() != 0) {

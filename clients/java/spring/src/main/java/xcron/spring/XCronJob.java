@@ -50,6 +50,9 @@ public @interface XCronJob {
     /** With {@link #inOrder}: the tasks that a run waits for. */
     String[] needs() default {};
 
+    /** The former name of the job. Its task is renamed and keeps its days, so no day is done twice. */
+    String renamedFrom() default "";
+
     /** The calendar on whose working days the task runs. */
     String calendar() default "";
 

@@ -103,7 +103,8 @@ public class SpringTest {
             + "'async':{'timeout':5400,'heartbeat':20,'must_report':true},'queue':'bank','deadline':86400,"
             + "'retry':{'max_attempts':3,'min_backoff':0.5,'max_backoff':60},'calendar':'cn','day_off':'next',"
             + "'working_days':[-1],'done_within':18000,'in_order':true,'needs':['pay/a'],'keep_runs':400,"
-            + "'overlap':'skip','misfire':'skip','only_latest':true}", tasks.get("pay/settle"));
+            + "'overlap':'skip','misfire':'skip','only_latest':true,'renamed_from':'pay/old'}",
+            tasks.get("pay/settle"));
         assertFields("{'type':1,'format':'@manual','name':'pay/a','retry':{'max_attempts':30,'min_backoff':10},"
             + "'async':{'timeout':7200,'heartbeat':60,'must_report':true}}", tasks.get("pay/a"));
         assertEquals("{\"fee\": 0.50}", new String(XCronTestCall.of(tasks.get("pay/settle")).getBody(), "UTF-8"));
@@ -518,7 +519,7 @@ public class SpringTest {
             heartbeat = "PT20S", attempts = 3, minBackoff = "500ms", maxBackoff = "1m", deadline = "1d", queue = "bank",
             calendar = "cn", dayOff = XCronTask.DayOff.NEXT, workingDays = -1, doneWithin = "5h", inOrder = true,
             needs = "pay/a", keepRuns = 400, overlap = XCronTask.Overlap.SKIP, misfire = XCronTask.Misfire.SKIP,
-            onlyLatest = true, body = "{\"fee\": ${pay.fee:0.50}}")
+            onlyLatest = true, renamedFrom = "pay/old", body = "{\"fee\": ${pay.fee:0.50}}")
         public void run() {
         }
 
