@@ -85,6 +85,27 @@ internal sealed class DoneOnceTests : IDisposable
         Assert.That(answer.Text, Does.Contain("the task has forgotten it"));
     }
 
+    [TestCase(1, "", "next 72000 skipped")]
+    [TestCase(2, "2", "")]
+    public async Task A_follower_owes_an_unknown_day_but_runs_for_one_that_had_failed(int day, string sent, string owed)
+    {
+        using var world = new JobWorld(ClusterVersion.V06);
+        world.Respond = static call =>
+            Task.FromResult<HttpStatusCode?>(call.DayOf() == 2 ? HttpStatusCode.BadGateway : HttpStatusCode.OK);
+        await world.CreateAsync("job", "0 4 * * *", Watched);
+        await world.CreateAsync("next", "@after job", "\"keep_runs\": 1");
+        await world.PassHoursAsync(96);
+        await world.RaiseToAsync(ClusterVersion.V07);
+        await world.PassHoursAsync(24);
+        world.Calls.Clear();
+        world.Respond = _world.Respond;
+
+        await world.OnJobAsync("retryRun", $"\"scheduled_time\": {On(day, 4)}");
+        await world.PassHoursAsync(2);
+
+        Assert.That((world.DaysOf("next"), await world.OutstandingAsync("&name=next")), Is.EqualTo((sent, owed)));
+    }
+
     [Test]
     public async Task A_plan_warns_of_an_extra_run_on_one_of_its_days()
     {

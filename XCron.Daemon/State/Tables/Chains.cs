@@ -178,10 +178,11 @@ internal sealed class Chains(StateTables tables)
                     continue;
                 }
 
-                if (HasForgotten(follower, ended.Run))
+                // While the predecessor owed the time, the follower cannot have had it.
+                if (ended.DeadlineMs == 0 && HasForgotten(follower, ended.Run))
                 {
                     // A repetition by hand leaves its followers as they are.
-                    if (ended.DeadlineMs != 0 || ended.Run.Sequence == ended.Run.ScheduledMs)
+                    if (ended.Run.Sequence == ended.Run.ScheduledMs)
                         Owe(follower, RunEnding.Skipped(ended.Run.ScheduledMs, default, 1, ended.Run.EndMs, 0));
                     continue;
                 }
