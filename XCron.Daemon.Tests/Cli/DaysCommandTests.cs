@@ -32,6 +32,38 @@ internal sealed class DaysCommandTests : CommandFixture
     }
 
     [Test]
+    public async Task After_a_rename_and_a_new_hour_only_a_plan_repeats_a_day_and_only_once()
+    {
+        var file = Path.Join(Directory.CreateTempSubdirectory("xcron-days-").FullName, "days.toml");
+        await ApplyAsync("days/old", 4, "");
+        await Pipe.RunAsync("backfill", "days/old", "--from", "2026-03-01", "--to", "2026-03-02", "--wait", "--yes");
+
+        var renamed = await ApplyAsync("days/new", 6, "renamed_from = 'days/old'");
+        var byHand = await Pipe.RunAsync("run", "days/new", "--at", "2026-03-01 06:00 UTC");
+        string[] again = ["backfill", "days/new", "--from", "2026-03-01", "--to", "2026-03-01", "--again"];
+        var words = (await Pipe.RunAsync([.. again, "--dry-run"])).Errors.Split(' ');
+        for (var typed = 0; typed < 2; typed++)
+            await Pipe.RunAsync([.. again, "--plan", words[Array.IndexOf(words, "--plan") + 1], "--wait", "--yes"]);
+        var task = await Pipe.RunAsync("get", "days/new", "--json");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(renamed, Does.Contain("+ name = \"days/new\""));
+        Assert.That(byHand.Output, Does.StartWith("Nothing was started"), byHand.Errors);
+        Assert.That(task.Json.GetProperty("run_count").GetInt32(), Is.EqualTo(3));
+
+        async Task<string> ApplyAsync(string name, int hour, string more)
+        {
+            await File.WriteAllLinesAsync(
+                file,
+                [
+                    "set = 'days/moved'", "[[tasks]]", $"name = '{name}'", $"format = '0 {hour} * 3 *'", more,
+                    "timezone = 'UTC'", "done_within = '5h'", "keep_runs = 1", $"callback.url = '{Receiver.Url}/night'",
+                ]);
+            return (await Pipe.RunAsync("apply", file, "--yes")).Output;
+        }
+    }
+
+    [Test]
     public async Task A_backfill_that_stops_says_what_to_do_and_can_be_cancelled()
     {
         await CreateAsync("days/failing", "/fail");

@@ -62,7 +62,7 @@ internal sealed class PlanView(Invocation cli)
                 ShowHeader(field, before is not null, after is not null);
             else if (change.Kind == "calendar" && field is "off" or "on")
                 ShowDates(field, DatesOf(before), DatesOf(after));
-            else if (field is not ("name" or "type") && (field != "set" || change.Action == "update"))
+            else if (field != "type" && (field is not ("name" or "set") || change.Action == "update"))
                 ShowValue(field, before, after);
         }
 

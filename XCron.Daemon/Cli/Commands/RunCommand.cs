@@ -81,11 +81,14 @@ internal static class RunCommand
         Invocation cli, TaskResponse task, ApiReply<TaskRunResponse>? named, Moment? at)
     {
         var plan = await LookUpAsync(cli, task, at);
+
+        // The day of a due time can have had its run at another hour.
+        var isOtherHour = plan?.ScheduledTime?.UnixMs / 1000 is { } second && second != at?.UnixMs / 1000;
         at = task.Type == 1 ? plan?.ScheduledTime ?? at : at;
-        var former = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at) : null;
+        var former = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at, plan) : null;
         var what = (former?.ScheduledTime ?? at) is { } time ? $"{task.Label} for {cli.Times.Exact(time)}" : task.Label;
         what += Words.WithBody(former);
-        if (former is null && at is not null)
+        if (former is null && at is not null && !isOtherHour)
             await CheckDueTimeAsync(cli, task, at.Value);
         var body = new JsonObject { ["task_id"] = task.TaskId };
         if (former is not null)
@@ -189,7 +192,8 @@ internal static class RunCommand
     }
 
     /// <summary>The run to repeat. A failed run that has been repeated since is not the one that is meant.</summary>
-    private static async Task<RunResponse> FindFormerAsync(Invocation cli, TaskResponse task, Moment? at)
+    private static async Task<RunResponse> FindFormerAsync(
+        Invocation cli, TaskResponse task, Moment? at, ChangeResponse? plan)
     {
         var latest = await cli.Api.RunsOfAsync(task.TaskId, at).Concat(cli.Api.RunsOfAsync(task.TaskId, at, "failed"))
             .Select(RunResponse? (run) => run.Data).Append(task.OpenFailure).OfType<RunResponse>()
@@ -201,7 +205,9 @@ internal static class RunCommand
             ?? throw new CommandException(
                 ExitCode.Failed,
                 at is { } time
-                    ? $"{task.Label} remembers no run for {cli.Times.Exact(time)}. Without --again, it gets one"
+                    ? $"{task.Label} remembers no run for {cli.Times.Exact(time)}. " + (plan is { Existing: true }
+                        ? "That time is done. To repeat its day, use xcron backfill --again"
+                        : "Without --again, it gets one")
                     : $"{task.Label} remembers no failed run that has not been repeated or dismissed");
     }
 

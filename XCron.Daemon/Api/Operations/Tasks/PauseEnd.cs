@@ -36,11 +36,11 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
         if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false }
             || WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
             return null;
-        var fate = task.IsInOrder ? "They are sent when it ends" : "They are not sent";
+        var fate = task.IsInOrder ? "All are sent" : "The option misfire decides which are sent";
         return
         [
-            $"The pause holds back {WaitingTimes.Name(times, task, state.Tasks)}. {fate}, and each becomes "
-                + "outstanding after done_within. If they are not needed, dismiss them with until.",
+            $"The pause holds back {WaitingTimes.Name(times, task, state.Tasks)}. {fate} when it ends. Each "
+                + "becomes outstanding after done_within. If they are not needed, dismiss them with until.",
         ];
     }
 
