@@ -2,7 +2,6 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
-using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 
@@ -54,9 +53,7 @@ internal sealed class ExportEndpoint(
             pace.MinDataRate = LeastPace;
         using var view = state.Tasks.View();
         await ResponseWriter.BeginLinesAsync(context, requestId);
-        var header = isBackup
-            ? StateLines.HeaderOf(view, state.NowMs, settings.Version, ClusterFindings.LostIn(cluster.Read()))
-            : null;
+        var header = isBackup ? StateLines.HeaderOf(view, state.NowMs, settings.Version, cluster.Read().Lost) : null;
         if (isStale)
             header?.MarkStale();
         await StateLines.WriteAsync(context.Response.BodyWriter, view, header, context.RequestAborted);

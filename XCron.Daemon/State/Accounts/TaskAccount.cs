@@ -1,4 +1,3 @@
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
@@ -92,7 +91,7 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordA
 
         // The log of failures can know of a repetition that came after the backup of the task.
         var isDone = HasSucceeded(latest, runs) || (Task.Settled?.IsDone(timeMs) == true && !hasOwnBody
-            && latest is not ({ IsOpen: true } or { IsOnlyListed: true, Sequence: > RunSequences.FirstRepetition }));
+            && latest is not { IsOpen: true } && (latest is not { IsOnlyListed: true } || latest.Sequence == timeMs));
         time = time with { Standing = isDone ? Standing.Succeeded : StandingOf(time) };
         return time is { Latest: null, Debt: null, IsUnsettled: false } && !isDone && MayHaveForgotten(time)
             ? time with { IsForgotten = true }

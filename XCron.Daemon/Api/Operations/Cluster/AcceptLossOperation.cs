@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.State;
@@ -33,7 +32,7 @@ internal sealed class AcceptLossOperation(StateAccess state, IClusterView cluste
             return response;
 
         var figures = await cluster.AskAsync(caller.Aborted);
-        string[] lost = [.. ClusterFindings.LostIn(figures).Select(static backup => backup.Cluster)];
+        string[] lost = [.. figures.Lost.Select(static backup => backup.Cluster)];
         if (!lost.Contains(request.Cluster))
         {
             return new ApiError(

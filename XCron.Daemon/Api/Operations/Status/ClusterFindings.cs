@@ -8,15 +8,10 @@ internal static class ClusterFindings
     private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(14);
     private static readonly TimeSpan CertificateProblem = TimeSpan.FromDays(3);
 
-    /// <summary>The newest backup of each lost cluster that any member has found, newest first.</summary>
-    public static IEnumerable<LostBackup> LostIn(ClusterFigures cluster) =>
-        cluster.Members.SelectMany(static member => member.Lost).OrderByDescending(static lost => lost.Time.UnixMs)
-            .DistinctBy(static lost => lost.Cluster);
-
     /// <summary>Whether tasks are lost, and whether new ones are refused.</summary>
     public static IEnumerable<Finding> OfData(ClusterFigures cluster)
     {
-        foreach (var newest in LostIn(cluster))
+        foreach (var newest in cluster.Lost)
         {
             yield return new()
             {
