@@ -200,7 +200,8 @@ internal sealed class ListTasksEndpointTests
             ? cursor.GetString()
             : null;
 
-    private static byte[] Plain(long id) => State.StateFixture.PutCommand(id, State.StateFixture.Definition());
+    private static byte[] Plain(long id) =>
+        State.StateFixture.PutCommand(id, State.StateFixture.Definition(maxAttempts: 1));
 
     private void Fill(int count)
     {

@@ -137,7 +137,9 @@ internal sealed class DueChecks(
             return;
 
         // A node that leaves gives back attempts that it has not begun, so the first call may be the second attempt.
-        var first = task.Calls.Where(call => call.ScheduledMs == dueMs && call.Run < RunSequences.FirstRepetition)
+        // After a run by hand, the scheduled run of a one-time task has a high number too.
+        var first = task.Calls.Where(call => call.ScheduledMs == dueMs && (call.Run < RunSequences.FirstRepetition
+                || task.Grants.Values.Any(grant => grant.Run.Sequence == call.Run && !grant.Run.IsByHand)))
             .MinBy(static call => call.Attempt);
         if (first is null)
         {

@@ -43,6 +43,14 @@ internal sealed class RandomBackupTests
                     }.ToByteString(),
                     NextDueMs = 1_900_022_400_000,
                     TakenTimes = { new TimeRange { FirstMs = 1000, LastMs = 2000 } },
+                    FormerName = "old",
+                    SettledTimes = new()
+                    {
+                        Done = { new EvenTimes { FirstMs = 3000, StepMs = 1000, More = 2 } },
+                        Dismissed = { new EvenTimes { FirstMs = 6000 } },
+                        Extra = { new EvenTimes { FirstMs = 6500 } },
+                        Forgotten = { new TimeRange { FirstMs = 1000, LastMs = 2000 } },
+                    },
                 },
             },
         },

@@ -29,6 +29,7 @@ internal sealed class StoredState
         ["SnapshotHeader.counters"] = "they count since a cluster was formed",
         ["SnapshotHeader.last_task_id"] = "new ids follow the clock and avoid existing tasks",
         ["SnapshotHeader.alerts"] = "what the old cluster has told its addresses",
+        ["SnapshotHeader.dropped"] = "like the alerts, it says what the old cluster has reported",
         ["SnapshotHeader.journal"] = "the restore adds an entry; JournalTests compares the others",
         ["SnapshotHeader.journal_has_forgotten"] = "as the journal",
         ["SnapshotHeader.journal_gaps"] = "as the journal",
