@@ -139,6 +139,7 @@ internal static class BatchHandler
             MostDelayMs = task.MostDelayMs,
             Definition = task.Definition.Span,
             Plan = task.Plan,
+            FormerName = task.FormerName,
         };
         var created = CreateTasksHandler.Create(tables, entry, isChecked: true);
 

@@ -135,6 +135,7 @@ internal ref struct CreateEntry
 
     public EncodedDefinition Definition;
     public CalendarPlan? Plan;
+    public string? FormerName;
 }
 
 /// <summary>Creates tasks. Each has its own answer. The code of the result is the first one that is not 0.</summary>
@@ -193,6 +194,7 @@ internal static class CreateTasksHandler
             Phase = !hasFuture ? TaskPhase.Completed : isPaused ? TaskPhase.Paused : TaskPhase.Scheduled,
             Links = predecessor == default ? null : new ChainLinks(predecessor, []),
             Plan = plan,
+            FormerName = entry.FormerName ?? "",
             Pause = isPaused && hasFuture ? tables.Changes.Pause : null,
             NextDueMs = entry.FirstDueMs,
             NextDelayMs = (int)Jitter.DelayMs(id.Value, entry.FirstDueMs, entry.MostDelayMs),

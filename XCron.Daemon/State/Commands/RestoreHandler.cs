@@ -125,7 +125,9 @@ internal static class RestoreHandler
         var codes = Restore(tables, command.Items);
         foreach (var task in replaced)
         {
-            if (tables.FindByName(task.Definition.Name) is { } successor)
+            var name = task.Definition.Name;
+            var renamed = command.Items.Select(static item => item.Task).FirstOrDefault(one => one?.FormerName == name);
+            if ((tables.FindByName(name) ?? tables.Find(new TaskId(renamed?.TaskId ?? 0))) is { } successor)
                 RestoredFailures.Relist(tables, successor, task.Id);
         }
 

@@ -88,7 +88,9 @@ internal sealed class ApplyTaskPlanner
             }
 
             bytes += growth.Add(task.Before, task.Definition.Span)
-                + (task.Steps is [{ Update.Renames: true }, ..] ? task.Before!.Definition.Utf8Name.Length : 0);
+                + (sizeof(char) * (task.Steps[0].Update?.Renames == true
+                    ? task.Before!.Definition.Utf8Name.Length
+                    : task.Steps[0].Create?.Tasks[0].FormerName.Length ?? 0));
             _plan.Report.Add(TaskDifference.Of(task, _plan.Values, _set));
             _plan.Report.WarnOfEffects(item, warnings.Of(task));
         }
@@ -152,12 +154,12 @@ internal sealed class ApplyTaskPlanner
             errors.Add(new ApiError(ApiCode.Conflict, $"{field} belongs to {foreign}", ApiReason.NameTaken));
         }
 
-        return new ReadTask(item, task, record, errors);
+        return new ReadTask(item, task, record, from, errors);
     }
 
     private void PlanTask(ReadTask read)
     {
-        var (item, task, record, errors) = read;
+        var (item, task, record, from, errors) = read;
         PlannedTask? planned = null;
         if (errors.Count == 0 && PlanTask(ref task, record, out planned) is { } error)
         {
@@ -184,6 +186,8 @@ internal sealed class ApplyTaskPlanner
             _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, null));
         }
 
+        if (record is null && _state.Version.Has(Rule.SettledTimes))
+            planned.Steps[0].Create.Tasks[0].FormerName = from;
         _plan.Report.Warn(item, TaskWarnings.Of(planned.Definition.Span));
         if (record is { IsFinished: true } && !planned.MovesRuns)
             _plan.Report.Warn(item, ["The task has finished and does not run. Change end_at or max_runs to go on."]);
@@ -348,5 +352,6 @@ internal sealed class ApplyTaskPlanner
     }
 
     /// <summary>An item as it was read, with the task that it is about.</summary>
-    private sealed record ReadTask(ApplyItem Item, TaskDraft Task, TaskRecord? Record, List<ApiError> Errors);
+    private sealed record ReadTask(
+        ApplyItem Item, TaskDraft Task, TaskRecord? Record, string From, List<ApiError> Errors);
 }

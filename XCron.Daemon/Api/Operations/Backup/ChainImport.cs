@@ -27,29 +27,19 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
     private readonly ScheduleCache _schedules = new();
 
-    // The periodic tasks of the file. None of them is replaced, whatever name it has by now.
-    private readonly HashSet<long> _read = [];
+    // The tasks that the unit replaces under another name, by their names in the file.
+    private readonly Dictionary<string, TaskRecord> _renamed = new(StringComparer.Ordinal);
 
     /// <summary>The pause for chains that replace tasks. Null if the import replaces none.</summary>
     public PauseMessage? Pause { get; init; }
 
-    /// <summary>0 for an export.</summary>
-    public long BackupMs { get; set; }
-
-    public void NoteRead(TaskRecordMessage task)
-    {
-        if (Pause is not null && task.Definition.View.Type == TaskType.Periodic)
-            _read.Add(task.TaskId);
-    }
-
     /// <summary>The task of the cluster that this one replaces, or null.</summary>
-    public TaskRecord? FindReplaced(TaskRecordMessage task) =>
-        Pause is not null && target.FindNamesake(task) is { } other && !_read.Contains(other.Id.Value) ? other : null;
+    public TaskRecord? FindReplaced(TaskRecordMessage task) => Pause is null ? null : batch.Namesakes.Find(task);
 
     /// <summary>The watched task of the cluster whose successes this one follows, or null.</summary>
     public TaskRecord? FindJoined(EncodedDefinition definition) =>
         definition.After is { When: AfterWhen.Succeeds } after
-        && target.FindByName(after.Name) is { IsWatched: true } predecessor ? predecessor : null;
+        && FindStep(after.Name) is { IsWatched: true } predecessor ? predecessor : null;
 
     /// <param name="chain">In the order in which they must be written.</param>
     /// <param name="replaces">Whether they replace tasks, and so are all paused.</param>
@@ -58,11 +48,18 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         await batch.WriteAsync();
         for (var tries = 1; !report.HasStopped; tries++)
         {
+            foreach (var (item, _, _) in replaces ? chain : [])
+            {
+                if (batch.Namesakes.FindRenamed(item.Task) is { } other)
+                    _renamed[NameOf(item.Task)] = other;
+            }
+
             var (command, replaced, effects) =
                 (new Restore(), new List<ReplacedTask>(), new RestoreEffects(state, target.Calendars));
             var error = chain.Select(held => Add(command, held.Item.Task, replaces ? effects : null, replaced)).ToList()
-                .Find(static error => error is not null) ?? ImportBatch.RefuseSize(command);
-            var warnings = effects.Warnings();
+                .Find(static error => error is not null) ?? RefuseOrphans(command) ?? ImportBatch.RefuseSize(command);
+            List<string> warnings = [.. effects.Warnings(), .. _renamed.Select(WarnOfRename)];
+            _renamed.Clear();
             var codes = error is null ? await batch.SendAsync(command, chain[0].Line) : [];
             if (codes is [ResultCode.Changed, ..] && tries < MaxTries)
                 continue;
@@ -92,6 +89,10 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         ApiCode.Conflict, $"\"{NameOf(task)}\" cannot be replaced, and the tasks linked to it stay as they are: {why}",
         ApiReason.LimitReached);
 
+    private static string WarnOfRename(KeyValuePair<string, TaskRecord> renamed) =>
+        $"\"{renamed.Key}\" replaces \"{renamed.Value.Definition.Name}\", which is the same task under another name. "
+        + "Before you resume it, apply its set again or restart the application that declares it.";
+
     private static ReplacedTask Describe(TaskRecord task, TaskRecord replaced, Succession succession) => new()
     {
         Name = task.Definition.Name,
@@ -120,6 +121,8 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             var succession = new Succession(
                 replaced, state.Tasks.Order.Up(replaced), state.Tasks.Failures, DueTimesOf, nowMs, state.Tasks.Version);
             task = succession.PassTo(task, BusinessDays.ZoneOf(Up(task)[^1]));
+            if (replaced.Definition.Name != task.Definition.Name)
+                task = task with { FormerName = replaced.Definition.Name };
             Expect(command, replaced, isReplaced: true);
             shown.Add(Describe(task, replaced, succession));
             if (succession.MayLackMakeUps)
@@ -132,7 +135,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
         if (joined is not null)
         {
-            var (due, heardMs) = (DueTimesOf(task), BackupMs - MaxOffsetMs);
+            var (due, heardMs) = (DueTimesOf(task), batch.Namesakes.BackupMs - MaxOffsetMs);
             task = MissedSuccesses.Owe(task, Up(joined), due, heardMs, nowMs);
             Expect(command, joined, isReplaced: false);
         }
@@ -149,6 +152,20 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             : null;
     }
 
+    /// <summary>A task that follows or needs a name that goes away would wait for ever.</summary>
+    private ApiError? RefuseOrphans(Restore command) =>
+        (from item in command.Items
+         let replaced = _renamed.GetValueOrDefault(NameOf(item.Task))
+         where replaced is not null
+         from id in replaced.Followers.Concat(state.Tasks.Needs.Of(replaced.Definition.Name))
+         where !command.Expected.Any(expected => expected.Replace && expected.TaskId == id.Value)
+         select CannotReplace(
+             item.Task,
+             $"it is called \"{replaced.Definition.Name}\" here, and task {id} follows or needs that name; "
+             + "delete that task first")).FirstOrDefault();
+
+    private TaskRecord? FindStep(string name) => target.FindByName(name) ?? _renamed.GetValueOrDefault(name);
+
     private void Expect(Restore command, TaskRecord task, bool isReplaced)
     {
         var expected = new ExpectedTask { TaskId = task.Id.Value, Revision = task.Revision, Replace = isReplaced };
@@ -162,7 +179,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         List<TaskRecord> steps = [task];
         var seen = new HashSet<TaskId>();
         while (steps[^1].Definition.After is { } after
-            && target.FindByName(after.Name) is { } earlier && seen.Add(earlier.Id))
+            && FindStep(after.Name) is { } earlier && seen.Add(earlier.Id))
             steps.Add(earlier);
         return steps;
     }

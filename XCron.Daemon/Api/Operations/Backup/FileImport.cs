@@ -33,6 +33,7 @@ internal sealed class FileImport(
     private readonly ImportBatch _batch = new(settings, budget, target, report)
     {
         Needs = new(state, budget, isDryRun: target is DryRunTarget),
+        Namesakes = new(state, target),
         MayExceed = options.IsPaused,
         KeepsDeclared = options.Replaces,
         NowMs = state.NowMs,
@@ -88,12 +89,12 @@ internal sealed class FileImport(
     /// <summary>A whole backup from before this cluster began has brought back what was lost.</summary>
     private async Task SettleLossAsync()
     {
-        if (target is DryRunTarget || options.IsPart || report.Error is not null || Chains.BackupMs == 0
-            || state.Tasks.Start.IsRestored || Chains.BackupMs >= state.Tasks.Start.BeganMs)
+        if (target is DryRunTarget || options.IsPart || report.Error is not null || _batch.Namesakes.BackupMs == 0
+            || state.Tasks.Start.IsRestored || _batch.Namesakes.BackupMs >= state.Tasks.Start.BeganMs)
             return;
         var settle = new SettleLoss();
         if (state.Tasks.Version.Has(Rule.SeveralLosses))
-            settle.Backup = new() { TimeMs = Chains.BackupMs, Lost = { _stillLost } };
+            settle.Backup = new() { TimeMs = _batch.Namesakes.BackupMs, Lost = { _stillLost } };
         var outcome = await state.Replica.ProposeAsync(new TaskCommand { Settle = settle }.ToByteArray());
         if (WriteOutcome.Of(outcome) is not null)
             report.Warn("All tasks are restored. If status still says that tasks are lost, use xcron accept-loss.");
@@ -194,7 +195,13 @@ internal sealed class FileImport(
     {
         var item = content.Item!;
         _batch.Needs.NoteRead(item.Task);
-        Chains.NoteRead(item.Task);
+        _batch.Namesakes.NoteRead(item.Task);
+        if (!options.Replaces && _batch.Namesakes.FindRenamed(item.Task) is not null)
+        {
+            _batch.Count(ResultCode.NameTaken, item, TaskLineKind.Instance, line);
+            return null;
+        }
+
         if (options.IsPaused)
             RestoredTask.Hold(item.Task, options.Pause);
 
@@ -289,7 +296,7 @@ internal sealed class FileImport(
 
         error ??= await state.RefuseUntilUpgradedAsync(Rule.Backups, "a backup", cancellationToken);
         _backup = error is null ? new() : null;
-        (_batch.MayExceed, Chains.BackupMs, _stillLost) = (true, first.TimeMs, first.Lost);
+        (_batch.MayExceed, _batch.Namesakes.BackupMs, _stillLost) = (true, first.TimeMs, first.Lost);
         if (error is not null)
         {
             await _batch.WriteAsync();

@@ -37,6 +37,8 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// <summary>Gets the tasks that are created.</summary>
     public required ImportedNeeds Needs { get; init; }
 
+    public required Namesakes Namesakes { get; init; }
+
     /// <summary>Whether all spare memory may be used: for a backup, and for tasks that get a pause.</summary>
     public bool MayExceed { get; set; }
 
@@ -129,12 +131,6 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         {
             report.Warn(line, target.WarningsOf(task));
             Needs.NoteCreated(task);
-            if (task.FormerName.Length > 0 && target.FindByName(task.FormerName) is { IsWatched: true })
-            {
-                report.Warn(
-                    $"\"{task.Definition.View.Name}\" was once called \"{task.FormerName}\", and a task has that name. "
-                    + "If both do the same work, delete that task and dismiss the days that it has done.");
-            }
         }
 
         if (code == ResultCode.Ok)
@@ -228,7 +224,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// <summary>Says what is lost with the line, because a person may decide to go on without it.</summary>
     private void Reject(int code, RestoreItem item, long line)
     {
-        var namesake = target.FindNamesake(item.Task);
+        var namesake = Namesakes.Find(item.Task);
         var record = RestoredTask.RecordOf(item.Task, null, target.Queues);
         if (record is { IsWatched: true, NextDueMs: not 0 }
             && record.Definition.Type == TaskType.Periodic)
@@ -239,7 +235,11 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
 
         var account = TaskAccount.WithoutFailureLog(record);
         var unsettled = record.IsWatched ? account.DebtCount : account.Unsettled.Count(static time => time.HasFailed);
-        report.Reject(line, ErrorOf(code, item), code == ResultCode.NameTaken && namesake is not null, unsettled);
+        var isReplaceable = code == ResultCode.NameTaken && namesake is not null;
+        var error = isReplaceable && namesake!.Definition.Name != record.Definition.Name
+            ? Namesakes.RefuseRenamed(item.Task, namesake)
+            : ErrorOf(code, item);
+        report.Reject(line, error, isReplaceable, unsettled);
     }
 
     /// <summary>The bytes are different, but this may only be the case of the header names.</summary>

@@ -1,7 +1,6 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -28,14 +27,6 @@ internal interface IImportTarget
     TaskRecord? Find(TaskId id);
 
     TaskRecord? FindByName(string name);
-
-    /// <summary>The periodic task with another id that has the name of this periodic task, or null.</summary>
-    TaskRecord? FindNamesake(TaskRecordMessage task) =>
-        task.Definition.View.Type == TaskType.Periodic
-        && task.Definition.View.Name is not "" and var name && FindByName(name) is { } other
-        && other.Id.Value != task.TaskId && other.Definition.Type == TaskType.Periodic
-            ? other
-            : null;
 
     /// <summary>The warnings of a task that was just written.</summary>
     string[] WarningsOf(TaskRecordMessage task);
