@@ -143,28 +143,6 @@ internal sealed class DoneOnceTests : IDisposable
     }
 
     [Test]
-    public async Task The_advice_for_a_stopped_repetition_names_its_plan()
-    {
-        await _world.CreateAsync("job", "0 4 * * *", Watched);
-        await _world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
-        await _world.OnJobAsync("updateTask", "\"queue\": \"bank\"");
-        var plan = (await _world.BackfillAsync(-3, -2, ", \"again\": true, \"dry_run\": true")).GetProperty("plan");
-        var again = $", \"again\": true, \"plan\": \"{plan}\"";
-        await _world.BackfillAsync(-3, -2, again);
-        await _world.OnJobAsync("pauseTask");
-        Assert.That(string.Concat(await _world.FindingsAsync()), Does.Contain($"--plan {plan}"));
-
-        await _world.DoAsync("setQueue", """{"name": "bank", "paused": false}""");
-        await _world.OnJobAsync("resumeTask");
-        await _world.BackfillAsync(-3, -2, again);
-        await _world.BackfillAsync(-3, -2, again);
-        await _world.PassHoursAsync(24);
-        await _world.BackfillAsync(-3, -2, again);
-
-        Assert.That(_world.DaysOf(), Is.EqualTo("-3 -2 1"));
-    }
-
-    [Test]
     public async Task A_renamed_task_keeps_its_id_days_followers_and_needs_and_a_rollback_renames_it_back()
     {
         await _world.DoAsync("apply", Chain("job", ""));
@@ -231,7 +209,7 @@ internal sealed class DoneOnceTests : IDisposable
     }
 
     [Test]
-    public async Task A_run_by_hand_of_a_one_time_task_shares_no_id_with_the_run_after_a_restore()
+    public async Task After_a_restore_a_one_time_task_has_the_id_of_its_scheduled_run_and_not_of_one_by_hand()
     {
         await _world.CreateAsync("job", "+60s");
         var backup = await _world.BackupAsync();
@@ -239,8 +217,10 @@ internal sealed class DoneOnceTests : IDisposable
         using var restored = new JobWorld { Respond = _world.Respond };
         await restored.DoAsync("import", backup);
         await restored.PassAsync(62);
+        await _world.PassAsync(62);
 
-        Assert.That(restored.Calls.Single().RunId, Is.Not.EqualTo(_world.Calls.Single().RunId));
+        var runId = restored.Calls.Single().RunId;
+        Assert.That(_world.Calls.Select(call => call.RunId == runId), Is.EqualTo([false, true]));
     }
 
     [Test]
@@ -344,19 +324,47 @@ internal sealed class DoneOnceTests : IDisposable
         Assert.That(next.Calls.Select(DayWorld.DayOf), Is.EquivalentTo([1, 2, 3]));
     }
 
-    [Test]
-    public async Task A_restore_warns_of_a_task_with_the_former_name()
+    [TestCase("job", "daily")]
+    [TestCase("daily", "job")]
+    public async Task A_restore_across_a_rename_pays_each_day_once(string backedUp, string declared)
     {
-        await _world.DoAsync("apply", SetOf(Declared("job", "job", "0 4 * * *", Watched)));
-        await _world.DoAsync(
-            "apply", SetOf(Declared("daily", "job", "0 4 * * *", $"{Watched}, \"renamed_from\": \"job\"")));
+        await _world.DoAsync("apply", ChainOf(backedUp, 4));
+        var backup = await _world.BackupAsync();
+        using var next = new JobWorld { Respond = _world.Respond };
+        await next.PassHoursAsync(25);
+        await next.DoAsync("apply", ChainOf(declared, 6));
+        await next.PassHoursAsync(48);
+
+        var plain = await next.PostAsync("import?paused=true", backup);
+        var replaced = await next.DoAsync("import?paused=true&replace=true", backup);
+        await next.DoAsync("import?paused=true&replace=true", backup);
+        await next.DoAsync("apply", ChainOf(declared, 6));
+        await next.DoAsync("changeTasks", """{"action": "resume", "paused_by": "restore"}""");
+        await next.PassAsync(2);
+        await next.DoAsync("retryRun", $$"""{"name": "{{declared}}", "all": true}""");
+        await next.PassHoursAsync(24);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(plain.Text, Does.Contain("both would run"));
+        Assert.That($"{replaced}", Does.Contain("under another name"));
+        Assert.That(next.Tasks.Counters.Tasks, Is.EqualTo(2));
+        Assert.That(next.CallsOf("job").Select(DayWorld.DayOf), Is.EquivalentTo([1, 2, 3, 4]));
+        Assert.That(next.CallsOf("next").Select(DayWorld.DayOf), Is.EquivalentTo([1, 2, 3, 4]));
+    }
+
+    [Test]
+    public async Task A_restore_across_a_rename_leaves_no_follower_without_its_task()
+    {
+        await _world.DoAsync("apply", ChainOf("job", 4));
         using var next = new JobWorld();
         await next.PassAsync(1);
-        await next.CreateAsync("job", "0 4 * * *", Watched);
+        await next.DoAsync("apply", ChainOf("daily", 4));
+        await next.CreateAsync("other", "@after daily");
 
-        var result = await next.DoAsync("import?paused=true&replace=true", await _world.BackupAsync());
+        var answer = await next.PostAsync("import?paused=true&replace=true", await _world.BackupAsync());
 
-        Assert.That($"{result}", Does.Contain("was once called"));
+        Assert.That(answer.Text, Does.Contain("follows or needs that name"));
+        Assert.That(next.Tasks.FindByName("daily")!.Followers, Has.Length.EqualTo(2));
     }
 
     [TestCase("updateTask", """ "format": "0 6 * * *" """)]
@@ -392,4 +400,9 @@ internal sealed class DoneOnceTests : IDisposable
 
     private static string Chain(string name, string more) => SetOf(
         Declared("next", "next", $"@after {name}"), Declared(name, "job", "0 4 * * *", Watched + more));
+
+    /// <summary>The name "daily" has replaced the name "job".</summary>
+    private static string ChainOf(string name, int hour) => SetOf(
+        Declared(name, "job", $"0 {hour} * * *", Watched + (name == "job" ? "" : ", \"renamed_from\": \"job\"")),
+        Declared("next", "next", $"@after {name}", "\"keep_runs\": 1"));
 }

@@ -137,9 +137,7 @@ internal sealed class DueChecks(
             return;
 
         // A node that leaves gives back attempts that it has not begun, so the first call may be the second attempt.
-        // After a run by hand, the scheduled run of a one-time task has a high number too.
-        var first = task.Calls.Where(call => call.ScheduledMs == dueMs && (call.Run < RunSequences.FirstRepetition
-                || task.Grants.Values.Any(grant => grant.Run.Sequence == call.Run && !grant.Run.IsByHand)))
+        var first = task.Calls.Where(call => call.ScheduledMs == dueMs && call.Run < RunSequences.FirstRepetition)
             .MinBy(static call => call.Attempt);
         if (first is null)
         {

@@ -126,7 +126,10 @@ internal static class RetryWindow
     {
         var sequence = RunSequences.Next(task, task.NextDueMs, nowMs, version);
         var run = OpenRun.New(sequence, task.NextDueMs, task.NextDelayMs, nowMs, version);
-        return task with { NextDueMs = 0, NextDelayMs = 0, RunSequence = sequence, Run = run };
+        return task with
+        {
+            NextDueMs = 0, NextDelayMs = 0, RunSequence = Math.Max(task.RunSequence, sequence), Run = run,
+        };
     }
 
     private static FinishedRun FailureOf(OpenRun run, long nowMs) =>

@@ -1,3 +1,4 @@
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
@@ -19,7 +20,7 @@ internal static class RunSequences
     {
         var next = record.RunSequence + 1;
         if (record.Definition.Type != TaskType.Periodic)
-            return next;
+            return next > FirstRepetition ? AfterRunsByHand(new RecordAccount(record)) ?? next : next;
 
         // In 0.2, the numbers of a task always rise.
         return version.Has(Rule.IdsOfTimes) || scheduledMs >= next ? scheduledMs : Math.Max(next, nowMs);
@@ -36,6 +37,13 @@ internal static class RunSequences
         version.Has(Rule.IdsOfTimes) && record.Definition.Type == TaskType.Periodic
             ? AboveAll(record, nowMs)
             : OfRunByHand(record, scheduledMs, nowMs, version);
+
+    /// <summary>
+    /// The number that the run has without them, and so after a restore. Null if a forgotten run may have had it.
+    /// </summary>
+    private static long? AfterRunsByHand(RecordAccount account) => account.ForgottenUntilMs != 0
+        ? null
+        : account.Runs.Select(static run => run.Sequence).FirstOrDefault(static number => number < FirstRepetition) + 1;
 
     private static long AboveAll(TaskRecord record, long nowMs) =>
         Math.Max(FirstRepetition + nowMs, record.RunSequence + 1);
