@@ -1,6 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using Google.Protobuf;
+using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Runs;
@@ -109,6 +110,8 @@ internal sealed class JobWorld : IDisposable
     public static Func<Call, Task<HttpStatusCode?>> Always(HttpStatusCode? status) => _ => Task.FromResult(status);
 
     public Task<ApiAnswer> PostAsync(string call, string body) => SendAsync("POST", call, body);
+
+    public Task HandleAsync(HttpContext context) => _api.HandleAsync(context);
 
     public async Task<JsonElement> GetAsync(string call) => DataOf(await SendAsync("GET", call, null));
 

@@ -23,6 +23,7 @@ internal sealed class SchedulerSimulation
             WorkloadKind.Ordered => SimulationPlan.DrawOrdered(seed, random),
             WorkloadKind.Backfills => SimulationPlan.DrawBackfills(seed, random),
             WorkloadKind.Outages => SimulationPlan.DrawOutages(seed, random),
+            WorkloadKind.Days => SimulationPlan.DrawDays(seed, random),
             WorkloadKind.Watched => SimulationPlan.Draw(seed, random).Watched(),
             _ => SimulationPlan.Draw(seed, random),
         };
@@ -52,7 +53,10 @@ internal sealed class SchedulerSimulation
         var ordered = Plan.IsOrdered ? new OrderWorkload(Plan, _world) : null;
         var backfills = Plan.HasBackfills ? new BackfillWorkload(Plan, _world) : null;
         var outages = Plan.HasOutages ? new OutageWorkload(Plan, _world) : null;
-        if (outages is not null)
+        var days = Plan.HasDays ? new DaysWorkload(Plan, _world) : null;
+        if (days is not null)
+            days.Begin();
+        else if (outages is not null)
             outages.Begin();
         else if (backfills is not null)
             backfills.Begin();
@@ -73,11 +77,13 @@ internal sealed class SchedulerSimulation
         ordered?.CatchUp(_turns);
         backfills?.CatchUp(_turns);
         outages?.CatchUp(_turns);
+        days?.CatchUp(_turns);
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
         _upgrade.RequireDone();
         var report = backfills is not null ? new BackfillChecker(History, backfills).Judge()
             : outages is not null ? new OutageChecker(History, outages).Judge()
+            : days is not null ? days.Judge()
             : Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
             : Plan.IsWatched ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
             : new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
@@ -110,4 +116,5 @@ internal enum WorkloadKind
     Ordered,
     Backfills,
     Outages,
+    Days,
 }

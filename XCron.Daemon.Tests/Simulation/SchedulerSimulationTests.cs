@@ -72,6 +72,11 @@ internal sealed class SchedulerSimulationTests
         Run(WorkloadKind.Outages, firstSeed: 1, seeds: 6).Debts.Values, Has.All.GreaterThan(0));
 
     [Test]
+    [Category("Slow")]
+    public void Each_business_day_is_paid_once() => Assert.That(
+        Run(WorkloadKind.Days, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
+
+    [Test]
     public void Backfills_end_and_give_a_step_another_id_only_with_again() => Assert.That(
         Run(WorkloadKind.Backfills, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
 

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Tests.Simulation;
 internal sealed class SimulateCommand
 {
     public const string Usage =
-        "usage: simulate [--seeds N] [--from S] [--step N] [--workload general|watched|ordered|backfills|outages] "
+        "usage: simulate [--seeds N] [--from S] [--step N] [--workload general|watched|ordered|backfills|outages|days] "
             + "[--history FILE]";
 
     private const int MaxFailuresShown = 10;
@@ -104,7 +104,7 @@ internal sealed class SimulateCommand
             case "--step" when int.TryParse(value, CultureInfo.InvariantCulture, out var step) && step > 0:
                 Step = step;
                 return true;
-            case "--workload" when value is "general" or "watched" or "ordered" or "backfills" or "outages":
+            case "--workload" when value is "general" or "watched" or "ordered" or "backfills" or "outages" or "days":
                 Kind = Enum.Parse<WorkloadKind>(value, ignoreCase: true);
                 return true;
             case "--history":

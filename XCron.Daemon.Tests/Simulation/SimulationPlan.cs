@@ -56,6 +56,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether <see cref="OutageWorkload"/> replaces all other clients.</summary>
     public bool HasOutages { get; init; }
 
+    /// <summary>Whether <see cref="DaysWorkload"/> replaces all other clients.</summary>
+    public bool HasDays { get; init; }
+
     /// <summary>For how long the members say that they run the old release. 0 if they never do.</summary>
     public long UpgradeMs { get; init; }
 
@@ -102,6 +105,18 @@ internal sealed record SimulationPlan
             HasOutages = true,
             LengthMs = 3 * MinuteMs,
             UpgradeMs = seed % 4 == 0 ? MinuteMs / 4 : 0,
+            OldRelease = ClusterVersion.V06,
+        };
+
+    /// <summary>Twelve days, on one node or three. Every fourth seed starts at 0.6.</summary>
+    public static SimulationPlan DrawDays(int seed, Random random) =>
+        DrawLong(seed, random, nodes: seed % 3 == 1 ? 1 : 3) with
+        {
+            HasDays = true,
+            Stretch = 1000,
+            LengthMs = 12 * DayMs,
+            SnapshotLogBytes = random.Next(8_000, 40_000),
+            UpgradeMs = seed % 4 == 0 && seed % 3 != 1 ? 3 * DayMs : 0,
             OldRelease = ClusterVersion.V06,
         };
 
