@@ -96,13 +96,7 @@ internal sealed class ClusterView(
             HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
             Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
             Certificates = { Certificates().ToDictionary() },
-            Backups = backups() is not { } own ? null : new BackupCondition
-            {
-                NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0,
-                Error = own.Error,
-                Lost = Lost().Select(MessageOf).LastOrDefault(),
-                LostEarlier = { Lost().Select(MessageOf).SkipLast(1) },
-            },
+            Backups = backups() is { } own ? ConditionOf(own, [.. Lost().Select(MessageOf)]) : null,
         },
     };
 
@@ -117,6 +111,14 @@ internal sealed class ClusterView(
             .Select(member => poll.AskAsync(member, Patience, cancellationToken)));
         return Show(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
     }
+
+    private static BackupCondition ConditionOf(BackupFigures own, LostCluster[] lost) => new()
+    {
+        NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0,
+        Error = own.Error,
+        Lost = lost.LastOrDefault(),
+        LostEarlier = { lost.SkipLast(1) },
+    };
 
     private static LostCluster MessageOf(LostBackup lost) =>
         new() { Cluster = lost.Cluster, Location = lost.Location, TimeMs = lost.Time.UnixMs, OldestMs = lost.OldestMs };

@@ -134,7 +134,7 @@ internal static class RunCommand
     {
         var runId = reply.Data.RunId!;
         var existing = reply.Data.Existing ? (await cli.Api.FindRunAsync(task.TaskId, runId))?.Data : null;
-        var status = existing?.Outcome.Text ?? "forgotten";
+        var status = existing?.Outcome.Text ?? "it has ended, and the task no longer lists it";
         string[] lines = reply.Data.Existing
             ? [$"Nothing was started: {what} already has a run.", $"Run {runId}: {status}"]
             : [$"Started {what}.", $"Run {runId}"];

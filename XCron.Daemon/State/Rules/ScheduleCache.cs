@@ -52,6 +52,11 @@ internal sealed class ScheduleCache
         return planner;
     }
 
+    /// <summary>Like <see cref="Find"/>, by the task's calendar as it is now.</summary>
+    public ISchedule? FindWithCalendar(TaskRecord task, CalendarTable calendars, long nextDueMs) => task.Plan is null
+        ? Find(task.Definition.Terms, nextDueMs)
+        : FindPlanner(task, task.Definition.Terms, calendars)?.Schedule;
+
     /// <summary>
     /// The due times of a periodic task by its calendar as it is now, also those before its next one. Null if this node
     /// cannot compute them.
@@ -59,9 +64,7 @@ internal sealed class ScheduleCache
     public DueTimes? FindDueTimes(TaskRecord task, CalendarTable calendars)
     {
         var terms = task.Definition.Terms;
-        var schedule = task.Plan is not null
-            ? FindPlanner(task, terms, calendars)?.Schedule
-            : Find(terms, task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs);
+        var schedule = FindWithCalendar(task, calendars, task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs);
         return schedule is null
             ? null
             : DuePlanner.DueTimesOf(task, terms, schedule is IntervalSchedule every ? every.Backdate() : schedule);

@@ -101,9 +101,10 @@ internal sealed class RunComparison(
         var usedMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
         var untilMs = Math.Min(old.Zone.StartOf(end) - 1, usedMs);
         var zones = FormerZones(startMs - MaxZoneDifferenceMs);
+        var settled = record.Settled?.Between(startMs - MaxZoneDifferenceMs, schedules.NowMs) ?? [];
         List<long> times =
         [
-            .. from timeMs in account.Times
+            .. from timeMs in account.Times.Union(settled).Order()
                where startMs - MaxZoneDifferenceMs <= timeMs && timeMs <= Math.Min(usedMs, schedules.NowMs)
                    && (timeMs % 1000 == 0 || old.Due.NextAfter(timeMs - 1) == timeMs)
                let day = (zones.FindLast(one => one.UntilMs >= timeMs).Zone ?? old.Zone).DateOf(timeMs)
@@ -114,6 +115,7 @@ internal sealed class RunComparison(
         // What the task has forgotten was due by its old schedule.
         var forgottenMs = old.Due.NextAfter(Math.Max(startMs - 1, record.CreateTimeMs));
         return times.Count == 0 && forgottenMs != 0 && forgottenMs <= Math.Min(untilMs, account.ForgottenUntilMs)
+            && record.Settled?.HasForgotten(forgottenMs, forgottenMs) != false
             ? [forgottenMs]
             : times;
     }

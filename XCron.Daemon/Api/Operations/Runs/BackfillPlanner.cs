@@ -131,11 +131,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private ApiError? FindTimes(List<long> times)
     {
         var head = CalendarPlanner.AsReplanned(Head, state.Tasks.Calendars, _nowMs);
-        var (terms, cache) = (head.Definition.Terms, new ScheduleCache());
-        var schedule = head.Plan is null
-            ? cache.Find(terms, _nowMs)
-            : cache.FindPlanner(head, terms, state.Tasks.Calendars)?.Schedule;
-        if (schedule is null)
+        var terms = head.Definition.Terms;
+        if (new ScheduleCache().FindWithCalendar(head, state.Tasks.Calendars, _nowMs) is not { } schedule)
             return new ApiError(ApiCode.Conflict, $"this node does not have the time zone {terms.Timezone}");
 
         // After a change of the hour, today's run can be still to come at the old one.

@@ -55,11 +55,10 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     /// </summary>
     public bool IsOfSchedule(long timeMs)
     {
-        var (first, cache) = (Predecessors.LastOrDefault() ?? account.Task, new ScheduleCache());
-        var terms = first.Definition.Terms;
-        var schedule = FindSchedule() is null || ScheduleParser.CountsFromStart(terms.Format) ? null
-            : first.Plan is null ? cache.Find(terms, state.NowMs)
-            : cache.FindPlanner(first, terms, state.Tasks.Calendars)?.Schedule;
+        var first = Predecessors.LastOrDefault() ?? account.Task;
+        var schedule = FindSchedule() is null || ScheduleParser.CountsFromStart(first.Definition.Terms.Format)
+            ? null
+            : new ScheduleCache().FindWithCalendar(first, state.Tasks.Calendars, state.NowMs);
         return schedule?.NextAfter(timeMs - 1) == timeMs || Around(timeMs).Contains(timeMs);
     }
 
