@@ -3,7 +3,8 @@
 #   docker run -p 8000:8000 -v xcron:/var/lib/xcron xcron
 #   docker exec CONTAINER xcron status
 FROM mcr.microsoft.com/dotnet/sdk:10.0-noble AS build
-RUN apt-get update && apt-get install -y --no-install-recommends clang zlib1g-dev && rm -rf /var/lib/apt/lists/*
+RUN apt-get update && apt-get install -y --no-install-recommends clang zlib1g-dev libsqlite3-dev \
+    && rm -rf /var/lib/apt/lists/*
 WORKDIR /source
 COPY . .
 RUN bash build.sh --aot && bash .ci/notices && install -d -m 700 /data \

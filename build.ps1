@@ -1,5 +1,6 @@
 # Builds xcron_server.exe, or xcron_server on other systems: a single file that runs without .NET on the machine.
 # Uses NativeAOT if its tools are installed, and otherwise ReadyToRun. -Aot or -R2r selects one.
+# NativeAOT needs a static SQLite for the history. On Windows, the variable STATIC_SQLITE must name its .lib file.
 # -Runtime, such as win-x64, builds ReadyToRun for another system. Written for Windows PowerShell 5.1 and later.
 param([switch] $Aot, [switch] $R2r, [string] $Runtime)
 
@@ -20,9 +21,15 @@ $ownRuntime = dotnet msbuild $project '-getProperty:NETCoreSdkPortableRuntimeIde
 if ($LASTEXITCODE -ne 0) { throw "build.ps1: the .NET 10 SDK is needed. $ownRuntime" }
 $rid = if ($Runtime) { $Runtime } else { "$ownRuntime".Trim() }
 
+$sqlite = $env:STATIC_SQLITE
+if (-not $sqlite -and $rid -notlike 'win-*' -and (Get-Command clang -ErrorAction SilentlyContinue)) {
+    $sqlite = clang -print-file-name=libsqlite3.a
+}
+
 # Returns what NativeAOT needs in addition to the SDK but is missing, or nothing.
 function Get-MissingForAot {
     if ($rid -ne "$ownRuntime".Trim()) { return "a machine with $rid" }
+    if (-not ($sqlite -and (Test-Path -LiteralPath $sqlite))) { return 'a static SQLite, named in STATIC_SQLITE' }
     if ($rid -notlike 'win-*') {
         if (Get-Command clang -ErrorAction SilentlyContinue) { return }
         return 'clang and the zlib headers'
@@ -47,7 +54,7 @@ if ($missing -or $R2r) {
 } else {
     $way = 'aot'
     Write-Host "build.ps1: NativeAOT for $rid"
-    $options = @('-p:PublishAot=true')
+    $options = @('-p:PublishAot=true', "-p:StaticSqlite=$((Resolve-Path -LiteralPath $sqlite).Path)")
 }
 
 $output = Join-Path $PSScriptRoot "artifacts/server/$rid-$way"

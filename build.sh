@@ -1,13 +1,14 @@
 #!/usr/bin/env bash
 # Builds ./xcron_server: a single file that runs without .NET on the machine.
-# Uses NativeAOT if clang and the zlib headers are installed, and otherwise ReadyToRun. --aot or --r2r selects one.
+# Uses NativeAOT if clang, the zlib headers and a static SQLite are installed, and otherwise ReadyToRun. --aot or --r2r
+# selects one. STATIC_SQLITE can name a libsqlite3.a that clang does not find.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")"
 export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 MSBUILDDISABLENODEREUSE=1
 
 usage() {
   echo "usage: bash build.sh [--aot | --r2r]"
-  echo "  --aot  NativeAOT: starts fastest and needs the least memory; requires clang and the zlib headers"
+  echo "  --aot  NativeAOT: starts fastest and needs the least memory; requires clang, the zlib headers and libsqlite3.a"
   echo "  --r2r  ReadyToRun: requires only the .NET SDK"
   echo "  default: NativeAOT if its requirements are installed, otherwise ReadyToRun"
 }
@@ -27,25 +28,37 @@ if ! command -v dotnet > /dev/null; then
   exit 1
 fi
 
+# Prints the path of libsqlite3.a, or nothing. The history needs it inside the one file.
+static_sqlite() {
+  local path
+  for path in "${STATIC_SQLITE:-}" "$(clang -print-file-name=libsqlite3.a 2> /dev/null)" \
+    /opt/homebrew/opt/sqlite/lib/libsqlite3.a /usr/local/opt/sqlite/lib/libsqlite3.a; do
+    if [ -f "$path" ]; then echo "$(cd "$(dirname "$path")" && pwd)/$(basename "$path")"; return; fi
+  done
+}
+
 # Prints what NativeAOT needs in addition to the SDK but is missing; empty if nothing.
 missing_for_aot() {
   if ! command -v clang > /dev/null; then
     echo "clang"
   elif ! echo '#include <zlib.h>' | clang -x c -fsyntax-only - > /dev/null 2>&1; then
     echo "the zlib headers"
+  elif [ -z "$(static_sqlite)" ]; then
+    echo "a static SQLite (libsqlite3.a)"
   fi
 }
 
 how_to_get() {
+  local own_sqlite="and name your own libsqlite3.a in STATIC_SQLITE"
   case "$(uname -s)" in
-    Darwin) echo "xcode-select --install" ;;
+    Darwin) echo "xcode-select --install; brew install sqlite" ;;
     *)
-      if command -v apt-get > /dev/null; then echo "sudo apt-get install clang zlib1g-dev"
-      elif command -v dnf > /dev/null; then echo "sudo dnf install clang zlib-devel"
-      elif command -v apk > /dev/null; then echo "apk add clang build-base zlib-dev"
-      elif command -v pacman > /dev/null; then echo "sudo pacman -S clang zlib"
-      elif command -v zypper > /dev/null; then echo "sudo zypper install clang zlib-devel"
-      else echo "install clang and the development files of zlib"
+      if command -v apt-get > /dev/null; then echo "sudo apt-get install clang zlib1g-dev libsqlite3-dev"
+      elif command -v dnf > /dev/null; then echo "sudo dnf install clang zlib-devel, $own_sqlite"
+      elif command -v apk > /dev/null; then echo "apk add clang build-base zlib-dev sqlite-static"
+      elif command -v pacman > /dev/null; then echo "sudo pacman -S clang zlib, $own_sqlite"
+      elif command -v zypper > /dev/null; then echo "sudo zypper install clang zlib-devel, $own_sqlite"
+      else echo "install clang and the development files of zlib, $own_sqlite"
       fi ;;
   esac
 }
@@ -84,7 +97,7 @@ rid="$(runtime_identifier)"
 output="artifacts/server/$rid-$way"
 if [ "$way" = aot ]; then
   echo "build.sh: NativeAOT for $rid"
-  options=(-p:PublishAot=true)
+  options=(-p:PublishAot=true "-p:StaticSqlite=$(static_sqlite)")
 else
   echo "build.sh: ReadyToRun for $rid"
   options=(--self-contained -p:PublishReadyToRun=true -p:PublishSingleFile=true -p:PublishTrimmed=true)

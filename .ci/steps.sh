@@ -83,12 +83,13 @@ missing_for_java() {
 }
 
 has_aot_tools() {
-  command -v clang > /dev/null && echo '#include <zlib.h>' | clang -x c -fsyntax-only - > /dev/null 2>&1
+  command -v clang > /dev/null && echo '#include <zlib.h>' | clang -x c -fsyntax-only - > /dev/null 2>&1 \
+    && [ -f "$(clang -print-file-name=libsqlite3.a)" ]
 }
 
 install_tools() {
   local tool missing=()
-  has_aot_tools || missing+=(clang zlib1g-dev)
+  has_aot_tools || missing+=(clang zlib1g-dev libsqlite3-dev)
   for tool in curl chromium npm faketime nginx socat shellcheck; do
     command -v "$tool" > /dev/null || missing+=("$tool")
   done
@@ -120,7 +121,7 @@ begin_aot() {
 end_aot() {
   local code=0
   if [ -z "$building_aot" ]; then
-    echo "NOT RUN: clang and the zlib headers are not here"
+    echo "NOT RUN: clang, the zlib headers or a static SQLite is not here"
     return
   fi
   wait "$building_aot" || code=1

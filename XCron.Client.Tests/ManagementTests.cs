@@ -223,6 +223,18 @@ internal sealed class ManagementTests
         await Assert.ThatAsync(
             async () => await Client.ListRunsAsync(filter with { RequireComplete = true }).ToListAsync(),
             Throws.TypeOf<XCronException>().With.Property("Reason").EqualTo("runs_forgotten"));
+        Assert.That(await Client.ListHistoryAsync(filter with { RequireComplete = true }).CountAsync(), Is.AtLeast(2));
+    }
+
+    [Test]
+    public async Task The_history_has_a_task_that_is_gone()
+    {
+        await Client.ScheduleAfterAsync("paid", Hour, "/a");
+        await Client.WithNote("paid").DeleteAsync("paid");
+
+        var row = await Client.ListHistoryAsync(new() { TaskName = "paid" }).SingleAsync();
+
+        Assert.That((row.Status, row.Note, row.By is null), Is.EqualTo((XCronRunStatus.Deleted, "paid", false)));
     }
 
     [Test]

@@ -115,6 +115,14 @@ public interface IXCronClient
         XCronRunFilter? filter = null, CancellationToken cancellationToken = default);
 
     /// <summary>
+    /// Returns what has become of runs and tasks, newest first, also of tasks that are gone: each run that has ended,
+    /// each dismissal, and each delete before a run. The servers keep 30 days by default. Needs xcron 0.7.
+    /// </summary>
+    IAsyncEnumerable<XCronStoredRun> ListHistoryAsync(
+        XCronRunFilter? filter = null, CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException();
+
+    /// <summary>
     /// Deletes the task if it exists. After that, no new attempt starts. An attempt that has already started continues.
     /// </summary>
     /// <exception cref="XCronException">Code 1040 if other tasks run after this one, or if a worker has one of its runs

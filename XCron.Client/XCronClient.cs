@@ -119,13 +119,12 @@ public sealed class XCronClient : IXCronClient
     /// <inheritdoc/>
     public IAsyncEnumerable<XCronStoredRun> ListRunsAsync(
         XCronRunFilter? filter = null, CancellationToken cancellationToken = default) =>
-        PagesAsync("listRuns", filter?.ToJson() ?? [], cancellationToken).SelectMany(page =>
-            filter is { RequireComplete: true } && !page.Is("complete")
-                ? throw new XCronException(
-                    "xcron may have forgotten runs that match. Give a task and a later Since, or raise its KeepRuns.",
-                    Servers.NotFound,
-                    "runs_forgotten")
-                : page.Items("runs").Select(XCronStoredRun.Read));
+        ListRunsAsync("listRuns", filter, "Give a task and a later Since, or raise its KeepRuns.", cancellationToken);
+
+    /// <inheritdoc/>
+    public IAsyncEnumerable<XCronStoredRun> ListHistoryAsync(
+        XCronRunFilter? filter = null, CancellationToken cancellationToken = default) =>
+        ListRunsAsync("listHistory", filter, "Give a later Since.", cancellationToken);
 
     /// <inheritdoc/>
     public Task DeleteAsync(string name, CancellationToken cancellationToken = default) =>
@@ -294,6 +293,14 @@ public sealed class XCronClient : IXCronClient
     private Task<JsonElement> PostAsync(
         string call, JsonObject request, string? note, bool isRepeatable, CancellationToken cancellationToken) =>
         _servers.CallAsync(call, request.With("note", note ?? _note), isRepeatable, cancellationToken);
+
+    private IAsyncEnumerable<XCronStoredRun> ListRunsAsync(
+        string call, XCronRunFilter? filter, string advice, CancellationToken cancellationToken) =>
+        PagesAsync(call, filter?.ToJson() ?? [], cancellationToken).SelectMany(page =>
+            filter is { RequireComplete: true } && !page.Is("complete")
+                ? throw new XCronException(
+                    $"xcron may have forgotten runs that match. {advice}", Servers.NotFound, "runs_forgotten")
+                : page.Items("runs").Select(XCronStoredRun.Read));
 
     private async IAsyncEnumerable<JsonElement> PagesAsync(
         string call, JsonObject filter, [EnumeratorCancellation] CancellationToken cancellationToken)

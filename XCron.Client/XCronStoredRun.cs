@@ -68,7 +68,13 @@ public sealed record XCronStoredRun
     /// <summary>With <see cref="XCronTaskOptions.InOrder"/>: the time that holds this one back.</summary>
     public XCronTaskTime? WaitsFor { get; init; }
 
-    /// <summary>The whole row of <c>listRuns</c>.</summary>
+    /// <summary>In the history: the key or the address that has deleted, dismissed, cancelled or started it.</summary>
+    public string? By { get; init; }
+
+    /// <summary>In the history: the note of that call.</summary>
+    public string? Note { get; init; }
+
+    /// <summary>The whole row of <c>listRuns</c> or <c>listHistory</c>.</summary>
     public JsonElement Json { get; init; }
 
     internal static XCronStoredRun Read(JsonElement run) => new()
@@ -94,6 +100,8 @@ public sealed record XCronStoredRun
         MissedUntil = run.Time("missed_until"),
         OutstandingSince = run.Time("outstanding_since"),
         WaitsFor = XCronTaskTime.Read(run.Find("waits_for")),
+        By = run.Text("by"),
+        Note = run.Text("note"),
         Json = run,
     };
 }
@@ -130,6 +138,12 @@ public enum XCronRunStatus
 
     /// <summary>Only for filters: the runs that wait for another attempt. Needs xcron 0.7.</summary>
     Retrying,
+
+    /// <summary>Only in the history: its task was deleted before the run had ended.</summary>
+    Deleted,
+
+    /// <summary>Only in the history: somebody has said that its time needs no success.</summary>
+    Dismissed,
 }
 
 /// <summary>What a service may have done in all attempts of a run.</summary>

@@ -36,6 +36,14 @@ public interface IStateMachine
     /// dispose the stream, and need not read to its end.</param>
     /// <param name="cancellationToken">Cancelled when the node stops.</param>
     ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Says which entry was the last one in the snapshot that a node has just restored. Implement this if you derive
+    /// something from each command, and must know which commands you have missed. By default, it does nothing.
+    /// </summary>
+    void SnapshotRestored(LogIndex index, Term term)
+    {
+    }
 }
 
 /// <summary>A view of the state at one moment, which is written to disk as a snapshot.</summary>

@@ -20,6 +20,8 @@ switch (args)
         return await BurstProfile.RunAsync(options);
     case ["outage", .. var options]:
         return await OutageProfile.RunAsync(options);
+    case ["history", .. var options]:
+        return await HistoryProfile.RunAsync(options);
     case ["layers", .. var options]:
         return await LayersProfile.RunAsync(options);
     case ["bystanders", .. var options]:

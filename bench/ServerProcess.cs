@@ -81,6 +81,16 @@ internal sealed class ServerProcess : IDisposable
         return Stopwatch.GetElapsedTime(start);
     }
 
+    /// <summary>Kills the process, and starts it again with an empty data directory.</summary>
+    public async Task ReplaceAsync()
+    {
+        _process.Kill();
+        await _process.WaitForExitAsync();
+        _process.Dispose();
+        Directory.Delete(DataFolder, recursive: true);
+        _process = Start();
+    }
+
     public void Dispose()
     {
         _process.Kill(entireProcessTree: true);

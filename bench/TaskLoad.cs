@@ -18,8 +18,13 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
     /// <summary>Further fields of each task, each with a comma after it.</summary>
     public string Options { get; init; } = "";
 
+    /// <summary>Whether each task gets a random name.</summary>
+    public bool IsNamed { get; init; }
+
     /// <summary>That of each callback in seconds, or null for the default.</summary>
     public int? Timeout { get; init; }
+
+    public static string RandomName() => $"order/{Guid.NewGuid().ToString("N")[..20]}/cancel";
 
     /// <summary>Creates the tasks and returns how many seconds it took.</summary>
     /// <param name="count">The number of tasks.</param>
@@ -62,6 +67,7 @@ internal sealed class TaskLoad(HttpClient client, string callbackUrl, int queues
             batch.Append(CultureInfo.InvariantCulture, $"{(i == first ? "" : ",")}{{\"type\":2,\"format\":\"")
                 .Append(CultureInfo.InvariantCulture, $"{dueSeconds(i):0.###}\",")
                 .Append(Options)
+                .Append(IsNamed ? $"\"name\":\"{RandomName()}\"," : "")
                 .Append(queues == 0 ? "" : $"\"queue\":\"{QueueOf(i)}\",")
                 .Append(CultureInfo.InvariantCulture, $"\"callback\":{{\"url\":\"{callbackUrl}\",")
                 .Append(Timeout is null ? "" : $"\"timeout\":{Timeout},")

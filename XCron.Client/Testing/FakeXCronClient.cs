@@ -136,6 +136,12 @@ public sealed class FakeXCronClient : IXCronClient
             yield return run;
     }
 
+    /// <summary>Selects from the <see cref="Runs"/> that are not open.</summary>
+    public IAsyncEnumerable<XCronStoredRun> ListHistoryAsync(
+        XCronRunFilter? filter = null, CancellationToken cancellationToken = default) =>
+        ListRunsAsync(filter, cancellationToken).Where(
+            static run => run.Status is not (XCronRunStatus.Due or XCronRunStatus.Waiting or XCronRunStatus.Running));
+
     /// <inheritdoc/>
     public Task DeleteAsync(string name, CancellationToken cancellationToken = default) =>
         DoAsync(new("Delete", name), () => _tasks.Find(name) is not null && _tasks.Change(name, XCronAction.Delete));

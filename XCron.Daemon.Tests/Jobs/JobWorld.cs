@@ -64,11 +64,14 @@ internal sealed class JobWorld : IDisposable
                 ReportDefect = static (_, _, exception) => Assert.Fail(exception.ToString()),
             },
         };
+        Parts = parts;
         (_api, _pauses) = (new ApiEndpoints(parts), new PauseEnd(parts.State, parts.Settings, static () => true));
         _node = StartNode();
     }
 
     public ManualClock Clock { get; } = new(StartMs);
+
+    public ApiParts Parts { get; }
 
     public ITaskReader Tasks => _log.Tasks;
 

@@ -51,6 +51,7 @@ internal sealed class SchedulerProcess : IDisposable
         Raft = new ProcessRaft(machine.Id, _clock, world.Timeouts);
         _dialer = new SimulatedDialer(machine.Id, world);
         Context.Do(() => Scheduler = new Scheduler(OptionsOf(machine, world), SurroundingsOf(random)));
+        State.Observe(world.PastRuns.NewWitness());
         _dialer.Station = Raft.Members = MembersOf(Scheduler.Session);
         _transport = new DaemonTransport(
             machine.Id, machine.Address, world.Network, id => (DaemonTransport?)world.NodeOf(id)?.Parts.Transport);
@@ -164,6 +165,7 @@ internal sealed class SchedulerProcess : IDisposable
             .With(Settings.MisfireThreshold, world.Timeouts.MisfireThreshold)
             .With(Settings.MaxTaskMemoryBytes, world.Plan.MaxTaskMemoryBytes)
             .With(Settings.MaxRequestBytes, world.Plan.HasSets ? SmallRequestBytes : Settings.MaxRequestBytes.Default)
+            .With(Settings.HistoryKeep, TimeSpan.FromDays(3000))
             .With(Settings.Open, true);
         return new(values) { Self = machine.Address, Alerts = world.Alerts?.Options ?? new() };
     }
@@ -186,6 +188,7 @@ internal sealed class SchedulerProcess : IDisposable
         Random = new Random(random.Next()),
         NewSecret = NewSecret,
         CallbackTls = NoCertificates,
+        HistoryStore = _machine.HistoryStore,
         Loggers = new DefectLog(_defects),
         FiringMetrics = new CountingMetrics(),
         Machine = static () => new MachineFigures(),

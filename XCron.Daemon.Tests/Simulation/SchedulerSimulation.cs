@@ -87,6 +87,7 @@ internal sealed class SchedulerSimulation
             : Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
             : Plan.IsWatched ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
             : new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
+        report = report with { Wrongs = [.. report.Wrongs, .. _world.PastRuns.Judge(_turns)] };
         return Report = report with { Faults = _nemesis.Counts, Outcomes = _world.Outcomes };
     }
 

@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using Grpc.Core;
 using XCron.Daemon.Node.Cluster;
 using XCron.Proto.Cluster;
+using XCron.Proto.History;
 using XCron.Raft;
 using XCron.Raft.Cluster;
 using XCron.Raft.Cluster.Wire;
@@ -31,6 +32,9 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
     public Task<TestReply> TestCallbackAsync(
         string address, TestRequest request, CancellationToken cancellationToken) =>
         CallAsync(address, there => there.Scheduler.Cluster.Test(request, CancellationToken.None), cancellationToken);
+
+    public Task<CopyReply> CopyHistoryAsync(string address, CopyRequest request, CancellationToken cancellationToken) =>
+        CallAsync(address, there => there.Scheduler.Cluster.Copy!(request, CancellationToken.None), cancellationToken);
 
     public Task<MemberReply> ChangeMembersAsync(
         string address, MemberRequest request, CancellationToken cancellationToken) =>

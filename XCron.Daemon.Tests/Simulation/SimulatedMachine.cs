@@ -1,3 +1,4 @@
+using XCron.Daemon.Tests.Node.History;
 using XCron.Raft;
 using XCron.Raft.Cluster;
 using XCron.Raft.Core;
@@ -37,6 +38,8 @@ internal sealed class SimulatedMachine(
     public SimulatedTimeouts Timeouts => world.Timeouts;
 
     public SimulatedDisk Disk { get; } = new();
+
+    public MemoryHistoryStore HistoryStore => field ??= new() { IsFull = () => Disk.BytesUntilFull is not null };
 
     public MachineClock Clock => clock;
 
@@ -119,6 +122,7 @@ internal sealed class SimulatedMachine(
         if (losesPower)
         {
             Disk.Crash(random);
+            HistoryStore.LosePower();
             return;
         }
 

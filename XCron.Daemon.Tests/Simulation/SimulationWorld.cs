@@ -53,6 +53,8 @@ internal sealed class SimulationWorld
 
     public LogWitness Witness { get; }
 
+    public PastRunChecks PastRuns => field ??= new(this);
+
     public SimulatedTarget Target { get; }
 
     /// <summary>Gets the alerts of the processes that start from now on; null for none.</summary>

@@ -17,6 +17,8 @@ internal sealed class WatchedState(SchedulerState state, LogWitness witness) : I
         }
     }
 
+    public void SnapshotRestored(LogIndex index, Term term) => state.SnapshotRestored(index, term);
+
     public ISnapshotView Capture() => state.Capture();
 
     public ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken) =>

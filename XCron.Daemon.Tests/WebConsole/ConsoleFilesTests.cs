@@ -34,6 +34,7 @@ internal sealed partial class ConsoleFilesTests
         ["parts/repairs.js", "texts/repairs.js"],
         ["pages/run.js", "texts/run.js"],
         ["pages/named.js"],
+        ["parts/history.js", "texts/history.js"],
         ["pages/changes.js", "parts/changes.js", "parts/pause-note.js", "texts/changes.js"],
         ["parts/days.js", "parts/dismissal.js", "parts/outstanding.js", "texts/outstanding.js"],
     ];

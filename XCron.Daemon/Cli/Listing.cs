@@ -22,6 +22,12 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
     /// <summary>After the last item: false if xcron may have forgotten items that match.</summary>
     public bool IsComplete { get; private set; } = true;
 
+    /// <summary>For the history: from when on it has no gap.</summary>
+    public Moment? CompleteSince { get; private set; }
+
+    /// <summary>Those of the last page that had any.</summary>
+    public IReadOnlyList<string> Warnings { get; private set; } = [];
+
     public async IAsyncEnumerable<ApiReply<TItem>> ReadAsync()
     {
         string? cursor = null;
@@ -34,6 +40,10 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
             cursor = page.GetProperty("next_cursor").GetString();
             HasMore = cursor is not null;
             IsComplete &= !page.TryGetProperty("complete", out var complete) || complete.GetBoolean();
+            if (page.TryGetProperty("complete_since", out var since) && since.ValueKind != JsonValueKind.Null)
+                CompleteSince = since.Deserialize(ResponseJson.TypeOf<Moment>());
+            if (page.TryGetProperty("warnings", out var warnings))
+                Warnings = [.. warnings.EnumerateArray().Select(static warning => warning.GetString()!)];
             foreach (var item in page.GetProperty(field).EnumerateArray())
             {
                 left--;
@@ -81,6 +91,10 @@ internal static class Listings
     public static Listing<TaskResponse> ListTasks(
         this ApiClient api, IReadOnlyList<(string Name, string? Value)> query, int limit = int.MaxValue) =>
         new(api, ApiRequest.Get("listTasks", query), "tasks", limit);
+
+    public static Listing<PastRunResponse> ListHistory(
+        this ApiClient api, IReadOnlyList<(string Name, string? Value)> query, int limit = int.MaxValue) =>
+        new(api, ApiRequest.Get("listHistory", query), "runs", limit);
 
     public static Listing<TaskRunResponse> ListRuns(
         this ApiClient api, IReadOnlyList<(string Name, string? Value)> query, int limit = int.MaxValue) =>

@@ -47,6 +47,8 @@ internal sealed class ClusterView(
 
     public required Func<FailingWrites?> OwnWrites { get; init; }
 
+    public required Func<Finding?> HistoryTrouble { get; init; }
+
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
 
     public string? HostOf(NodeId id) => raft.Status?.Membership.Find(id)?.Address;
@@ -93,6 +95,9 @@ internal sealed class ClusterView(
             OddSettings = { poll.FindOddSettings() ?? [] },
             IsDiskFull = raft.IsDiskFull,
             FailingWrites = OwnWrites(),
+            History = HistoryTrouble() is { } found
+                ? new() { Kind = found.Kind, Detail = found.Detail ?? "", UntilMs = found.Until?.UnixMs ?? 0 }
+                : null,
             HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
             Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
             Certificates = { Certificates().ToDictionary() },
@@ -253,6 +258,13 @@ internal sealed class ClusterView(
             IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,
             Certificates = condition?.Certificates ?? [],
+            HistoryTrouble = condition?.History is not { } history ? null : new Finding
+            {
+                Kind = history.Kind,
+                Name = member.Address,
+                Detail = ResponseValue.OrNull(history.Detail),
+                Until = Moment.OrNull(history.UntilMs),
+            },
             ClaimedFrom = answers.Values.Select(any => any.Reply.Condition?.Claims.GetValueOrDefault(member.Id.Value))
                 .OfType<string>().Min(StringComparer.Ordinal),
 

@@ -8,6 +8,7 @@ using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Tls;
 using XCron.Raft;
 
@@ -35,6 +36,9 @@ internal static class PartOptions
             + "--rejoin --yes, and start it again",
         HowToTestCopy = "To test a copy, see \"Practise a restore\" in docs/operate/backup.md.",
     };
+
+    public static HistoryOptions History(XCronOptions options) =>
+        new() { Keep = options.Get(Settings.HistoryKeep), MaxBytes = options.Get(Settings.HistoryMaxBytes) };
 
     public static PeerOptions Peer(XCronOptions options) => new()
     {

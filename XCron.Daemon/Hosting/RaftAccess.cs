@@ -2,6 +2,7 @@ using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Cluster;
+using XCron.Proto.History;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;
@@ -68,6 +69,11 @@ internal sealed class RaftAccess(ClusterNode cluster, BindCheck bind) : ILocalNo
     public Task<TestReply> TestCallbackAsync(
         string address, TestRequest request, CancellationToken cancellationToken) => cluster.CallAsync(
         address, (peer, call) => new ClusterPeer.ClusterPeerClient(peer).TestCallbackAsync(request, call),
+        cancellationToken);
+
+    public Task<CopyReply> CopyHistoryAsync(
+        string address, CopyRequest request, CancellationToken cancellationToken) => cluster.CallAsync(
+        address, (peer, call) => new ClusterPeer.ClusterPeerClient(peer).CopyHistoryAsync(request, call),
         cancellationToken);
 
     /// <summary>

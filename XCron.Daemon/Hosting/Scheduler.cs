@@ -13,6 +13,7 @@ using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Node.Reach;
 using XCron.Daemon.State;
@@ -56,6 +57,9 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly Probes _probes;
     private readonly TestCalls _tests;
     private readonly SignInSetup _signIn;
+
+    // Null if this node has no history.
+    private readonly NodeHistory? _history;
 
     // Null if this node writes no backups.
     private readonly BackupStation? _backups;
@@ -112,6 +116,10 @@ internal sealed class Scheduler : IAsyncDisposable
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, Session, _time);
         _settings = new SharedSettings(options);
         _poll = new PeerPoll(_raft, around.Dialer, _settings, around.LookInterval, _time);
+        _history = PartOptions.History(options) is { Keep.Ticks: > 0 } history
+            ? new(around.HistoryStore, history, _raft, Session, around.Dialer, around.Peer, around.LookInterval, _time,
+                _logger)
+            : null;
         _clusterView = new ClusterView(
             _raft, _state, _liveness, Readiness, _poll, _settings, options, around.Machine,
             () => _backups?.Figures, _time)
@@ -121,6 +129,7 @@ internal sealed class Scheduler : IAsyncDisposable
             Certificates = around.Certificates,
             IsMemoryFull = () => _memory.IsFull,
             OwnWrites = _writes.Read,
+            HistoryTrouble = () => _history?.FindTrouble(),
         };
         var figures = _clusterView.ForAlerts(_firing) with
         {
@@ -137,6 +146,7 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             Probe = _probes.AnswerAsync,
             Test = _tests.AnswerAsync,
+            Copy = _history is null ? null : _history.Copier.AnswerAsync,
         };
         _runs = new RecentRuns(_state)
         {
@@ -241,6 +251,7 @@ internal sealed class Scheduler : IAsyncDisposable
                 .RepeatAsync(_outages.TurnAsync, _around.LookInterval, stopping),
             new TurnGuard("Ending pauses", _time, _logger)
                 .RepeatAsync(pauses.TurnAsync, _around.LookInterval, stopping),
+            .. _history?.Start(stopping) ?? [],
             .. _backups is null ? [] : (Task[])
             [
                 _backups.RunAsync(_around.LookInterval, stopping),
@@ -287,10 +298,11 @@ internal sealed class Scheduler : IAsyncDisposable
         await eventsEnding;
     }
 
-    public ValueTask DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         _signIn.Dispose();
-        return _firing.DisposeAsync();
+        await _firing.DisposeAsync();
+        await (_history?.Station.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
     private void Connect()
@@ -303,6 +315,12 @@ internal sealed class Scheduler : IAsyncDisposable
         _state.Observe(_runs);
         _state.Observe(_outages);
         _state.Observe(Api.Events);
+        if (_history is not null)
+        {
+            _state.Observe(_history.Station.Recorder);
+            _state.BeforeSnapshotEnds = _history.Station.SyncAsync;
+        }
+
         _raft.Changed += _lease.MembersChanged;
         _lease.Regained += _firing.GoOn;
         _handover.Changed += _lease.Hurry;
@@ -414,6 +432,7 @@ internal sealed class Scheduler : IAsyncDisposable
                 MaxMessageBytes = () => _memory.MaxMessageBytes,
             },
             Runs = _runs,
+            History = _history?.Reader,
             Cluster = _clusterView,
             ChangeMembers = ChangeMembersAsync,
             Sender = _tests.ToSender(),

@@ -3,6 +3,7 @@ using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Tls;
 using XCron.Raft;
 
@@ -51,6 +52,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Random = new Random(Guid.NewGuid().GetHashCode()),
             CallbackTls = tls.Callback,
             LocalKey = LocalKey.Write(options),
+            HistoryStore = new SqliteStore(Path.Join(options.RaftDir, SqliteStore.Folder)),
             Loggers = loggers,
             FiringMetrics = _firingMeters,
             Machine = () => _machine.Latest,

@@ -3,6 +3,7 @@ using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Tls;
 
 namespace XCron.Daemon.Hosting;
@@ -35,6 +36,8 @@ internal sealed record Surroundings
 
     /// <summary>See <see cref="Hosting.LocalKey"/>. Null if there is none.</summary>
     public ApiKeyHash? LocalKey { get; init; }
+
+    public required IHistoryStore HistoryStore { get; init; }
 
     public required ILoggerFactory Loggers { get; init; }
 

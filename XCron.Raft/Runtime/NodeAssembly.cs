@@ -281,6 +281,8 @@ internal sealed class NodeAssembly : IRaftTransportHost
                 $"{nameof(restored.Applied)} of the state machine is {restored.Applied} after it has restored the "
                 + $"snapshot at index {mark.Index}. RestoreAsync must restore that index too.");
         }
+
+        stateMachine.SnapshotRestored(mark.Index, mark.Term);
     }
 }
 

@@ -85,6 +85,7 @@ internal sealed class MessagePageTests
         Of("node_cannot_reach", "http://bank.internal (connection refused)"),
         Of("runs_late", "the oldest is 75 s late"), Of("disk_nearly_full", "8 % are free"),
         Of("backup_failing", "HTTP 403"),
+        Of("history_failing", "its files are slow or do not respond"), Of("history_copying"), Of("history_gap"),
         Of("certificate_expiring", "tls.peer_cert"),
         Of("certificate_expiring", "tls.peer_cert") with { Expired = true },
         Of("alerts_undeliverable", "connection refused", "dingtalk+https://oapi.dingtalk.com/…"),

@@ -1,5 +1,6 @@
 using XCron.Daemon.Node.Cluster;
 using XCron.Proto.Cluster;
+using XCron.Proto.History;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Cluster;
@@ -8,6 +9,8 @@ namespace XCron.Daemon.Tests.Node.Cluster;
 internal sealed class KnownPeers : IPeerDialer
 {
     public Dictionary<string, Func<NodeDescription>> Identities { get; } = [];
+
+    public Func<string, CopyRequest, Task<CopyReply>?>? Copy { get; set; }
 
     public async Task<NodeDescription> IdentifyAsync(string address, CancellationToken cancellationToken)
     {
@@ -26,6 +29,9 @@ internal sealed class KnownPeers : IPeerDialer
     public Task<TestReply> TestCallbackAsync(
         string address, TestRequest request, CancellationToken cancellationToken) =>
         Task.FromException<TestReply>(Down(address));
+
+    public Task<CopyReply> CopyHistoryAsync(string address, CopyRequest request, CancellationToken cancellationToken) =>
+        Copy?.Invoke(address, request) ?? Task.FromException<CopyReply>(Down(address));
 
     private static PeerCallException Down(string address) => new($"{address}: down", refused: false);
 }

@@ -300,6 +300,16 @@ internal static class ApiCalls
             Codes = [ApiCode.BadType, ApiCode.NoSuchTask, ApiCode.NoLeader],
         });
 
+    public static readonly ApiCall ListHistory = Declare(
+        new("/xcron/listHistory", ApiRole.Read, "Lists past runs, deletes and dismissals, also of tasks that are gone.")
+        {
+            Binding = Pipeline.Get(
+                ListHistoryOperation.Parameters,
+                static scope => new ListHistoryOperation(scope.State, scope.Parts.History, scope.Parts.Cluster)),
+            ServesPrefix = true,
+            Codes = [ApiCode.BadType, ApiCode.NoLeader, ApiCode.Overloaded],
+        });
+
     public static readonly ApiCall ListChanges = Declare(
         new("/xcron/listChanges", ApiRole.Read, "Lists what people did to periodic tasks, queues and calendars.")
         {

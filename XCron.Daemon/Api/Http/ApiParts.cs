@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Operations.Cluster;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
 
 namespace XCron.Daemon.Api.Http;
@@ -20,6 +21,9 @@ internal sealed record ApiParts
     public required MemoryBudget Budget { get; init; }
 
     public required IRecentRuns Runs { get; init; }
+
+    /// <summary>Null if this node has no history.</summary>
+    public HistoryReader? History { get; init; }
 
     public required IClusterView Cluster { get; init; }
 

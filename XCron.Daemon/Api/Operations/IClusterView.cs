@@ -142,6 +142,9 @@ internal sealed record MemberFigures
     /// <summary>Since when its proposals have mostly failed, in Unix milliseconds. Null if they do not.</summary>
     public long? WritesFailSinceMs { get; init; }
 
+    /// <summary>A notice about its history, or null.</summary>
+    public Finding? HistoryTrouble { get; init; }
+
     /// <summary>When each certificate that it presents ends, in Unix milliseconds, by its setting.</summary>
     public IEnumerable<KeyValuePair<string, long>> Certificates { get; init; } = [];
 }

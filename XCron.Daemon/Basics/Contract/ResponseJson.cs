@@ -98,6 +98,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(DeleteQueueResponse))]
 [JsonSerializable(typeof(DismissResponse))]
 [JsonSerializable(typeof(Envelope))]
+[JsonSerializable(typeof(HistoryResponse))]
 [JsonSerializable(typeof(ImportResponse))]
 [JsonSerializable(typeof(JournalResponse))]
 [JsonSerializable(typeof(MemberChangeResponse))]

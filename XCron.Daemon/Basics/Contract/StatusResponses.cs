@@ -200,6 +200,15 @@ internal static class FindingKinds
     /// <summary>A notice with count, since, until, and the latest tasks.</summary>
     public const string FailuresDropped = "failures_dropped";
 
+    /// <summary>A notice with the node as name, and the cause as detail.</summary>
+    public const string HistoryFailing = "history_failing";
+
+    /// <summary>A notice with the node as name.</summary>
+    public const string HistoryCopying = "history_copying";
+
+    /// <summary>A notice with the node as name, and the end of the gap as until.</summary>
+    public const string HistoryGap = "history_gap";
+
     /// <summary>A notice with tasks and count.</summary>
     public const string TasksPaused = "tasks_paused";
 

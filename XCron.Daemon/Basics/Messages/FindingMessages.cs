@@ -104,6 +104,19 @@ internal static class FindingMessages
                 .Advise(NextActions.FreeSpace, "Free some space, or new tasks will be refused.", "请释放空间，否则将无法创建任务。"),
             FindingKinds.BackupFailing => Say($"The backups of node {name} fail", $"节点 {name} 的备份失败", detail)
                 .Advise(NextActions.Configure, "Check the location in [backup] to.", "请检查 [backup] to 指定的位置。"),
+            FindingKinds.HistoryFailing =>
+                Say($"The history of node {name} is in trouble", $"节点 {name} 的历史记录异常", detail).Advise(
+                    NextActions.FixNode, "Runs are not affected. Check the folder history in its raft_dir.",
+                    "任务执行不受影响。请检查它的 raft_dir 中的 history 目录。"),
+            FindingKinds.HistoryCopying =>
+                Say($"Node {name} is copying the history", $"节点 {name} 正在复制历史记录").Advise(
+                    NextActions.Wait, "Keep the other nodes running, and replace none until this is done.",
+                    "请保持其他节点运行，完成之前不要替换节点。"),
+            FindingKinds.HistoryGap when Phrase.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
+                $"The history of node {name} has a gap", $"节点 {name} 的历史记录有缺口",
+                new(
+                    $"It lacks rows from before {end.English}, and no other node has them.",
+                    $"缺少 {end.Chinese} 之前的部分记录，其他节点上也没有。")),
             FindingKinds.CertificateExpiring when Phrase.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
                     found.Expired
                         ? $"A certificate of node {name} has expired"

@@ -20,6 +20,7 @@ internal static class CommandTree
             ListCommand.Command,
             GetCommand.Command,
             RunsCommand.Command,
+            HistoryCommand.Command,
             ChangesCommand.Command,
             WatchCommand.Command,
             CreateTaskCommand.Command,

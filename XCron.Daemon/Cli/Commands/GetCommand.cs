@@ -20,11 +20,27 @@ internal static class GetCommand
     public static readonly CliCommand Command = new("get", "Show a task with its options and last runs", RunAsync)
     {
         Takes = [Task],
-        Remarks = "The values of headers are shown only with --json.",
+        Remarks = "The values of headers are shown only with --json. If the task is gone, its history is shown.",
         Examples = ["xcron get pay/settle", "xcron get pay/settle --json | jq .callback"],
     };
 
+    /// <summary>Scripts ask whether a task exists, so one that is only in the history is still an error.</summary>
     private static async Task<int> RunAsync(Invocation cli)
+    {
+        try
+        {
+            return await ShowAsync(cli);
+        }
+        catch (NotFoundException gone) when (gone.History.Length > 0 && !cli.IsJson)
+        {
+            HistoryCommand.Show(cli, gone.History);
+            if (gone.History[0].RunId == cli.Get(Task))
+                return ExitCode.Ok;
+            throw;
+        }
+    }
+
+    private static async Task<int> ShowAsync(Invocation cli)
     {
         var (task, run) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         if (cli.IsJson)

@@ -122,7 +122,11 @@ internal static class RunsCommand
         if (runs.HasMore && cli.Get(Limit) is null)
             cli.Terminal.Note(Styled.Dim($"These are the first {limit}. Use --limit for more."));
         if (!runs.HasMore && !runs.IsComplete)
-            cli.Terminal.Warn("xcron has forgotten older runs. A run that is not listed may have taken place.");
+        {
+            cli.Terminal.Warn(
+                "xcron has forgotten older runs. A run that is not listed may have taken place: see xcron history.");
+        }
+
         return ExitCode.Ok;
     }
 }

@@ -32,8 +32,11 @@ internal static partial class TaskLookup
     {
         if (await api.FindByIdAsync(RunId().Match(text).Groups[1].Value) is not { } task)
             return (await api.FindTaskAsync(text), null);
-        return (task, await api.FindRunAsync(task.Data.TaskId, text) ?? throw new CommandException(
-            ExitCode.Failed, $"{task.Data.Label} has no run {text}, or has forgotten it"));
+        return (task, await api.FindRunAsync(task.Data.TaskId, text)
+            ?? throw new NotFoundException($"{task.Data.Label} has no run {text}, or has forgotten it")
+            {
+                History = await api.ReadHistoryAsync("run_id", text),
+            });
     }
 
     public static async Task<ApiReply<TaskResponse>?> FindByIdAsync(this ApiClient api, string text) =>
@@ -86,6 +89,27 @@ internal static partial class TaskLookup
         return [.. reply.Data.Tasks.Select(task => task.Text("name")).OfType<string>()];
     }
 
+    /// <summary>The parameter of listHistory for the text. A name can look like an id.</summary>
+    public static async Task<string> FindHistoryKeyAsync(this ApiClient api, string text) =>
+        (RunId().IsMatch(text) ? "run_id" : text.All(char.IsAsciiDigit) ? "task_id" : null) is { } key
+        && (await api.ReadHistoryAsync(key, text)).Length > 0
+            ? key
+            : "name";
+
+    /// <summary>The latest rows. There are none if the history cannot answer.</summary>
+    private static async Task<PastRunResponse[]> ReadHistoryAsync(this ApiClient api, string key, string text)
+    {
+        try
+        {
+            var page = await api.TryReadAsync<HistoryResponse>("listHistory", (key, text), ("limit", "10"));
+            return [.. page?.Runs ?? []];
+        }
+        catch (ApiException error) when (error.IsTemporary)
+        {
+            return [];
+        }
+    }
+
     private static bool IsName(string text) => Names.IsName(Encoding.UTF8.GetBytes(text));
 
     private static async Task<ApiReply<TaskResponse>?> FindAsync(ApiClient api, string key, string value)
@@ -106,13 +130,18 @@ internal static partial class TaskLookup
         var message = $"there is no task \"{text}\"";
         var key = text.All(char.IsAsciiDigit) ? "task_id" : "name";
         var journal = IsName(text) ? await api.TryReadAsync<JournalResponse>("listChanges", (key, text)) : null;
+        var history = IsName(text) ? await api.ReadHistoryAsync(await api.FindHistoryKeyAsync(text), text) : [];
         if (journal?.Changes.FirstOrDefault(static one => one.Kind == "task") is { Action: "delete" } deletion)
         {
-            return new CommandException(
-                ExitCode.Failed,
-                $"{message}; {Words.Who(deletion.By, deletion.User)} deleted it. See xcron changes {text}");
+            var who = Words.Who(deletion.By, deletion.User);
+            return new NotFoundException($"{message}; {who} deleted it. See xcron changes {text}")
+            {
+                History = history,
+            };
         }
 
+        if (history.Length > 0)
+            return new NotFoundException($"{message} any more. See xcron history {text}") { History = history };
         if (text.Length is > 0 and <= MaxSearchChars && await api.NamesAsync("q", text) is [var only])
             return new CommandException(ExitCode.Failed, $"{message}; did you mean \"{only}\"?");
         var names = IsName(text) ? await api.NamesAsync("name_prefix", text[..1]) : [];
@@ -121,4 +150,11 @@ internal static partial class TaskLookup
 
     [GeneratedRegex("^([0-9]+)-[0-9]+$")]
     private static partial Regex RunId();
+}
+
+/// <summary>A task or a run is not there, but may have been.</summary>
+internal sealed class NotFoundException(string message) : CommandException(ExitCode.Failed, message)
+{
+    /// <summary>Its latest rows.</summary>
+    public required PastRunResponse[] History { get; init; }
 }

@@ -7,6 +7,9 @@ internal sealed class Table(params Column[] columns)
 
     private readonly List<Styled[]> _rows = [];
 
+    /// <summary>False if it continues another table.</summary>
+    public bool HasHeadings { get; set; } = true;
+
     public bool IsEmpty => _rows.Count == 0;
 
     public void Add(params Styled[] cells) => _rows.Add(cells);
@@ -18,7 +21,8 @@ internal sealed class Table(params Column[] columns)
             return;
 
         var widths = Widths(terminal.Width ?? int.MaxValue);
-        foreach (var row in _rows.Prepend([.. columns.Select(column => Styled.Dim(column.Heading))]))
+        Styled[] headings = [.. columns.Select(column => Styled.Dim(column.Heading))];
+        foreach (var row in HasHeadings ? _rows.Prepend(headings) : _rows)
         {
             var pieces = new List<Styled>();
             var padding = 0;

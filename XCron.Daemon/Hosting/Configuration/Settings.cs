@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Stores;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.History;
 
 namespace XCron.Daemon.Hosting.Configuration;
 
@@ -242,6 +243,15 @@ internal static class Settings
         "alerts.language", Alerts.Language, ValueKinds.LanguageCode(),
         "The language of messages: \"en\" for English or \"zh\" for Chinese.",
         isReloadable: true);
+
+    public static readonly TypedKey<TimeSpan> HistoryKeep = Add(
+        "history.keep", new HistoryOptions().Keep, ValueKinds.SecondsOrZero(1, 3660 * 86_400),
+        "For how many seconds this node keeps the history of runs, deletes and dismissals. 0: it has no history.");
+
+    public static readonly TypedKey<long> HistoryMaxBytes = Add(
+        "history.max_bytes", new HistoryOptions().MaxBytes, ValueKinds.WholeNumber(64 * 1024, 1024 * 1024 * MiB),
+        "How much of the disk the history may take. Beyond this, the oldest rows are deleted. A row takes up to about "
+        + "200 bytes.");
 
     public static readonly TypedKey<string> BackupTo = Add("backup.to", Backup.To, ValueKinds.BackupStore(),
         "Where this node writes backups by itself. They contain the secrets in the headers of callbacks. A bucket "

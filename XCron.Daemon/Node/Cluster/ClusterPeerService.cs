@@ -1,5 +1,6 @@
 using Grpc.Core;
 using XCron.Proto.Cluster;
+using XCron.Proto.History;
 
 namespace XCron.Daemon.Node.Cluster;
 
@@ -10,6 +11,9 @@ internal sealed class ClusterPeerService(PeerOptions options, Func<StatusRequest
     public required Func<ProbeRequest, CancellationToken, Task<ProbeReply>> Probe { get; init; }
 
     public required Func<TestRequest, CancellationToken, Task<TestReply>> Test { get; init; }
+
+    /// <summary>Null if this node has no history.</summary>
+    public Func<CopyRequest, CancellationToken, Task<CopyReply>>? Copy { get; init; }
 
     public override Task<StatusReply> Status(StatusRequest request, ServerCallContext context)
     {
@@ -27,6 +31,12 @@ internal sealed class ClusterPeerService(PeerOptions options, Func<StatusRequest
     {
         RequireSecret(request.SharedSecret);
         return Test(request, context.CancellationToken);
+    }
+
+    public override Task<CopyReply> CopyHistory(CopyRequest request, ServerCallContext context)
+    {
+        RequireSecret(request.SharedSecret);
+        return Copy?.Invoke(request, context.CancellationToken) ?? Task.FromResult(new CopyReply());
     }
 
     private void RequireSecret(string said)

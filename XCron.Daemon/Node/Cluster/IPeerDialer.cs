@@ -1,4 +1,5 @@
 using XCron.Proto.Cluster;
+using XCron.Proto.History;
 using XCron.Raft;
 
 namespace XCron.Daemon.Node.Cluster;
@@ -14,6 +15,8 @@ internal interface IPeerDialer
     Task<ProbeReply> ProbeServiceAsync(string address, ProbeRequest request, CancellationToken cancellationToken);
 
     Task<TestReply> TestCallbackAsync(string address, TestRequest request, CancellationToken cancellationToken);
+
+    Task<CopyReply> CopyHistoryAsync(string address, CopyRequest request, CancellationToken cancellationToken);
 
     /// <summary>Returns null unless this very member answers at its address.</summary>
     sealed async Task<NodeDescription?> FindAsync(Member member, CancellationToken cancellationToken)

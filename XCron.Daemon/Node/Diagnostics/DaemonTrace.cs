@@ -203,6 +203,12 @@ internal static partial class DaemonTrace
     [LoggerMessage(170, LogLevel.Information, "The file of the time zone {Zone} has changed; its new rules apply")]
     public static partial void ZoneChanged(this ILogger logger, string zone);
 
+    [LoggerMessage(520, LogLevel.Warning, "The history cannot be written: {Reason}. Runs are not affected")]
+    public static partial void HistoryFailing(this ILogger logger, string reason);
+
+    [LoggerMessage(521, LogLevel.Warning, "The file {Name} of the history is set aside: {Reason}")]
+    public static partial void HistoryFileSetAside(this ILogger logger, string name, string reason);
+
     [LoggerMessage(505, LogLevel.Warning, "The journal may lack the recovery that {Path} describes: {Reason}")]
     public static partial void RecoveryNotRecorded(this ILogger logger, string path, string reason);
 

@@ -93,6 +93,9 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public TargetWaits TargetWaits => _tables.TargetWaits;
 
+    /// <inheritdoc cref="SnapshotView.BeforeEnd"/>
+    public Func<CancellationToken, Task>? BeforeSnapshotEnds { get; set; }
+
     /// <summary>
     /// Adds an observer for all following changes. It is called on the applier's thread. First add the observer, and
     /// then read the state: every change is then either in the state or reported, so none is missed. A reported change
@@ -109,7 +112,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
         {
             try
             {
-                results[i] = Apply(tables, batch[i].Payload.Span, batch[i].Index);
+                results[i] = Apply(tables, batch[i]);
                 tables.Backfills.MoveOn();
                 tables.Changes.End();
                 _invariants?.Check(tables);
@@ -125,7 +128,9 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
         Volatile.Write(ref _taskBytes, tables.TaskBytes);
     }
 
-    public ISnapshotView Capture() => new SnapshotView(_tables);
+    public ISnapshotView Capture() => new SnapshotView(_tables) { BeforeEnd = BeforeSnapshotEnds };
+
+    public void SnapshotRestored(LogIndex index, Term term) => _observers.SnapshotRestored(index, term);
 
     public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
     {
@@ -164,17 +169,19 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             return StateView.Of(_tables);
     }
 
-    private static ApplyResult Apply(StateTables tables, ReadOnlySpan<byte> payload, LogIndex index)
+    private static ApplyResult Apply(StateTables tables, LogEntry entry)
     {
+        var payload = entry.Payload.Span;
+        var index = entry.Index;
         if (CreateCommand.Is(payload))
         {
             var create = new CreateCommand(payload);
-            tables.Changes.Begin(create.Author);
+            tables.Changes.Begin(entry, create.Author);
             return CreateTasksHandler.Apply(tables, create);
         }
 
         var command = CommandParser.Parse(payload);
-        tables.Changes.Begin(command.Author);
+        tables.Changes.Begin(entry, command.Author);
         return command.KindCase switch
         {
             TaskCommand.KindOneofCase.Delete => DeleteTaskHandler.Apply(tables, command.Delete, index),

@@ -11,10 +11,16 @@ internal sealed class SnapshotView(StateTables tables) : ISnapshotView
 
     private readonly StateView _state = StateView.Of(tables);
 
+    /// <summary>
+    /// Awaited before the snapshot is complete. Afterwards, a start no longer applies the commands that it covers.
+    /// </summary>
+    public Func<CancellationToken, Task>? BeforeEnd { get; init; }
+
     public async ValueTask WriteAsync(Stream destination, CancellationToken cancellationToken)
     {
         foreach (var chunk in Chunks())
             await destination.WriteAsync(chunk, cancellationToken);
+        await (BeforeEnd?.Invoke(cancellationToken) ?? Task.CompletedTask);
     }
 
     /// <summary>

@@ -4,6 +4,7 @@ using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.State.Tables;
 
@@ -15,7 +16,7 @@ namespace XCron.Daemon.State.Tables;
 /// A call can have many commands. What its earlier ones have done is read from the journal, so nothing is kept here
 /// between two commands, and a node that starts from a snapshot writes the same entries.
 /// </remarks>
-internal sealed class ChangeRecorder(Journal journal)
+internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
 {
     /// <summary>A call that changes more tasks, or that would have more entries for them, gets one summary.</summary>
     private const int MaxTasks = 20;
@@ -43,7 +44,11 @@ internal sealed class ChangeRecorder(Journal journal)
     /// <summary>When the call began; 0 without an author.</summary>
     public long TimeMs => _author?.TimeMs ?? 0;
 
-    public void Begin(Author? author) => (_author, _endedDebts, _taskChanges) = (author, 0, 0);
+    public void Begin(LogEntry entry, Author? author)
+    {
+        (_author, _endedDebts, _taskChanges) = (author, 0, 0);
+        observers.CommandBegins(entry, author);
+    }
 
     /// <summary>These are counted for the next change of a task that is noted.</summary>
     public void NoteEndedDebts(long count) => _endedDebts += count;
@@ -106,6 +111,7 @@ internal sealed class ChangeRecorder(Journal journal)
             Write(_author!);
         _changes.Clear();
         _author = null;
+        observers.CommandEnded();
     }
 
     private static bool IsCounted(ChangeEntry entry) =>
@@ -113,6 +119,7 @@ internal sealed class ChangeRecorder(Journal journal)
 
     private void Note(ChangeAction action, TaskRecord task, ChangeEntry? details, byte[]? formerDefinition)
     {
+        observers.Acted(action, task, details);
         if (_author is null)
             return;
         var isOneTime = task.Definition.Type == TaskType.OneShot;

@@ -20,6 +20,10 @@ internal sealed class StartTable
     /// <summary>Before 0.7, any restore settled all losses.</summary>
     public bool IsRestored => _start is { IsRestored: true };
 
+    /// <summary>Whether a backup was restored here, or the loss of a cluster was accepted.</summary>
+    public bool FollowsAnother =>
+        _start is { IsRestored: true } or { Restored.Count: > 0 } or { AcceptedLosses.Count: > 0 };
+
     public bool HasAccepted(string cluster) => _start?.AcceptedLosses.Contains(cluster) == true;
 
     /// <summary>Whether the tasks of a cluster were restored, or their loss was accepted.</summary>

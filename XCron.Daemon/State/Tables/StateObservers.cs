@@ -1,5 +1,7 @@
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.State.Tables;
 
@@ -112,6 +114,28 @@ internal interface IStateObserver
 
     /// <summary>The whole state was replaced by a snapshot.</summary>
     void StateReplaced()
+    {
+    }
+
+    /// <inheritdoc cref="IStateMachine.SnapshotRestored"/>
+    void SnapshotRestored(LogIndex index, Term term)
+    {
+    }
+
+    /// <summary>All calls until <see cref="CommandEnded"/> are due to this command.</summary>
+    void CommandBegins(LogEntry entry, Author? author)
+    {
+    }
+
+    void CommandEnded()
+    {
+    }
+
+    /// <summary>A client has done something to a task. Unlike the journal, this includes one-time tasks.</summary>
+    /// <param name="action">What was done.</param>
+    /// <param name="task">Before or after the change.</param>
+    /// <param name="details">The fields that only this action has.</param>
+    void Acted(ChangeAction action, TaskRecord task, ChangeEntry? details)
     {
     }
 }
@@ -238,5 +262,29 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.StateReplaced();
+    }
+
+    public void SnapshotRestored(LogIndex index, Term term)
+    {
+        foreach (var observer in _observers)
+            observer.SnapshotRestored(index, term);
+    }
+
+    public void CommandBegins(LogEntry entry, Author? author)
+    {
+        foreach (var observer in _observers)
+            observer.CommandBegins(entry, author);
+    }
+
+    public void CommandEnded()
+    {
+        foreach (var observer in _observers)
+            observer.CommandEnded();
+    }
+
+    public void Acted(ChangeAction action, TaskRecord task, ChangeEntry? details)
+    {
+        foreach (var observer in _observers)
+            observer.Acted(action, task, details);
     }
 }

@@ -46,7 +46,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public TargetWaits TargetWaits { get; } = new();
 
-    public ChangeRecorder Changes => field ??= new ChangeRecorder(Journal);
+    public ChangeRecorder Changes => field ??= new ChangeRecorder(Journal, observers);
 
     public Chains Chains => field ??= new Chains(this);
 

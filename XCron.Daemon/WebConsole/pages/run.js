@@ -5,6 +5,7 @@ import { h } from '../core/elements.js';
 import { dateAndClock, exact, text, textOf, time } from '../core/language.js';
 import { cancel } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
+import { PastRuns } from '../parts/history.js';
 import { retry, runAgain } from '../parts/on-demand.js';
 import { drawOwnBody, drawWorker } from '../parts/run-list.js';
 import {
@@ -17,7 +18,11 @@ export function open(id) {
   const runs = new Question('listRuns');
   const task = new Question('queryTask');
   const task_id = id.split('-')[0];
-  const refresh = () => Promise.all([runs.refresh({ run_id: id }), task.refresh({ task_id })]);
+  const past = new PastRuns();
+  const refresh = async () => {
+    await Promise.all([runs.refresh({ run_id: id }), task.refresh({ task_id })]);
+    if (runs.data?.runs.length === 0) await past.refresh({ run_id: id });
+  };
 
   /** @param {Task} known @param {Run} run */
   const drawButton = (known, run) => {
@@ -43,6 +48,8 @@ export function open(id) {
       if (!runs.isAnswered || !task.isAnswered) return [];
       const changes = h('a', { class: 'link', href: `/changes?task_id=${task_id}` }, text.changes.ofIt);
       if (!run) {
+        const found = past.drawFound();
+        if (found) return [h('header', { class: 'title' }, h('h1', {}, id)), found];
         return h('div', { class: 'nothing' },
           h('h1', {}, id), h('p', {}, runs.error || words.unknown), known ? linkTo(known) : !runs.error && changes);
       }

@@ -6,7 +6,7 @@ import { ahead, dateAndClock, duration, now, number, text, time, zone } from '..
 import { sayFailure } from '../core/notices.js';
 import { navigate, redraw, release } from '../core/router.js';
 import { cancel, isPausedByRestore, pause, remove, resume, zoneOf } from '../parts/actions.js';
-import { pauseWithNote, repair, retry, runAgain, runNow } from '../parts/on-demand.js';
+import { openHistory, pauseWithNote, repair, retry, runAgain, runNow } from '../parts/on-demand.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
 import {
@@ -63,6 +63,8 @@ export function open(id) {
   let grid;
   /** @type {import('../parts/holdups.js').Holdups | undefined} */
   let holdups;
+  /** @type {import('../parts/on-demand.js').PastRuns} Once the task is gone, or the reader asks for older runs. */
+  let past;
   const hasGrid = () => isInChain() || Boolean(question.data?.in_order);
   const isInChain = () => Boolean(question.data?.predecessor || question.data?.followers);
 
@@ -86,6 +88,8 @@ export function open(id) {
     if (isRepeating) await (changes ??= changesPart?.openChanges(id))?.load(how);
   };
 
+  const loadPast = async () => (past ??= await openHistory())?.refresh({ task_id: id, known: runs.data?.runs.length });
+
   /** @param {'ask' | 'refresh'} [usually] How to ask if the task is as it was. */
   const refresh = async (usually = 'refresh') => {
     const before = JSON.stringify(question.data);
@@ -94,6 +98,7 @@ export function open(id) {
     await Promise.all([
       loadParts(usually),
       loadChanges(how),
+      (past || question.error) && loadPast(),
       runs[how]({ task_id: id, limit }),
       times[how]({ task_id: id, status: 'due', since: Math.floor(now()), limit: TimesShown }),
     ]);
@@ -153,8 +158,8 @@ export function open(id) {
     draw() {
       const task = question.data && { ...question.data, chainZone: chain?.timeZone() };
       if (question.error) {
-        return h('div', { class: 'nothing' }, h('p', {}, question.error),
-          h('a', { class: 'link', href: `/changes?task_id=${id}` }, text.changes.ofIt));
+        return [h('div', { class: 'nothing' }, h('p', {}, question.error),
+          h('a', { class: 'link', href: `/changes?task_id=${id}` }, text.changes.ofIt)), past?.drawFound()];
       }
       if (!task || !runs.isAnswered || !times.isAnswered) return [];
       const known = runs.data?.runs ?? [];
@@ -190,8 +195,12 @@ export function open(id) {
               known.length === 0 && h('p', { class: 'quiet' }, text.task.noRuns),
               drawRuns(known, actions, view.chosen, format, changes?.rows(format)),
               runs.data?.next_cursor ? h('button', { class: 'more', onclick: showMore }, text.more)
-                : runs.data?.complete === false && h('p', { class: 'quiet forgotten' }, text.task.forgotten),
-              changes?.drawEnd())),
+                : runs.data?.complete === false && !past && [
+                  h('p', { class: 'quiet forgotten' }, text.task.forgotten),
+                  h('button', { key: 'past', class: 'more', onclick: loadPast }, text.task.history),
+                ],
+              changes?.drawEnd()),
+            past?.drawOlder(known, format)),
           h('aside', {},
             task.type === Repeating && task.next_run_time && task.timezone && drawTimes(times, task.timezone),
             task.type === Repeating && !isManual(task) && may.operate && drawMakeUp(task),

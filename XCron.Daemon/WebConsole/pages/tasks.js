@@ -6,7 +6,7 @@ import { ahead, duration, number, text, time } from '../core/language.js';
 import { say, sayFailure } from '../core/notices.js';
 import { holdStill, navigate, redraw, release } from '../core/router.js';
 import { pause, remove, resume } from '../parts/actions.js';
-import { pauseWithNote, runNow } from '../parts/on-demand.js';
+import { openHistory, pauseWithNote, runNow } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { areMany, drawFamilies } from '../parts/families.js';
 import { drawHistory, drawProgress, drawSchedule, drawState, linkTo, nameOf } from '../parts/runs.js';
@@ -20,6 +20,11 @@ const Repeating = 1;
 
 /** The id of a task, or of one of its runs. */
 const Id = /^\s*(\d{15,19})(-\d+)?\s*$/;
+
+const Name = /^[\w.:/-]{1,128}$/;
+
+/** Milliseconds without a key, after which the history is searched. */
+const TypingPause = 250;
 
 /** A choice among the states that is none of the task itself. */
 const LastRunFailed = 'last_run_failed';
@@ -113,14 +118,33 @@ export function open() {
     else if (found) await navigate(`/tasks/${found.task_id}`);
   };
 
-  const search = () => list.ask(filter(), () => {
-    release('tasks');
+  /** @type {import('../parts/on-demand.js').PastRuns} What became of a task that the search names. */
+  let past;
+  let pastTimer = 0;
+
+  const searchPast = async () => {
+    const [typed, tasks] = [wanted.q?.trim() ?? '', list.data?.tasks ?? []];
+    const id = typed.match(Id)?.[1];
+    if (!Name.test(typed) || tasks.some(task => task.name === typed || task.task_id === id)) return;
+    const found = await openHistory();
+    await found?.ask(id ? { task_id: id } : { name: typed, orPrefix: tasks.length === 0 });
+    if (typed === wanted.q?.trim()) past = found;
     redraw();
-  });
+  };
+
+  const search = async () => {
+    await list.ask(filter(), () => {
+      release('tasks');
+      redraw();
+    });
+    clearTimeout(pastTimer);
+    pastTimer = window.setTimeout(searchPast, TypingPause);
+  };
 
   /** @param {string} name @param {string} value */
   const want = (name, value) => {
     wanted[name] = value;
+    past = undefined;
     size = PageSize;
     release('tasks');
     const given = Object.entries(wanted).filter(([, value]) => value);
@@ -239,6 +263,7 @@ export function open() {
             h('th', { class: 'next' }, words.nextRun))),
           h('tbody', {}, tasks.map(drawRow))),
         list.data?.next_cursor && h('button', { class: 'more', onclick: showMore }, text.more),
+        past?.drawFound(),
         isFolded() && h('section', { key: 'families', id: 'families', class: 'chosen-runs' },
           h('h2', {}, text.families.title),
           h('ul', { class: 'lines' }, drawFamilies(families.data, FamiliesShown, location.search.replace('?', '&')))),

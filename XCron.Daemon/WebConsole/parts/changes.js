@@ -10,10 +10,10 @@ const PageSize = 20;
 const MaxInOneCall = 1000;
 
 /** The user is only what the client claims, so the key or the address is always named. */
-const whoOf = (by = '', user = '') => user ? words.claims(by, user).trim() : by;
+export const whoOf = (by = '', user = '') => user ? words.claims(by, user).trim() : by;
 
 /** A note in a script that runs from right to left must not reorder its line. @param {string | undefined} note */
-const drawNote = note => note && [' · ', h('bdi', {}, words.note(note))];
+export const drawNote = note => note && [' · ', h('bdi', {}, words.note(note))];
 
 /** Who has paused a task, when and why. A pause from before 0.4 has none of these. @param {Task} task */
 export const drawPause = ({ paused_by: by, pause_user: user, pause_time, paused_until, pause_note }) => [

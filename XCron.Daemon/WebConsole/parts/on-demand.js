@@ -22,3 +22,8 @@ export const retry = (task, run) => repair(part => part.retry(task, run));
 
 /** @param {Known} task @param {Wanted} run */
 export const runAgain = (task, run) => repair(part => part.runAgain(task, run));
+
+/** @typedef {import('./history.js').PastRuns | undefined} PastRuns */
+
+/** @returns {Promise<PastRuns>} */
+export const openHistory = () => import('./history.js').then(part => new part.PastRuns(), () => undefined);

@@ -54,7 +54,7 @@ export const drawProgress = run => run?.progress !== undefined && h('span', { cl
   h('progress', { value: run.progress, 'aria-label': text.job.progress }),
   `${Math.floor(run.progress * 100 + 1e-9)}%`);
 
-/** How long a run took. @param {OwnRun} run */
+/** How long a run took. @param {Pick<OwnRun, 'start_time' | 'end_time'>} run */
 export const drawLength = run =>
   run.start_time && run.end_time && duration(Number(run.end_time) - Number(run.start_time));
 
@@ -75,7 +75,10 @@ export const isBehind = task => Boolean(task.next_repair?.cause);
 export const holderOf = ({ state, waits_for, retry, queue }) =>
   text.cause[waits_for || state === 'running' ? 'earlier_run' : retry.for && !queue ? 'service' : 'queue'];
 
-/** The number and the span of a row of missed times. @param {Run} run @param {(unix: number) => string} [format] */
+/**
+ * The number and the span of a row of missed times.
+ * @param {Run | PastRun} run @param {(unix: number) => string} [format]
+ */
 export const drawMissed = ({ missed = 1, scheduled_time, missed_until }, format) => missed > 1 &&
   [text.runs.missed(number(missed)), time(scheduled_time, format), ' – ', time(missed_until, format)];
 

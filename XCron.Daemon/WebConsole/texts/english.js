@@ -242,8 +242,8 @@ export const english = {
     makeUp: 'Send a skipped run',
     durations: (longest = '') => `How long the runs took, at most ${longest}`,
     repetition: 'repeated ',
-    forgotten: 'Older runs are forgotten: a time that is missing here may have had a run. '
-      + 'To keep more, raise “Runs to keep”.',
+    forgotten: 'The task has forgotten older runs: a time that is missing here may have had a run.',
+    history: 'Show older runs',
     times: 'Next runs',
     request: 'Create it with the API',
     facts: 'Details',

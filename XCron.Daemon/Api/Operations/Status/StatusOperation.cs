@@ -134,6 +134,8 @@ internal sealed class StatusOperation(
         {
             if (string.Join(", ", member.OddSettings) is not "" and var names)
                 yield return new() { Kind = FindingKinds.SettingsDiffer, Name = member.Host, Detail = names };
+            if (member.HistoryTrouble is { } trouble)
+                yield return trouble;
             if (member.IsDrained)
                 yield return new() { Kind = FindingKinds.NodeDrained, Name = member.Host };
             if (member.NamesNoPeers && cluster.Members.Count > 1)

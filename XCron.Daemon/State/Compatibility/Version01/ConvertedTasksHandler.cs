@@ -36,7 +36,7 @@ internal static class ConvertedTasksHandler
     {
         var record = tables.Tasks.Find(new TaskId(id));
         if (record is not null)
-            tables.Delete(record);
+            tables.Sweep(record);
         return record;
     }
 

@@ -112,6 +112,12 @@ public final class FakeXCronClient implements XCronClient {
         return runs.stream().filter(run -> matches(run, filter.toJson()));
     }
 
+    /** Selects from the runs of {@link #setRuns} that are not open. */
+    @Override
+    public Stream<XCronStoredRun> listHistory(XCronRunFilter filter) {
+        return listRuns(filter).filter(run -> !run.json.path("status").asText().matches("due|waiting|running"));
+    }
+
     @Override
     public synchronized void delete(String name) {
         record("delete", name);

@@ -55,14 +55,23 @@ final class HttpXCronClient implements XCronClient {
 
     @Override
     public Stream<XCronStoredTask> list(XCronTaskFilter filter) {
-        return Pages.stream(servers, "listTasks", "tasks", filter.toJson(), false).map(XCronStoredTask::new);
+        return Pages.stream(servers, "listTasks", "tasks", filter.toJson(), null).map(XCronStoredTask::new);
     }
 
     @Override
     public Stream<XCronStoredRun> listRuns(XCronRunFilter filter) {
+        return runs("listRuns", filter, "Give a task and a later since, or raise its keepRuns.");
+    }
+
+    @Override
+    public Stream<XCronStoredRun> listHistory(XCronRunFilter filter) {
+        return runs("listHistory", filter, "Give a later since.");
+    }
+
+    private Stream<XCronStoredRun> runs(String call, XCronRunFilter filter, String advice) {
         ObjectNode parameters = filter.toJson();
         boolean complete = parameters.remove(XCronRunFilter.REQUIRE_COMPLETE) != null;
-        return Pages.stream(servers, "listRuns", "runs", parameters, complete).map(XCronStoredRun::new);
+        return Pages.stream(servers, call, "runs", parameters, complete ? advice : null).map(XCronStoredRun::new);
     }
 
     @Override

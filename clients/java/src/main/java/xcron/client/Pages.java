@@ -26,12 +26,13 @@ final class Pages extends Spliterators.AbstractSpliterator<JsonNode> {
         this.field = field;
     }
 
-    static Stream<JsonNode> stream(Servers servers, String call, String field, ObjectNode filter, boolean complete) {
+    /** With an advice, a page that is not complete is an error. */
+    static Stream<JsonNode> stream(Servers servers, String call, String field, ObjectNode filter, String advice) {
         Function<String, JsonNode> fetch = next -> {
             JsonNode page = servers.get(call, ApiValues.with(filter.put("limit", PAGE_SIZE), "cursor", next));
-            if (complete && !page.path("complete").asBoolean()) {
+            if (advice != null && !page.path("complete").asBoolean()) {
                 throw new XCronException(
-                    "xcron may have forgotten runs that match. Give a task and a later since, or raise its keepRuns.",
+                    "xcron may have forgotten runs that match. " + advice,
                     XCronException.NOT_FOUND,
                     "runs_forgotten");
             }

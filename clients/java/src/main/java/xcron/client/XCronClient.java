@@ -62,6 +62,14 @@ public interface XCronClient {
     Stream<XCronStoredRun> listRuns(XCronRunFilter filter);
 
     /**
+     * Returns what has become of runs and tasks, newest first, also of tasks that are gone: each run that has ended,
+     * each dismissal, and each delete before a run. The servers keep 30 days by default. Needs xcron 0.7.
+     */
+    default Stream<XCronStoredRun> listHistory(XCronRunFilter filter) {
+        throw new UnsupportedOperationException("listHistory");
+    }
+
+    /**
      * Deletes the task if it exists. No new attempt starts after that, but one that has started continues. Fails with
      * code 1040 if the task has followers, or if a worker has one of its runs as a long job.
      */

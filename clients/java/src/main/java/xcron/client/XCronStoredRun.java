@@ -27,7 +27,11 @@ public final class XCronStoredRun extends XCronData {
         /** Only for filters: the times that have missed their {@link XCronTask.Builder#doneWithin}. */
         OUTSTANDING,
         /** Only for filters: the runs that wait for another attempt. Needs xcron 0.7. */
-        RETRYING
+        RETRYING,
+        /** Only in the history: its task was deleted before the run had ended. */
+        DELETED,
+        /** Only in the history: somebody has said that its time needs no success. */
+        DISMISSED
     }
 
     /** What a service may have done in all attempts of a run. */
@@ -143,6 +147,16 @@ public final class XCronStoredRun extends XCronData {
     /** The last of the missed times. */
     public Optional<Instant> getMissedUntil() {
         return ApiValues.time(json, "missed_until");
+    }
+
+    /** In the history: the key or the address that has deleted, dismissed, cancelled or started it. */
+    public Optional<String> getBy() {
+        return ApiValues.text(json, "by");
+    }
+
+    /** In the history: the note of that call. */
+    public Optional<String> getNote() {
+        return ApiValues.text(json, "note");
     }
 
     /** In a list of outstanding times: the deadline that this one has missed. */

@@ -207,6 +207,18 @@ public class ManagementTest {
         assertTrue(client.query("runs").get().getOpenFailure().get().getError().isPresent());
         XCronRunFilter all = failed.requireComplete().build();
         assertEquals("runs_forgotten", assertThrows(XCronException.class, client.listRuns(all)::count).getReason());
+        assertEquals(3, client.listHistory(all).count());
+    }
+
+    @Test
+    void theHistoryHasATaskThatIsGone() {
+        client.schedule(XCronTask.after("paid", HOUR, "/a").build());
+        client.withNote("paid").delete("paid");
+
+        XCronStoredRun row = client.listHistory(XCronRunFilter.builder().taskName("paid").build()).findFirst().get();
+
+        assertEquals("DELETED paid", row.getStatus() + " " + row.getNote().get());
+        assertTrue(row.getBy().isPresent());
     }
 
     @Test

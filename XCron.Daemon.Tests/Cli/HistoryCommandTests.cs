@@ -1,0 +1,48 @@
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Tests.Cli;
+
+internal sealed class HistoryCommandTests : CommandFixture
+{
+    [Test]
+    public async Task History_and_get_say_what_became_of_an_order_that_was_deleted()
+    {
+        await Pipe.RunAsync("create", "1001", "+30m", $"{Receiver.Url}/cancel");
+        await Pipe.RunAsync("delete", "1001", "--note", "=paid(), \"today\"", "--yes");
+
+        var table = await Pipe.RunAsync("history", "1001");
+        var csv = await Pipe.RunAsync("history", "--status", "deleted", "--csv");
+        var shown = await Pipe.RunAsync("get", "1001");
+        var early = await Pipe.RunAsync("history", "--since", "3d", "--prefix", "none/");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(table.Lines[1], Does.Contain("deleted").And.Contain("=paid()"), table.Errors);
+        Assert.That(csv.Lines[1], Does.StartWith("1001,").And.EndWith(",\"'=paid(), \"\"today\"\"\"\r"));
+        Assert.That(csv.Lines[1].Split(',').Length - 1, Is.EqualTo(csv.Lines[0].Split(',').Length));
+        Assert.That(shown.Output, Does.Contain("deleted"));
+        Assert.That((shown.Exit, shown.Errors.Contains("any more", StringComparison.Ordinal)), Is.EqualTo((1, true)));
+        Assert.That(early.Errors, Does.Contain("nothing that matches").And.Contain("complete only from 20"));
+    }
+
+    [Test]
+    public async Task Get_finds_a_run_whose_task_is_gone()
+    {
+        await CreateAsync("past/job");
+        var run = (await Pipe.RunAsync("run", "past/job", "--wait", "--json")).Json.GetProperty("run_id").GetString()!;
+        await Pipe.RunAsync("delete", "past/job", "--yes");
+
+        var shown = await Pipe.RunAsync("get", run);
+
+        Assert.That((shown.Exit, shown.Lines.Length), Is.EqualTo((0, 2)), shown.Errors);
+        Assert.That(shown.Lines[1], Does.Contain("past/job").And.Contain("ok"));
+    }
+
+    [TestCase("+1", "'+1")]
+    [TestCase("  @SUM(A1)", "'  @SUM(A1)")]
+    [TestCase("＝1", "'＝1")]
+    [TestCase("a;=1", "\"a;'=1\"")]
+    [TestCase("a\r\n-1", "a -1")]
+    [TestCase("", "")]
+    public void No_cell_is_a_formula(string text, string cell) =>
+        Assert.That(Csv.LineOf([text]), Is.EqualTo($"{cell}\r\n"));
+}

@@ -1,0 +1,228 @@
+using System.Net;
+using System.Text.Json;
+using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Api.Http;
+using XCron.Daemon.Node.History;
+using XCron.Daemon.Tests.Api;
+using XCron.Daemon.Tests.Api.Operations.Teams;
+using XCron.Daemon.Tests.Node.History;
+using static XCron.Daemon.Tests.Jobs.DayWorld;
+
+namespace XCron.Daemon.Tests.Jobs;
+
+/// <summary>Which rows the history gets, and how listHistory selects them.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Parallelizable(ParallelScope.All)]
+internal sealed class ListHistoryTests : IDisposable
+{
+    private const string Once = """ "retry": {"max_attempts": 1} """;
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("xcron-history-");
+    private readonly SqliteStore _store;
+    private readonly JobWorld _world;
+
+    public ListHistoryTests()
+    {
+        _store = new SqliteStore(_folder.FullName);
+        var (time, second) = (new WorldTime(() => _world!.Clock), TimeSpan.FromSeconds(1));
+        var station = new HistoryStation(
+            _store, new(), default, static () => HistoryNode.Cluster, second, time, NullLogger.Instance);
+        _world = new JobWorld(adapt: parts => parts with { History = new(station, second, time) })
+        {
+            Respond = static call => Task.FromResult<HttpStatusCode?>(
+                call.Task.Contains("bad", StringComparison.Ordinal) ? HttpStatusCode.BadGateway : HttpStatusCode.OK),
+            User = "ann",
+        };
+        _world.Log.Observe(station.Recorder);
+    }
+
+    public void Dispose()
+    {
+        _world.Dispose();
+        _store.Dispose();
+        _folder.Delete(recursive: true);
+    }
+
+    [Test]
+    public async Task An_order_that_has_run_is_known_after_its_task_is_gone_but_not_its_secrets()
+    {
+        await _world.DoAsync(
+            "createTask",
+            """
+            {"type": 2, "name": "order/1001", "format": "+1s", "callback": {"url": "http://shop.test/c?key=secret",
+             "headers": {"Authorization": "secret"}, "body": {"card": "secret"}}}
+            """);
+        await _world.PassAsync(2);
+        await _world.DoAsync("deleteTask", """{"name": "order/1001"}""");
+
+        var page = await _world.GetAsync("listHistory?name=order/1001");
+
+        Assert.That(
+            await RowsAsync("", "status attempt http_status url work"),
+            Is.EqualTo(["ok 1 200 http://shop.test/c done"]));
+        Assert.That(page.GetProperty("runs")[0].GetProperty("run_id").GetString(), Is.EqualTo(_world.Calls[0].RunId));
+        Assert.That(page.GetProperty("complete").GetBoolean());
+        _store.Dispose();
+        Assert.That(_folder.GetFiles().Select(file => File.ReadAllText(file.FullName)), Has.None.Contain("secret"));
+    }
+
+    [Test]
+    public async Task A_delete_says_who_and_why_also_for_many_and_for_a_run_that_is_retrying()
+    {
+        await _world.CreateAsync("paid", "+1h");
+        await _world.CreateAsync("many/1", "+1h");
+        await _world.CreateAsync("bad", "+1s", """ "retry": {"min_backoff": 60, "max_backoff": 60} """);
+        await _world.PassAsync(2);
+
+        await _world.DoAsync("deleteTask", """{"name": "paid", "note": "已支付"}""");
+        await _world.DoAsync("changeTasks", """{"action": "delete", "name_prefix": "many/", "note": "all"}""");
+        await _world.DoAsync("deleteTask", """{"name": "bad"}""");
+
+        Assert.That(
+            await RowsAsync("status=deleted", "name user note attempt http_status work"),
+            Is.EqualTo(["bad ann  1 502 unknown", "many/1 ann all 0  not_started", "paid ann 已支付 0  not_started"]));
+    }
+
+    [Test]
+    public async Task A_retry_by_hand_and_a_dismissal_add_rows()
+    {
+        await _world.CreateAsync("bad", "+1s", Once);
+        await _world.PassAsync(2);
+        var (run, time) = (_world.Calls[0].RunId, _world.Calls[0].Time);
+
+        await _world.DoAsync("retryRun", $$"""{"run_id": "{{run}}", "note": "once more"}""");
+        await _world.PassAsync(1);
+        await _world.DoAsync("dismissRun", $$"""{"name": "bad", "scheduled_time": {{time}}, "note": "by phone"}""");
+
+        Assert.That(
+            await RowsAsync($"run_id={run}", "status attempt note"),
+            Is.EqualTo(["dismissed 0 by phone", "failed 2 once more", "failed 1 "]));
+    }
+
+    [Test]
+    public async Task A_chain_keeps_the_days_of_its_backfill_and_its_skips_across_a_rename()
+    {
+        var job = Declared("job", "job", "0 4 * * *", $"{Watched}, \"misfire\": \"skip\"");
+        await _world.DoAsync("apply", SetOf(job, Declared("next", "next", "@after job")));
+        await _world.BackfillAsync(-3, -1);
+        await _world.RestartAsync(downSeconds: 2 * 86_400);
+        await _world.PassAsync(2);
+        await _world.DoAsync(
+            "apply",
+            SetOf(
+                Declared("daily", "job", "0 4 * * *", $"{Watched}, \"renamed_from\": \"job\""),
+                Declared("next", "next", "@after daily")));
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(await RowsAsync("name=daily", "status missed"), Is.EqualTo(["skipped 2", "ok ", "ok ", "ok "]));
+        Assert.That(await RowsAsync("name=job", "name"), Has.Length.EqualTo(4));
+        Assert.That(await RowsAsync($"since={On(-2)}&until={On(-1)}", "name"), Is.EqualTo(["next", "job"]));
+        Assert.That(await RowsAsync($"since={On(2)}&name=job", "status"), Is.EqualTo(["skipped"]));
+    }
+
+    [TestCase("name_prefix=a_", "a_b/1")]
+    [TestCase("name_prefix=a%25", "")]
+    [TestCase("name_prefix=A", "Ab/2")]
+    [TestCase("name_prefix=%27%20OR%201=1--", "")]
+    [TestCase("family=a_b/*", "a_b/1")]
+    [TestCase("url_prefix=http://shop.test/ax", "axb/bad")]
+    [TestCase("queue=slow", "Ab/2")]
+    [TestCase("queue=default&status=ok", "a_b/1")]
+    [TestCase("status=failed", "axb/bad")]
+    [TestCase("type=1", "")]
+    [TestCase("ended_since=1800000003", "Ab/2")]
+    [TestCase("limit=1", "Ab/2")]
+    public async Task Filters_are_text_and_no_patterns(string filter, string names)
+    {
+        await CreateThreeAsync();
+
+        Assert.That(string.Join(' ', await RowsAsync(filter, "name")), Is.EqualTo(names));
+    }
+
+    [TestCase("", "a_b/1")]
+    [TestCase("name=axb/bad", "")]
+    [TestCase("name_prefix=a", "a_b/1")]
+    public async Task A_team_sees_only_its_own_rows(string filter, string names)
+    {
+        await CreateThreeAsync();
+        var request = ApiHost.Request("GET", $"/xcron/listHistory?{filter}");
+        request.Request.Headers["X-Api-Key"] = "read";
+        var team = new ApiEndpoints(_world.Parts with { Keys = new([TeamHost.Hash("read", "a_b/")]) });
+
+        await team.HandleAsync(request);
+
+        Assert.That(string.Join(' ', RowsOf((await ApiHost.ReadAsync(request)).Data, "name")), Is.EqualTo(names));
+    }
+
+    [Test]
+    public async Task A_span_is_complete_only_from_the_beginning_of_the_history_and_after_a_restore()
+    {
+        using var lost = new JobWorld { Respond = _world.Respond };
+        await lost.PassAsync(1);
+        await lost.CreateAsync("job", "* * * * * *");
+        await lost.PassAsync(3);
+        await _world.CreateAsync("order", "+1s");
+        await _world.PassAsync(10);
+        string[] spans = ["", "since=1799999999", "since=1800000005", "ended_since=1800000011"];
+        var before = await Task.WhenAll(spans.Select(IsCompleteAsync));
+
+        await _world.DoAsync("import?paused=true", await lost.BackupAsync());
+
+        Assert.That(before, Is.EqualTo([true, false, true, true]));
+        Assert.That(await Task.WhenAll(spans.Select(IsCompleteAsync)), Is.EqualTo([false, false, false, true]));
+
+        async Task<bool> IsCompleteAsync(string span) =>
+            (await _world.GetAsync($"listHistory?{span}")).GetProperty("complete").GetBoolean();
+    }
+
+    [TestCase("status=running", "must be one of ok, failed")]
+    [TestCase("cursor=1-2", "cursor")]
+    [TestCase("cursor=1-2-ffffffffffffffff", "cursor")]
+    [TestCase("run_id=1-1&name=a", "leave out")]
+    [TestCase("name=a&task_id=1", "only one")]
+    public async Task Bad_input_is_named(string query, string error)
+    {
+        var request = ApiHost.Request("GET", $"/xcron/listHistory?{query}");
+
+        await _world.HandleAsync(request);
+
+        Assert.That((await ApiHost.ReadAsync(request)).Message, Does.Contain(error));
+    }
+
+    [Test]
+    public async Task A_node_without_a_history_says_so()
+    {
+        using var world = new JobWorld();
+
+        var page = await world.GetAsync("listHistory");
+
+        Assert.That(page.GetProperty("complete").GetBoolean(), Is.False);
+        Assert.That($"{page.GetProperty("warnings")}", Does.Contain("keep = 0"));
+    }
+
+    private static string[] RowsOf(JsonElement page, string fields) =>
+    [
+        .. page.GetProperty("runs").EnumerateArray().Select(row => string.Join(
+            ' ', fields.Split(' ').Select(field => row.TryGetProperty(field, out var value) ? $"{value}" : ""))),
+    ];
+
+    private async Task<string[]> RowsAsync(string query, string fields) =>
+        RowsOf(await _world.GetAsync($"listHistory?{query}"), fields);
+
+    private async Task CreateThreeAsync()
+    {
+        await _world.DoAsync("setQueue", """{"name": "slow"}""");
+        await _world.CreateAsync("a_b/1", "+1s");
+        await _world.CreateAsync("axb/bad", "+2s", Once);
+        await _world.CreateAsync("Ab/2", "+3s", "\"queue\": \"slow\"");
+        await _world.PassAsync(5);
+    }
+
+    /// <summary>The clock of a world that does not exist yet.</summary>
+    private sealed class WorldTime(Func<TimeProvider> clock) : TimeProvider
+    {
+        public override DateTimeOffset GetUtcNow() => clock().GetUtcNow();
+
+        public override long GetTimestamp() => 0;
+    }
+}

@@ -1,0 +1,174 @@
+using System.Globalization;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.History;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+using XCron.Proto.History;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>GET /xcron/listHistory: what has become of runs and tasks, in the order of the log, newest first.</summary>
+/// <param name="state">Only a renamed task is looked up there.</param>
+/// <param name="history">Null if this node has none.</param>
+/// <param name="clusterView">Names the nodes.</param>
+internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? history, IClusterView clusterView)
+    : IQueryOperation<ListHistoryOperation.Request, HistoryResponse>
+{
+    private const string Status = "status";
+    private const string Cursor = "cursor";
+
+    /// <summary>In the order of <see cref="HistoryStatus"/>.</summary>
+    private static readonly string[] Statuses = ["ok", "failed", "skipped", "cancelled", "deleted", "dismissed"];
+
+    private static readonly ApiError Busy = new(
+        ApiCode.Overloaded,
+        $"the history is busy or slow: a node runs {HistoryReader.MaxSearches} searches at once; try again, or ask "
+        + "another node");
+
+    public static readonly FieldTable Parameters = new(
+        "",
+        [
+            TaskKey.IdField with { Doc = "Only rows of this task. Use either this or name." },
+            TaskKey.NameField with { Doc = "Only rows of the tasks that had this name, also if they are gone." },
+            new(Status, FieldType.Text, $"one of {string.Join(", ", Statuses)}"),
+            new("url_prefix", FieldType.Text, "the beginning of callback.url, without the query"),
+            Field.OfTime(
+                "since", "Only rows with this scheduled_time or a later one. If end_time is earlier, that counts."),
+            Field.OfTime("until", "Only rows from before this time, by the same rule."),
+            Field.OfTime("ended_since", "Only rows with this end_time or a later one."),
+            new("name_prefix", FieldType.Text, "the beginning of the task's name"),
+            new("queue", FieldType.Text, Names.Expected) { Doc = "Only rows of tasks in this queue." },
+            KindFilter.TypeField,
+            KindFilter.FamilyField,
+            new("run_id", FieldType.Text, "the id of a run, such as 289057701458138645-1")
+            {
+                Doc = "Only rows of this run, in place of task_id and name. Each retry by hand has its own.",
+            },
+            PageLimit.Field,
+            new(Cursor, FieldType.Text, "the data.next_cursor of the previous page"),
+            ReadConsistency.Parameter,
+        ]);
+
+    public ApiError? Read(QueryValues query, out Request? request)
+    {
+        request = null;
+        if (ReadTask(query, out var key, out var run) is { } badTask)
+            return badTask;
+        if (KindFilter.Read(query, out var type, out var family) is { } badKind)
+            return badKind;
+        if (query[Status] is { } status && !Statuses.Contains(status))
+            return query.Refuse(Status, status);
+        var (sinceMs, untilMs, endedSinceMs, nowMs) = (0L, long.MaxValue, 0L, state.NowMs);
+        if ((query.ReadTime("since", nowMs, ref sinceMs) ?? query.ReadTime("until", nowMs, ref untilMs)
+            ?? query.ReadTime("ended_since", nowMs, ref endedSinceMs)) is { } badTime)
+            return badTime;
+        if ((query[Cursor] is { } cursor ? ReadCursor(cursor) : Position.Last) is not { } from)
+            return query.Refuse(Cursor, query[Cursor]!);
+        if (PageLimit.Read(query, out var limit) is { } badLimit)
+            return badLimit;
+        if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
+            return badConsistency;
+        var rows = new HistoryQuery
+        {
+            Until = from,
+            TaskId = key.Id.Value,
+            Name = key.Name ?? "",
+            Run = run,
+            Status = (HistoryStatus)(Array.IndexOf(Statuses, query[Status]) + 1),
+            Type = type,
+            Family = family,
+            Queue = query["queue"],
+            NamePrefix = query["name_prefix"] ?? "",
+            Team = state.Guard?.Prefix.Text ?? "",
+            UrlPrefix = query["url_prefix"] ?? "",
+            SinceMs = sinceMs,
+            UntilMs = untilMs,
+            EndedSinceMs = endedSinceMs,
+        };
+        request = new Request(rows, limit, consistency);
+        return null;
+    }
+
+    public async ValueTask<ApiResult<HistoryResponse>> RunAsync(Request request, ICaller caller)
+    {
+        if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
+            return error;
+        var query = request.Query;
+        if (query.Name.Length > 0 && state.Tasks.FindByName(query.Name) is { RunCount: > 0 } task)
+            query = query with { TaskId = task.Id.Value };
+        var page = history is null
+            ? new HistoryPage { Error = "this node has [history] keep = 0" }
+            : await history.FindAsync(query, request.Limit, caller.Aborted);
+        return page is null ? Busy : new HistoryResponse
+        {
+            Runs = page.Rows.Select(ResponseOf),
+            Complete = page is { Error: null, Newest: { } newest } && IsComplete(query, newest),
+            CompleteSince = Moment.OrNull(page.Newest?.CompleteSinceMs ?? 0),
+            NextCursor = page.Next is var (term, entry, ordinal) ? $"{term:x}-{entry:x}-{ordinal:x}" : null,
+            Warnings = page.Error is null ? null : [$"Rows may be missing: {page.Error}."],
+        };
+    }
+
+    private static ApiError? ReadTask(QueryValues query, out TaskKey key, out long run)
+    {
+        (key, run) = (default, 0);
+        var (id, name) = (query[TaskKey.IdField.Name], query[TaskKey.NameField.Name]);
+        if (query["run_id"] is not { } runId)
+            return (id ?? name) is null ? null : TaskKey.Read(id, name, out key);
+        if (RunId.Parse(runId) is not var (task, sequence))
+            return query.Refuse("run_id", runId);
+        (key, run) = (new TaskKey(task, null), sequence);
+        return (id ?? name) is null ? null : ApiError.BadRequest("run_id is given, so leave out task_id and name");
+    }
+
+    private static Position? ReadCursor(string text) =>
+        Array.ConvertAll(text.Split('-'), NumberOf) is [>= 0 and var term, >= 0 and var entry, var ordinal]
+        && ordinal is >= 0 and <= int.MaxValue
+            ? new Position(term, entry, (int)ordinal)
+            : null;
+
+    private static long NumberOf(string digits) =>
+        long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) ? value : -1;
+
+    /// <summary>The tasks of a restored or lost cluster have lived before this log began.</summary>
+    private bool IsComplete(HistoryQuery query, HistorySpan newest) => query.BeginMs != 0
+        ? query.BeginMs > newest.CompleteSinceMs
+        : newest is { After.Term: 0, ImportedMs: 0 } && !state.Tasks.Start.FollowsAnother
+            && !clusterView.Read().Lost.Any();
+
+    private PastRunResponse ResponseOf(HistoryRow row) => new()
+    {
+        TaskId = new TaskId(row.TaskId).ToString(),
+        Name = ResponseValue.OrNull(row.Name),
+        Type = row.Type,
+        RunId = row.Run == 0 ? null : RunId.Format(new TaskId(row.TaskId), row.Run),
+        Status = Statuses[(int)row.Status - 1],
+        ScheduledTime = new Moment(row.ScheduledMs),
+        StartTime = Moment.OrNull(row.StartedMs),
+        EndTime = Moment.OrNull(row.EndedMs),
+        Attempt = row.Attempts,
+        HttpStatus = ResponseValue.OrNull(row.HttpStatus),
+        Error = ResponseValue.OrNull(row.Error),
+        Work = row switch
+        {
+            { Status: HistoryStatus.Ok } => "done",
+            { Status: not HistoryStatus.Dismissed, Attempts: 0, Work: (int)Work.None } => Work.NotStarted.Name(),
+            _ => Enum.IsDefined((Work)row.Work) ? ((Work)row.Work).Name() : null,
+        },
+        Message = ResponseValue.OrNull(row.Message),
+        Worker = ResponseValue.OrNull(row.Worker),
+        Url = row.Url,
+        Queue = ResponseValue.OrNull(row.Queue),
+        Node = row.Node == 0 ? null : clusterView.HostOf(new NodeId(row.Node)) ?? new NodeId(row.Node).ToString(),
+        Missed = row.Missed,
+        MissedUntil = row.Missed == 0 ? null : new Moment(Math.Max(row.ScheduledMs, row.UntilMs)),
+        DismissedUntil = row.Status == HistoryStatus.Dismissed ? Moment.OrNull(row.UntilMs) : null,
+        By = ResponseValue.OrNull(row.Actor),
+        User = ResponseValue.OrNull(row.ActorUser),
+        Note = ResponseValue.OrNull(row.Note),
+    };
+
+    internal sealed record Request(HistoryQuery Query, int Limit, ReadConsistency Consistency);
+}

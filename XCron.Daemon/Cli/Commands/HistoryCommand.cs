@@ -1,0 +1,178 @@
+using System.CommandLine;
+using System.Globalization;
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Cli.Commands;
+
+internal static class HistoryCommand
+{
+    private const int TerminalRows = 20;
+
+    private static readonly Argument<string> Task =
+        TaskLookup.Argument("A name or an id, also of a task that is gone, or the id of a run. Default: all", true);
+
+    private static readonly Option<string> Status = Options.OneOf(
+        "--status", "STATUS", "Only", "ok", "failed", "skipped", "cancelled", "deleted", "dismissed");
+
+    private static readonly Option<string> Since =
+        Options.Text("--since", "TIME", "Only runs scheduled, deleted or dismissed at this time or later");
+
+    private static readonly Option<string> Until =
+        Options.Text("--until", "TIME", "Only those before this time. A date includes its day");
+
+    private static readonly Option<string> EndedSince =
+        Options.Text("--ended-since", "TIME", "Only runs that ended at this time or later");
+
+    private static readonly Option<int?> Limit =
+        Options.Count("--limit", $"At most this many. Default: {TerminalRows} on a terminal, otherwise all");
+
+    private static readonly Option<bool> AsCsv = Options.Switch("--csv", "Write all rows as CSV, in UTF-8");
+
+    private static readonly string[] CsvHeadings =
+    [
+        "name", "task_id", "run_id", "status", "scheduled_time", "start_time", "end_time", "attempt", "http_status",
+        "work", "error", "message", "worker", "url", "queue", "node", "missed", "until", "by", "user", "note",
+    ];
+
+    public static readonly CliCommand Command = new("history", "List past runs, deletes and dismissals", RunAsync)
+    {
+        Takes =
+        [
+            Task, Status, Since, Until, EndedSince, TaskFilters.Prefix, TaskFilters.Type, TaskFilters.Family,
+            TaskFilters.Queue, TaskFilters.UrlPrefix, Limit, AsCsv,
+        ],
+        Remarks = "The nodes keep these rows for 30 days by default, also after their task is gone.",
+        Examples =
+        [
+            "xcron history order/1001/cancel",
+            "xcron history --status failed --since 7d",
+            "xcron history --prefix pay/ --since 2026-12-01 --csv > pay.csv",
+        ],
+    };
+
+    /// <summary>The latest rows, as xcron get shows them.</summary>
+    public static void Show(Invocation cli, IEnumerable<PastRunResponse> rows)
+    {
+        var table = NewTable();
+        foreach (var row in rows)
+            table.Add(CellsOf(cli, row, showsTask: true));
+        table.WriteTo(cli.Terminal);
+    }
+
+    private static Table NewTable() => new(
+        "ENDED", new("TASK", MinCells: Words.NameCells), "STATUS", new("SCHEDULED", IsOptional: true),
+        new("RUN ID", IsOptional: true), new("DETAIL", MinCells: 24));
+
+    private static Styled[] CellsOf(Invocation cli, PastRunResponse row, bool showsTask) =>
+    [
+        cli.Cell(row.EndTime),
+        showsTask ? row.Name ?? row.TaskId : null,
+        Words.Status(row.Status),
+        cli.Cell(row.ScheduledTime),
+        row.RunId is null ? Words.Nothing : Styled.Dim(row.RunId),
+        Words.Join(
+            "; ",
+            (row.By ?? row.User) is null ? null : $"by {Words.Who(row.By, row.User)}",
+            row.Note,
+            row.Missed > 1 ? $"{Words.Count(row.Missed, "run")} until {cli.Cell(row.MissedUntil).Text}" : null,
+            row.DismissedUntil is null ? null : "and all earlier times",
+            row.Error,
+            row.Message is { } said && row.Error?.Contains(said, StringComparison.Ordinal) != true ? said : null,
+            row.Attempt > 1 ? $"attempt {row.Attempt}" : null),
+    ];
+
+    private static async Task<int> RunAsync(Invocation cli)
+    {
+        var (since, until, endedSince) = (cli.GetTime(Since), cli.GetEnd(Until), cli.GetTime(EndedSince));
+        if (cli.Get(AsCsv) && cli.IsJson)
+            throw CommandException.Usage("--csv and --json are both given; use only one of them");
+        var text = cli.Get(Task);
+        var isForPeople = cli.Terminal.Width is not null && !cli.IsJson && !cli.Get(AsCsv);
+        var limit = cli.Get(Limit) ?? (isForPeople ? TerminalRows : int.MaxValue);
+        var rows = cli.Api.ListHistory(
+            [
+                (text is null ? "name" : await cli.Api.FindHistoryKeyAsync(text), text),
+                ("status", cli.Get(Status)),
+                ("since", since.ToApi()),
+                ("until", until.ToApi()),
+                ("ended_since", endedSince.ToApi()),
+                ("name_prefix", cli.Get(TaskFilters.Prefix)),
+                ("type", TaskFilters.TypeOf(cli)),
+                ("family", cli.Get(TaskFilters.Family)),
+                ("queue", cli.Get(TaskFilters.Queue)),
+                ("url_prefix", cli.Get(TaskFilters.UrlPrefix)),
+            ],
+            limit);
+        if (cli.IsJson)
+        {
+            await rows.WriteJsonAsync(cli.Terminal);
+            return ExitCode.Ok;
+        }
+
+        await (cli.Get(AsCsv) ? WriteCsvAsync(cli, rows) : WriteTableAsync(cli, rows, showsTask: text is null));
+        if (rows.HasMore && cli.Get(Limit) is null)
+            cli.Terminal.Note(Styled.Dim($"These are the latest {limit}. Use --limit for more."));
+        foreach (var warning in rows.Warnings)
+            cli.Terminal.Warn(warning);
+        if (!rows.IsComplete && rows.Warnings.Count == 0 && !(rows.HasMore && isForPeople))
+        {
+            cli.Terminal.Warn(rows.CompleteSince is { } from
+                ? $"The history is complete only from {cli.Times.WithOffset(from)} on."
+                : "The history lacks the newest rows. See xcron status.");
+        }
+
+        return ExitCode.Ok;
+    }
+
+    /// <summary>A history can have millions of rows, so a long table is written in parts.</summary>
+    private static async Task WriteTableAsync(Invocation cli, Listing<PastRunResponse> rows, bool showsTask)
+    {
+        const int MaxRows = 10_000;
+        var (table, count) = (NewTable(), 0L);
+        await foreach (var (row, _) in rows.ReadAsync())
+        {
+            table.Add(CellsOf(cli, row, showsTask));
+            if (++count % MaxRows != 0)
+                continue;
+            table.WriteTo(cli.Terminal);
+            (table = NewTable()).HasHeadings = false;
+        }
+
+        table.WriteTo(cli.Terminal);
+        if (count == 0)
+            cli.Terminal.Note("The history has nothing that matches.");
+    }
+
+    /// <summary>Nothing is written before the first page has come, so that an error leaves the output empty.</summary>
+    private static async Task WriteCsvAsync(Invocation cli, Listing<PastRunResponse> rows)
+    {
+        const int MaxCharacters = 32 * 1024;
+        var lines = new StringBuilder(Csv.LineOf(CsvHeadings));
+        await foreach (var (row, _) in rows.ReadAsync())
+        {
+            lines.Append(Csv.LineOf(
+            [
+                row.Name, row.TaskId, row.RunId, row.Status, Time(row.ScheduledTime), Time(row.StartTime),
+                Time(row.EndTime), Number(row.Attempt), Number(row.HttpStatus), row.Work, row.Error, row.Message,
+                row.Worker, row.Url, row.Queue, row.Node, Number(row.Missed == 0 ? null : row.Missed),
+                Time(row.MissedUntil ?? row.DismissedUntil), row.By, row.User, row.Note,
+            ]));
+            if (lines.Length >= MaxCharacters)
+                Flush();
+        }
+
+        Flush();
+
+        void Flush()
+        {
+            cli.Terminal.WriteRaw(Encoding.UTF8.GetBytes(lines.ToString()));
+            lines.Clear();
+        }
+
+        string? Time(Moment? moment) => moment is { } time ? cli.Times.WithOffset(time) : null;
+
+        static string? Number(long? number) => number?.ToString(CultureInfo.InvariantCulture);
+    }
+}

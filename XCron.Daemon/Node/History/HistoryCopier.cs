@@ -1,0 +1,141 @@
+using Google.Protobuf;
+using Grpc.Core;
+using XCron.Daemon.Node.Cluster;
+using XCron.Proto.History;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.History;
+
+/// <summary>
+/// Fills the gaps of this node from the others, newest rows first, and answers when they ask. All nodes make the same
+/// rows from the same log, so any node will do.
+/// </summary>
+internal sealed class HistoryCopier(
+    HistoryStation station, HistoryReader reader, Func<IEnumerable<Member>> others, IPeerDialer dialer,
+    PeerOptions peer, TimeProvider time)
+{
+    /// <summary>If no node has the rows of a gap, one may get them later. They are asked again after so many turns.
+    /// </summary>
+    private const int TurnsBetweenTries = 60;
+
+    // Volatile: replaced by each turn, read by status. The gaps of which every other node has said that it has nothing.
+    private volatile HashSet<Gap> _hopeless = [];
+    private int _turns;
+
+    /// <summary>Whether another node may have rows that this one lacks.</summary>
+    public bool IsCopying => station.Wanted.Any(gap => !_hopeless.Contains(gap)) && others().Any();
+
+    /// <summary>Copies until no node gives more. Call this from one thread at a time.</summary>
+    public async Task TurnAsync(CancellationToken stopping)
+    {
+        HashSet<Gap> tried = ++_turns % TurnsBetweenTries == 0 ? [] : [.. _hopeless];
+        HashSet<NodeId> silent = [];
+        while (station.Wanted.FirstOrDefault(gap => !tried.Contains(gap)) is var gap && gap != default)
+        {
+            if (await FindAsync(gap, silent, stopping) is { } piece)
+            {
+                if (!await station.FillAsync(piece, stopping))
+                    return;
+                continue;
+            }
+
+            tried.Add(gap);
+            if (silent.Count == 0 && others().Any())
+                _hopeless = [gap, .. _hopeless.Intersect(station.Wanted)];
+        }
+    }
+
+    /// <summary>Returns the newest part of the gap that this node has.</summary>
+    public async Task<CopyReply> AnswerAsync(CopyRequest request, CancellationToken cancellationToken)
+    {
+        var gap = new Gap(Position.Of(request.After), Position.Of(request.Until));
+        var reply = new CopyReply { AskAgain = true };
+        if (station.ClusterId?.ToString() != request.Cluster || station.Recorder.Applied.Until < gap.Until)
+            return reply;
+        if (station.Coverage.Until < gap.Until && !await station.CatchUpAsync(cancellationToken))
+            return reply;
+        if (station.Coverage.Files.FirstOrDefault(file => file.Span.Within(gap) is not null) is not { } newest)
+            return new CopyReply();
+        await reader.SearchAsync(() => reply = ReadPiece(newest, gap) ?? reply, cancellationToken);
+        return reply;
+    }
+
+    private CopyReply? ReadPiece(HistoryFile file, Gap gap)
+    {
+        var (span, bytes, newestFirst) = (file.Span.Within(gap)!.Value, 0, new List<HistoryRow>());
+        var query = new HistoryQuery { After = span.After, Until = span.Until };
+        if (reader.Read(file, query, Take) is not null)
+            return null;
+
+        newestFirst.Reverse();
+        return new CopyReply
+        {
+            After = span.After.ToMessage(),
+            Until = span.Until.ToMessage(),
+            SinceMs = span.SinceMs,
+            UntilMs = span.UntilMs,
+            OldestMs = span.OldestMs,
+            ImportedMs = span.ImportedMs,
+            Rows = new HistoryRows { Rows = { newestFirst } }.ToByteString(),
+        };
+
+        bool Take(HistoryRow row)
+        {
+            if (!query.Matches(row))
+                return true;
+            if (bytes >= HistoryRecorder.PieceBytes)
+            {
+                span = span.Within(gap with { After = Position.Of(row) })!.Value;
+                return false;
+            }
+
+            newestFirst.Add(row);
+            bytes += row.CalculateSize();
+            return true;
+        }
+    }
+
+    /// <param name="gap">The gap.</param>
+    /// <param name="silent">Gets the nodes that cannot answer now. They are not asked again in this turn.</param>
+    /// <param name="stopping">Ends the call.</param>
+    private async Task<HistoryPiece?> FindAsync(Gap gap, HashSet<NodeId> silent, CancellationToken stopping)
+    {
+        var request = new CopyRequest
+        {
+            SharedSecret = peer.Secrets.Presented,
+            Cluster = station.ClusterId.ToString(),
+            After = gap.After.ToMessage(),
+            Until = gap.Until.ToMessage(),
+        };
+        foreach (var member in others().Where(member => !silent.Contains(member.Id)))
+        {
+            var reply = await AskAsync(member, request, stopping);
+            var span = new HistorySpan(
+                Position.Of(reply.After), Position.Of(reply.Until), reply.SinceMs, reply.UntilMs, reply.OldestMs);
+            if (reply.AskAgain)
+                silent.Add(member.Id);
+            else if (span.After < span.Until && span.Within(gap) is not null)
+                return new HistoryPiece(span with { ImportedMs = reply.ImportedMs }, reply.Rows.Memory);
+        }
+
+        return null;
+    }
+
+    private async Task<CopyReply> AskAsync(Member member, CopyRequest request, CancellationToken stopping)
+    {
+        using var late = new CancellationTokenSource(peer.RequestTimeout, time);
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
+        try
+        {
+            return await dialer.CopyHistoryAsync(member.Address, request, either.Token);
+        }
+        catch (Exception failure) when (failure is PeerCallException or OperationCanceledException)
+        {
+            stopping.ThrowIfCancellationRequested();
+
+            // A node before 0.7 has no history.
+            var isOld = failure.InnerException is RpcException { StatusCode: StatusCode.Unimplemented };
+            return new CopyReply { AskAgain = !isOld };
+        }
+    }
+}

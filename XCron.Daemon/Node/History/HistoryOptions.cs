@@ -1,0 +1,13 @@
+namespace XCron.Daemon.Node.History;
+
+/// <summary>The section [history].</summary>
+internal sealed record HistoryOptions
+{
+    /// <summary>For how long rows are kept. Zero: the node has no history.</summary>
+    public TimeSpan Keep { get; init; } = TimeSpan.FromDays(30);
+
+    public long MaxBytes { get; init; } = 1024 * 1024 * 1024;
+
+    /// <summary>The newest file has no index, so a search reads all its rows.</summary>
+    public int MaxFileRows { get; init; } = 200_000;
+}

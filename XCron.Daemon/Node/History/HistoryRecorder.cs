@@ -1,0 +1,221 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.History;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.History;
+
+/// <summary>
+/// Makes the rows while the log is applied, and keeps them until they are written. The applier never waits for that:
+/// if too many wait, the oldest are dropped, which leaves a gap. Thread-safe.
+/// </summary>
+internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IStateObserver
+{
+    /// <summary>Small enough that the garbage collector does not treat a piece as a large object.</summary>
+    public const int PieceBytes = 56 * 1024;
+
+    public const int MaxWaitingBytes = 12 * 1024 * 1024;
+
+    private const int MaxWaitingPieces = 1024;
+    private const int MaxAskedRuns = 2000;
+
+    private readonly Lock _gate = new();
+    private readonly RowBuffer _rows = new();
+    private readonly Queue<HistoryPiece> _waiting = new();
+
+    // For the applier. Who has asked for the runs that have not ended yet.
+    private readonly Dictionary<(TaskId Task, long Run), Author> _asked = [];
+    private readonly Queue<(TaskId Task, long Run)> _askedInOrder = new();
+    private Position _command;
+    private Author? _author;
+    private bool _renewsSelf;
+
+    // Invariant: the buffer has all rows of (_after, _until], and the first of them was made after _sinceMs.
+    private Position _after;
+    private Position _until;
+    private long _sinceMs;
+    private long _importedMs;
+    private long _waitingBytes;
+    private bool _isCurrent;
+    private TaskCompletionSource _filled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>How far the log is applied, and whether that is beyond all that earlier processes have seen.</summary>
+    public (Position Until, bool IsCurrent) Applied
+    {
+        get
+        {
+            lock (_gate)
+                return (_until, _isCurrent);
+        }
+    }
+
+    /// <summary>Completes when so much waits that it should be written at once.</summary>
+    public Task Filled
+    {
+        get
+        {
+            lock (_gate)
+                return _filled.Task;
+        }
+    }
+
+    /// <summary>Makes all rows so far wait, and returns where they end.</summary>
+    public Position Close()
+    {
+        lock (_gate)
+        {
+            ClosePiece();
+            if (_filled.Task.IsCompleted)
+                _filled = new(TaskCreationOptions.RunContinuationsAsynchronously);
+            return _until;
+        }
+    }
+
+    /// <summary>The oldest piece that waits, or null.</summary>
+    public HistoryPiece? Peek()
+    {
+        lock (_gate)
+            return _waiting.TryPeek(out var piece) ? piece : null;
+    }
+
+    public void Remove(HistoryPiece written)
+    {
+        lock (_gate)
+        {
+            if (_waiting.TryPeek(out var piece) && ReferenceEquals(piece, written))
+                _waitingBytes -= _waiting.Dequeue().Rows.Length;
+        }
+    }
+
+    public void CommandBegins(LogEntry entry, Author? author) =>
+        (_command, _author) = (new(entry.Term.Value, entry.Index.Value, 0), author);
+
+    public void SessionRenewed(LiveSession session) => _renewsSelf |= session.Session == self;
+
+    public void CommandEnded()
+    {
+        lock (_gate)
+        {
+            Reach(_command with { Ordinal = int.MaxValue });
+            _isCurrent = _renewsSelf;
+        }
+    }
+
+    public void SnapshotRestored(LogIndex index, Term term)
+    {
+        lock (_gate)
+        {
+            ClosePiece();
+            _after = _until = Position.EndOf(term, index);
+        }
+    }
+
+    public void HistoryRestored()
+    {
+        lock (_gate)
+            _importedMs = ActedMs;
+    }
+
+    public void RunEnded(TaskRecord before, FinishedRun run)
+    {
+        var status = run.Status switch
+        {
+            RunStatus.Ok => HistoryStatus.Ok,
+            RunStatus.Failed => HistoryStatus.Failed,
+            RunStatus.Skipped => HistoryStatus.Skipped,
+            RunStatus.Cancelled => HistoryStatus.Cancelled,
+        };
+        var asker = _asked.Count > 0 && _asked.Remove((before.Id, run.Sequence), out var found) ? found : null;
+        Add(before, run, status, _author ?? asker);
+    }
+
+    public void Acted(ChangeAction action, TaskRecord task, ChangeEntry? details)
+    {
+        if (action == ChangeAction.Delete)
+            AddDeleted(task);
+        else if (action == ChangeAction.Dismiss)
+            AddDismissed(task, details!);
+        else if (action is ChangeAction.Run or ChangeAction.Retry or ChangeAction.Cancel && _author is not null)
+            RememberAsker((task.Id, details!.RunSequence), _author);
+    }
+
+    /// <summary>A command from before 0.5 has no author, and so no time.</summary>
+    private long ActedMs => _author?.TimeMs ?? time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>The open runs of a deleted task never end, so each gets its row now.</summary>
+    private void AddDeleted(TaskRecord task)
+    {
+        foreach (var run in task.Runs)
+        {
+            var last = (run.IsUnderWay ? null : run.LastAttempt) ?? run.EndedAs(RunStatus.Cancelled, ActedMs);
+            var abandoned = last with { EndMs = ActedMs, Work = WorkRules.OfAbandoned(run) };
+            Add(task, WorkRules.End(run, abandoned), HistoryStatus.Deleted, _author);
+        }
+
+        if (task.NextDueMs != 0 && task.Definition.Type == TaskType.OneShot)
+            Add(task, Unsent(task.NextDueMs, 0), HistoryStatus.Deleted, _author);
+    }
+
+    private void AddDismissed(TaskRecord task, ChangeEntry times)
+    {
+        var timeMs = Math.Max(times.ScheduledMs, times.UntilMs);
+        var run = times.UntilMs != 0 ? null : new RecordAccount(task).Runs.Find(one => one.ScheduledMs == timeMs);
+        var dismissed = Unsent(timeMs, run?.Sequence ?? 0) with { MissedUntilMs = times.UntilMs };
+        Add(task, dismissed, HistoryStatus.Dismissed, _author);
+    }
+
+    private FinishedRun Unsent(long scheduledMs, long sequence) => new()
+    {
+        Sequence = sequence, ScheduledMs = scheduledMs, Attempt = 0, Status = RunStatus.Skipped, EndMs = ActedMs,
+    };
+
+    private void RememberAsker((TaskId, long) run, Author author)
+    {
+        _asked[run] = author;
+        _askedInOrder.Enqueue(run);
+        if (_askedInOrder.Count > MaxAskedRuns)
+            _asked.Remove(_askedInOrder.Dequeue());
+    }
+
+    private void Add(TaskRecord task, FinishedRun run, HistoryStatus status, Author? author)
+    {
+        _command = _command with { Ordinal = _command.Ordinal + 1 };
+        lock (_gate)
+        {
+            Reach(_command);
+            _rows.Add(_command, task, run, status, author);
+            if (_rows.Bytes >= PieceBytes)
+                ClosePiece();
+        }
+    }
+
+    private void Reach(Position position)
+    {
+        if (_after == _until)
+            _sinceMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        _until = position;
+    }
+
+    private void ClosePiece()
+    {
+        if (_after == _until)
+            return;
+
+        var untilMs = Math.Max(_rows.NewestMs, time.GetUtcNow().ToUnixTimeMilliseconds());
+        _waitingBytes += _rows.Bytes;
+        var span = new HistorySpan(_after, _until, _sinceMs, untilMs, _rows.OldestMs) { ImportedMs = _importedMs };
+        _waiting.Enqueue(new(span, _rows.Take()));
+        _after = _until;
+
+        // After a start, the oldest rows are those that the files already have.
+        while (_waitingBytes > MaxWaitingBytes || _waiting.Count > MaxWaitingPieces)
+            _waitingBytes -= _waiting.Dequeue().Rows.Length;
+        if (_waitingBytes > MaxWaitingBytes / 4)
+            _filled.TrySetResult();
+    }
+}

@@ -1,0 +1,240 @@
+using XCron.Daemon.Node.Diagnostics;
+
+namespace XCron.Daemon.Node.History;
+
+/// <summary>
+/// Decides which file gets a piece, and when a file is sealed, set aside or deleted. Its methods block, and are for one
+/// thread at a time. Any thread can read its properties.
+/// </summary>
+internal sealed class HistoryShelf(
+    IHistoryStore store, Guid cluster, HistoryOptions options, TimeProvider time, ILogger logger)
+{
+    private const long DayMs = 86_400_000;
+
+    /// <summary>A file has at most this part of the time and of the space, because only whole files expire.</summary>
+    private const int MinFiles = 8;
+
+    /// <summary>Age removes at most a day per hour of uptime, so a wrong clock does not erase the history.</summary>
+    private const int MaxExpiryPace = 24;
+
+    /// <summary>More than disk_nearly_full needs to begin or to end.</summary>
+    private const double FreeDiskShare = 0.13;
+
+    /// <summary>On a disk that others have filled, the newest rows are worth this much.</summary>
+    private const long MaxKeptOnFullDiskBytes = 16 * 1024 * 1024;
+
+    private readonly long _keepMs = (long)options.Keep.TotalMilliseconds;
+
+    // The files that get more pieces: the newest, and the one that a gap is being filled into.
+    private readonly HashSet<string> _open = new(StringComparer.Ordinal);
+    private string _written = "";
+    private long _allowedBytes = options.MaxBytes;
+    private long _expiryCreditMs;
+    private long _tidied = time.GetTimestamp();
+    private bool _isLoaded;
+
+    // Volatile: written by the one thread, read by queries and status.
+    private volatile Coverage _coverage = Coverage.None;
+    private volatile ShelfCondition _condition = new();
+
+    public Coverage Coverage => _coverage;
+
+    public ShelfCondition Condition => _condition;
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Writes what the files lack of a piece from the log. Expired rows do not come back.</summary>
+    public void Record(HistoryPiece piece)
+    {
+        if (!_isLoaded)
+            Tidy();
+        var holes = _coverage.Gaps.Select(static one => one.Gap).Where(static gap => gap.After != default);
+        foreach (var gap in holes.Append(new Gap(_coverage.Until, Position.Last)))
+        {
+            if (piece.Within(gap) is { } part)
+                Put(part);
+        }
+    }
+
+    /// <summary>Writes what the files lack of a piece from another node.</summary>
+    public void Fill(HistoryPiece piece)
+    {
+        foreach (var (gap, _) in _coverage.Gaps)
+        {
+            if (piece.Within(gap) is { } part)
+                Put(part);
+        }
+    }
+
+    /// <summary>The gaps whose rows would be kept, newest first.</summary>
+    public IEnumerable<Gap> FindWanted() =>
+        from one in _coverage.Gaps
+        where one.UntilMs > NowMs - _keepMs && (one.Gap.After != default || _condition.HasRoom)
+        select one.Gap;
+
+    public void Sync()
+    {
+        foreach (var file in _coverage.Files.Where(static file => !file.IsSealed))
+            store.Sync(file);
+    }
+
+    public void SetAside(string name, string why)
+    {
+        Replace(name, null);
+        logger.HistoryFileSetAside(name, why);
+        _condition = _condition with { DamagedAt = time.GetTimestamp() };
+        store.SetAside(name);
+    }
+
+    /// <summary>Looks for new and lost files, deletes what has expired, and seals what is finished.</summary>
+    public void Tidy()
+    {
+        var listed = store.List();
+        foreach (var gone in _coverage.Files.ExceptBy(listed.Select(static one => one.Name), static file => file.Name))
+        {
+            Delete(gone.Name);
+            _condition = _condition with { DamagedAt = time.GetTimestamp() };
+        }
+
+        string? error = null;
+        foreach (var found in listed.ExceptBy(_coverage.Files.Select(static file => file.Name), static one => one.Name))
+            error = (found.IsAside ? null : Try(found.Name, () => Load(found.Name))) ?? error;
+        (_isLoaded, _condition) = (true, _condition with { HasUnread = error is not null });
+
+        Expire(listed);
+        _open.RemoveWhere(name => name != _written && name != _coverage.Files[0].Name);
+        foreach (var file in _coverage.Files.Where(file => !file.IsSealed && !_open.Contains(file.Name)))
+            error = Try(file.Name, () => Replace(file.Name, store.Seal(file))) ?? error;
+        (_written, _condition) = ("", _condition with { Error = error });
+    }
+
+    private void Load(string name)
+    {
+        if (store.Open(name) is not { } file)
+        {
+            store.Delete(name);
+            return;
+        }
+
+        if (file.Cluster != cluster)
+            throw new DamagedHistoryException($"it belongs to the cluster {file.Cluster}");
+        Replace(name, file);
+        if (!file.IsSealed)
+            _open.Add(name);
+    }
+
+    private void Put(HistoryPiece piece)
+    {
+        var span = piece.Span;
+        var earlier = _coverage.Files.FirstOrDefault(file => file.Span.Until == span.After);
+        var later = _coverage.Files.FirstOrDefault(file => file.Span.After == span.Until);
+        if (Array.Find([earlier, later], file => file is not null && HasRoom(file, span)) is { } chosen)
+        {
+            // If somebody has locked the file, the history goes on in a new one.
+            if (Try(chosen.Name, () => Replace(_written = chosen.Name, store.Add(chosen, piece))) is null)
+                return;
+            _open.Remove(chosen.Name);
+        }
+
+        // Without this, the time between two files would look like a gap once the earlier one has expired.
+        var sinceMs = Math.Min(span.SinceMs, earlier?.Span.UntilMs ?? long.MaxValue);
+        var created = store.Create(cluster, piece with { Span = span with { SinceMs = sinceMs } });
+        Replace(_written = created.Name, created);
+        _open.Add(created.Name);
+        Tidy();
+    }
+
+    private bool HasRoom(HistoryFile file, HistorySpan added) =>
+        _open.Contains(file.Name) && file.Rows < options.MaxFileRows && file.Bytes < _allowedBytes / MinFiles
+        && Math.Max(added.UntilMs - file.Span.SinceMs, file.Span.UntilMs - added.UntilMs)
+            < Math.Clamp(_keepMs / MinFiles, 1000, DayMs);
+
+    private void Expire(IReadOnlyList<ListedFile> listed)
+    {
+        var now = time.GetTimestamp();
+        var earnedMs = (long)(MaxExpiryPace * time.GetElapsedTime(_tidied, now).TotalMilliseconds);
+        (_expiryCreditMs, _tidied) = (Math.Min(DayMs, _expiryCreditMs + earnedMs), now);
+
+        var (bytes, (totalBytes, freeBytes)) = (listed.Sum(static one => one.Bytes), store.MeasureDisk());
+        var keptBytes = Math.Min(MaxKeptOnFullDiskBytes, Math.Min(totalBytes / 100, (bytes + freeBytes) / MinFiles));
+        _allowedBytes = Math.Min(
+            options.MaxBytes, Math.Max(keptBytes, bytes + freeBytes - (long)(FreeDiskShare * totalBytes)));
+
+        // The newest file stays, and needs room to grow.
+        var limitBytes = _allowedBytes - (_allowedBytes / MinFiles);
+        foreach (var (name, untilMs, lengthMs) in OldestFirst(listed))
+        {
+            var isOld = untilMs < NowMs - _keepMs && lengthMs <= _expiryCreditMs;
+            if (bytes <= limitBytes && !isOld)
+                break;
+            _expiryCreditMs -= isOld ? lengthMs : 0;
+            Delete(name);
+            bytes -= listed.First(one => one.Name == name).Bytes;
+        }
+
+        var hasRoom = bytes < limitBytes - (2 * _allowedBytes / MinFiles);
+        _condition = _condition with { HasRoom = hasRoom, IsDiskShort = !hasRoom && _allowedBytes < options.MaxBytes };
+    }
+
+    private IEnumerable<(string Name, long UntilMs, long LengthMs)> OldestFirst(IReadOnlyList<ListedFile> listed)
+    {
+        // A file is at least as old as any later one, also if the clock was ahead when it was written.
+        var untilMs = long.MaxValue;
+        var files = _coverage.Files.Select(file => (
+            file.Name, untilMs = Math.Min(untilMs, file.Span.UntilMs),
+            Math.Clamp(file.Span.UntilMs - file.Span.SinceMs, 0, DayMs))).ToList().Skip(1).Reverse();
+        var aside = listed.Where(static one => one.IsAside).Select(static one => (one.Name, one.ModifiedMs, 0L));
+        return aside.Concat(files).OrderBy(static one => one.Item2);
+    }
+
+    private void Delete(string name)
+    {
+        store.Delete(name);
+        Replace(name, null);
+    }
+
+    private void Replace(string name, HistoryFile? file)
+    {
+        _coverage = new(_coverage.Files.Where(other => other.Name != name).Concat(file is null ? [] : [file]));
+        if (file is null)
+            _open.Remove(name);
+    }
+
+    /// <summary>Returns the error if the file cannot be used now, or null.</summary>
+    private string? Try(string name, Action use)
+    {
+        try
+        {
+            use();
+            return null;
+        }
+        catch (DamagedHistoryException damage)
+        {
+            SetAside(name, damage.Message);
+            return damage.Message;
+        }
+        catch (IOException failure)
+        {
+            return failure.Message;
+        }
+    }
+}
+
+/// <summary>What the last look at the files has found.</summary>
+internal sealed record ShelfCondition
+{
+    /// <summary>Why a file cannot be opened or sealed, or null.</summary>
+    public string? Error { get; init; }
+
+    /// <summary>Whether such a file may have the rows of a gap.</summary>
+    public bool HasUnread { get; init; }
+
+    /// <summary>The timestamp at which a file was last found damaged or missing, or null.</summary>
+    public long? DamagedAt { get; init; }
+
+    /// <summary>Whether older rows would fit, without being deleted again at once.</summary>
+    public bool HasRoom { get; init; }
+
+    /// <summary>Whether the free space of the disk limits the history, and not its settings.</summary>
+    public bool IsDiskShort { get; init; }
+}

@@ -1,0 +1,202 @@
+using System.Collections.Concurrent;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Node.History;
+
+/// <summary>
+/// Brings the rows of the recorder into the files. Whoever needs them there calls this, and waits only for a limited
+/// time. No failure leaves this class. docs/internals/history.md says what a crash leaves. Thread-safe.
+/// </summary>
+/// <param name="store">The files.</param>
+/// <param name="options">The settings.</param>
+/// <param name="self">This process.</param>
+/// <param name="clusterId">Null until the node runs.</param>
+/// <param name="interval">The time between two writes, unless many rows wait.</param>
+/// <param name="time">The clock.</param>
+/// <param name="logger">Is told of failures.</param>
+internal sealed class HistoryStation(
+    IHistoryStore store, HistoryOptions options, OwnerSession self, Func<Guid?> clusterId, TimeSpan interval,
+    TimeProvider time, ILogger logger) : IAsyncDisposable
+{
+    /// <summary>After so many intervals, the files count as slow, and a snapshot no longer waits for them.</summary>
+    private const int PatientIntervals = 10;
+
+    private static readonly TimeSpan GapNotice = TimeSpan.FromDays(1);
+
+    // Held while the store works, also after the caller has stopped waiting.
+    private readonly SemaphoreSlim _gate = new(1);
+    private readonly ConcurrentDictionary<string, string> _damaged = new(StringComparer.Ordinal);
+    private readonly LogThrottle _throttle = new(time);
+
+    // Volatile: written by the holder of the gate, read by queries and status.
+    private volatile HistoryShelf? _shelf;
+    private volatile string? _error;
+    private long _writtenAt = time.GetTimestamp();
+
+    public HistoryRecorder Recorder { get; } = new(self, time);
+
+    public IHistoryStore Store => store;
+
+    public Guid? ClusterId => clusterId();
+
+    public Coverage Coverage => _shelf?.Coverage ?? Coverage.None;
+
+    /// <summary>The gaps that another node should fill, newest first.</summary>
+    public IEnumerable<Gap> Wanted => _shelf is { Condition.HasUnread: false } shelf ? shelf.FindWanted() : [];
+
+    private TimeSpan Patience => PatientIntervals * interval;
+
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        while (!stopping.IsCancellationRequested)
+        {
+            await TurnAsync(stopping);
+            var pause = Task.Delay(interval, time, stopping);
+            await Task.WhenAny(pause, _error is null ? Recorder.Filled : pause);
+        }
+    }
+
+    public Task TurnAsync(CancellationToken stopping) => UseAsync(
+        shelf =>
+        {
+            // This makes room, so it comes first.
+            shelf.Tidy();
+            Write(shelf);
+        },
+        Patience, stopping);
+
+    /// <summary>Returns whether the files have all that is applied now, as far as it was not dropped.</summary>
+    public async Task<bool> CatchUpAsync(CancellationToken cancellationToken)
+    {
+        var applied = Recorder.Applied.Until;
+        if (Coverage.Until < applied)
+            await UseAsync(Write, interval, cancellationToken);
+        return Coverage.Until >= applied && _shelf is not null;
+    }
+
+    /// <summary>A start applies only what follows its snapshot. So the rows before it must be durable first.</summary>
+    public Task SyncAsync(CancellationToken cancellationToken) => UseAsync(
+        shelf =>
+        {
+            Write(shelf);
+            shelf.Sync();
+        },
+        Patience, cancellationToken);
+
+    /// <summary>Returns whether the piece was written.</summary>
+    public Task<bool> FillAsync(HistoryPiece piece, CancellationToken stopping) =>
+        UseAsync(shelf => shelf.Fill(piece), Patience, stopping);
+
+    /// <summary>For a reader. The next write sets the file aside.</summary>
+    public void NoteDamage(HistoryFile file, string why) => _damaged[file.Name] = why;
+
+    /// <summary>What status should say, or null.</summary>
+    /// <param name="isCopying">Whether another node may have rows that this one lacks.</param>
+    public Finding? FindTrouble(bool isCopying)
+    {
+        var condition = _shelf?.Condition ?? new();
+        var silence = time.GetElapsedTime(Volatile.Read(ref _writtenAt));
+        if ((_error ?? condition.Error) is { } error)
+            return new() { Kind = FindingKinds.HistoryFailing, Detail = error };
+        if (_shelf is not null && silence > 2 * Patience)
+            return new() { Kind = FindingKinds.HistoryFailing, Detail = "its files are slow or do not respond" };
+        if (condition.IsDiskShort)
+            return new() { Kind = FindingKinds.HistoryFailing, Detail = "it deletes rows early to keep the disk free" };
+        if (isCopying)
+            return new() { Kind = FindingKinds.HistoryCopying };
+
+        // What is missing before the oldest row has usually expired, or is from before 0.7.
+        var isDamaged = condition.DamagedAt is { } at && time.GetElapsedTime(at) < GapNotice;
+        var sinceMs = (time.GetUtcNow() - GapNotice).ToUnixTimeMilliseconds();
+        return Coverage.Gaps.Where(one => isDamaged || (one.Gap.After != default && one.UntilMs > sinceMs))
+            .Select(static one => new Finding { Kind = FindingKinds.HistoryGap, Until = new Moment(one.UntilMs) })
+            .FirstOrDefault();
+    }
+
+    /// <summary>Leaves files that are whole for other programs, unless that takes long.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        if (_shelf is null || !await _gate.WaitAsync(interval))
+            return;
+        await WaitAsync(store.RunAsync(Close), interval, CancellationToken.None);
+
+        void Close()
+        {
+            Guard(() => Write(_shelf));
+            Guard(store.Dispose);
+        }
+    }
+
+    private void Write(HistoryShelf shelf)
+    {
+        // The log was put back to an earlier state, without the history. New rows would look like known ones.
+        if (Recorder.Applied is (var applied, IsCurrent: true) && shelf.Coverage.Until > applied)
+        {
+            foreach (var file in shelf.Coverage.Files)
+                shelf.SetAside(file.Name, "the history is ahead of the log");
+        }
+
+        foreach (var name in _damaged.Keys)
+        {
+            if (_damaged.TryRemove(name, out var why) && shelf.Coverage.Files.Any(file => file.Name == name))
+                shelf.SetAside(name, why);
+        }
+
+        var until = Recorder.Close();
+        while (Recorder.Peek() is { } piece && piece.Span.After < until)
+        {
+            shelf.Record(piece);
+            Recorder.Remove(piece);
+        }
+
+        Volatile.Write(ref _writtenAt, time.GetTimestamp());
+    }
+
+    /// <summary>Returns whether the work has succeeded in time.</summary>
+    private async Task<bool> UseAsync(Action<HistoryShelf> work, TimeSpan limit, CancellationToken cancellationToken)
+    {
+        if (clusterId() is not { } cluster)
+            return false;
+        var entering = _gate.WaitAsync(limit, cancellationToken);
+        await WaitAsync(entering, Timeout.InfiniteTimeSpan, CancellationToken.None);
+        if (!entering.IsCompletedSuccessfully || !await entering)
+            return false;
+
+        var isDone = false;
+        await WaitAsync(store.RunAsync(Work), limit, cancellationToken);
+        return Volatile.Read(ref isDone);
+
+        void Work()
+        {
+            Volatile.Write(ref isDone, Guard(() => work(_shelf ??= new(store, cluster, options, time, logger))));
+            _gate.Release();
+        }
+    }
+
+    private async Task WaitAsync(Task task, TimeSpan limit, CancellationToken cancellationToken) =>
+        await task.WaitAsync(limit, time, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+
+    private bool Guard(Action work)
+    {
+        try
+        {
+            work();
+            _error = null;
+        }
+        catch (Exception failure)
+        {
+            _error = failure.Message;
+            if (!_throttle.MaySay(nameof(HistoryStation)))
+                return false;
+            if (failure is IOException or UnauthorizedAccessException)
+                logger.HistoryFailing(failure.Message);
+            else
+                logger.TurnFailed("Writing the history", failure);
+        }
+
+        return _error is null;
+    }
+}

@@ -1,0 +1,36 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Node.History;
+
+/// <summary>Connects the parts of the history of one node.</summary>
+internal sealed class NodeHistory
+{
+    private readonly TurnGuard _copying;
+    private readonly TimeSpan _interval;
+
+    public NodeHistory(
+        IHistoryStore store, HistoryOptions options, ILocalNode raft, OwnerSession self, IPeerDialer dialer,
+        PeerOptions peer, TimeSpan interval, TimeProvider time, ILogger logger)
+    {
+        Station = new(store, options, self, () => raft.Status?.Membership.ClusterId, interval, time, logger);
+        Reader = new(Station, interval, time);
+        Copier = new(
+            Station, Reader, () => raft.Membership.Members.Where(member => member.Id != raft.Self), dialer, peer, time);
+        (_copying, _interval) = (new TurnGuard("Copying the history", time, logger), interval);
+    }
+
+    public HistoryStation Station { get; }
+
+    public HistoryReader Reader { get; }
+
+    public HistoryCopier Copier { get; }
+
+    /// <summary>What status should say, or null.</summary>
+    public Finding? FindTrouble() => Station.FindTrouble(Copier.IsCopying);
+
+    public Task[] Start(CancellationToken stopping) =>
+        [Station.RunAsync(stopping), _copying.RepeatAsync(() => Copier.TurnAsync(stopping), _interval, stopping)];
+}

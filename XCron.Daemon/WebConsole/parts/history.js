@@ -1,0 +1,103 @@
+// Rows of the history: what became of a task that is gone, and the runs that a task no longer remembers.
+
+import { get, Question } from '../core/api.js';
+import { h } from '../core/elements.js';
+import { dateAndClock, text, time } from '../core/language.js';
+import { words as changeWords } from '../texts/changes.js';
+import { words } from '../texts/history.js';
+import { drawNote, whoOf } from './changes.js';
+import { drawLength, drawMissed, drawStatus, uniqueNameOf } from './runs.js';
+
+const PageSize = 50;
+const MaxInOneCall = 1000;
+
+/** @param {Pick<PastRun, 'run_id' | 'scheduled_time' | 'status'> & { end_time?: string | null }} run */
+const keyOf = run => `${run.run_id} ${run.scheduled_time} ${run.end_time} ${run.status}`;
+
+/** @extends {Question<'listHistory'>} */
+export class PastRuns extends Question {
+  #size = PageSize;
+
+  /** @type {Record<string, any>} */
+  #filter = {};
+
+  constructor() {
+    super('listHistory', 5000);
+  }
+
+  /**
+   * `known` is the number of rows that the page shows already. If `name` finds nothing, `orPrefix` searches for
+   * names that begin with it.
+   * @override @param {Record<string, any>} parameters
+   */
+  async *answers(parameters) {
+    const { known = 0, orPrefix, ...filter } = this.#filter = parameters;
+    const page = await this.#read(filter, known + this.#size);
+    yield page.runs.length === 0 && orPrefix ? this.#read({ name_prefix: filter.name }, this.#size) : page;
+  }
+
+  /** A page that is not full has reached the time limit of the node. @param {object} filter @param {number} limit */
+  async #read(filter, limit) {
+    /** @type {PastRun[]} */
+    const runs = [];
+    /** @type {Answers['listHistory'] | undefined} */
+    let page;
+    do {
+      const size = Math.min(limit - runs.length, MaxInOneCall);
+      page = await get('listHistory', { ...filter, limit: size, cursor: page?.next_cursor });
+    } while (runs.push(...page?.runs ?? []) < limit && page?.runs.length === MaxInOneCall && page.next_cursor);
+    return { ...page, runs };
+  }
+
+  /** Draws nothing unless there are rows. */
+  drawFound() {
+    const runs = this.data?.runs ?? [];
+    return runs.length > 0 && this.#draw(words.title, runs, true);
+  }
+
+  /** @param {Run[]} known The runs that the task remembers. @param {import('./run-list.js').Format} [format] */
+  drawOlder(known, format) {
+    const shown = new Set(known.map(keyOf));
+    const runs = this.data?.runs.filter(run => !shown.has(keyOf(run))) ?? [];
+    return this.isAnswered && this.#draw(words.older, runs, false, format);
+  }
+
+  /**
+   * @param {string} title @param {PastRun[]} runs @param {boolean} showsTask
+   * @param {import('./run-list.js').Format} [format]
+   */
+  #draw(title, runs, showsTask, format = dateAndClock) {
+    const { next_cursor: hasMore, complete, complete_since: since, warnings } = this.data ?? {};
+    const showMore = () => {
+      this.#size *= 2;
+      this.ask(this.#filter);
+    };
+    return h('section', { key: 'history', id: 'history', class: 'chosen-runs' },
+      h('h2', {}, title),
+      this.error ? h('p', { class: 'error' }, this.error)
+        : runs.length === 0 && !hasMore && h('p', { class: 'quiet' }, words.none),
+      h('ol', { class: 'runs' }, runs.map(run => drawRow(run, showsTask, format))),
+      hasMore ? h('button', { class: 'more', onclick: showMore }, text.more)
+        : complete === false && h('p', { class: 'quiet forgotten' },
+          warnings?.[0] ?? (since ? [words.completeSince, time(since, format)] : words.behind)));
+  }
+}
+
+/** @param {PastRun} run @param {boolean} showsTask @param {import('./run-list.js').Format} format */
+function drawRow(run, showsTask, format) {
+  const isAct = run.status === 'deleted' || run.status === 'dismissed';
+  const facts = [
+    isAct && [words.scheduled, time(run.scheduled_time, format), run.dismissed_until && ` ${words.earlierToo}`],
+    drawMissed(run, format),
+    run.error ? h('span', { class: run.status === 'failed' && 'error' }, run.error) : run.message ?? run.http_status,
+    (run.by || run.user) && [changeWords.by(whoOf(run.by, run.user)), drawNote(run.note)],
+  ].filter(Boolean);
+  return h('li', { key: `${run.task_id} ${keyOf(run)}` },
+    time(isAct ? run.end_time : run.scheduled_time, format),
+    run.status === 'deleted' ? h('span', { class: 'status' }, words.deleted) : drawStatus(run.status),
+    h('span', { class: 'result quiet' },
+      showsTask && h('a', { class: 'name mark', href: `/tasks/${run.task_id}` }, uniqueNameOf(run)),
+      facts.map((fact, place) => [place > 0 && ' · ', fact])),
+    h('span', { class: 'quiet wide-only' }, run.attempt > 1 && text.task.attempt(run.attempt)),
+    h('span', { class: 'quiet wide-only' }, !isAct && drawLength(run)));
+}

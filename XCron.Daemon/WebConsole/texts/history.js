@@ -1,0 +1,28 @@
+// What only the history says. It is loaded with that part.
+
+import { language } from '../core/language.js';
+
+const english = {
+  title: 'In the history',
+  older: 'Older runs, from the history',
+  deleted: 'deleted',
+  scheduled: 'due ',
+  earlierToo: 'and all earlier times',
+  none: 'The history has no older runs.',
+  completeSince: 'The history is complete only from ',
+  behind: 'The history lacks the newest rows.',
+};
+
+/** @type {typeof english} */
+const chinese = {
+  title: '历史记录',
+  older: '更早的执行（来自历史记录）',
+  deleted: '已删除',
+  scheduled: '计划时间 ',
+  earlierToo: '及此前所有时间',
+  none: '历史记录中没有更早的执行。',
+  completeSince: '历史记录仅从此时起完整：',
+  behind: '历史记录缺少最新的部分。',
+};
+
+export const words = language === 'zh' ? chinese : english;
