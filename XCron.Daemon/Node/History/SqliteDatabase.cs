@@ -11,16 +11,13 @@ internal sealed class SqliteDatabase : IDisposable
 {
     private const int BusyMs = 100;
 
-    private static readonly Lazy<string?> LoadError = new(Load);
-
     private readonly sqlite3 _connection;
     private readonly string _name;
     private readonly Dictionary<string, sqlite3_stmt> _statements = new(StringComparer.Ordinal);
 
     public SqliteDatabase(string path)
     {
-        if (LoadError.Value is { } error)
-            throw new IOException(error);
+        SqliteLibrary.Load(Path.GetDirectoryName(path)!);
         _name = PlainText.Of(Path.GetFileName(path));
         var flags = raw.SQLITE_OPEN_READWRITE | raw.SQLITE_OPEN_NOMUTEX;
         if (raw.sqlite3_open_v2(path, out _connection, flags, null) is not raw.SQLITE_OK and var code)
@@ -85,20 +82,6 @@ internal sealed class SqliteDatabase : IDisposable
         foreach (var statement in _statements.Values)
             statement.Dispose();
         _connection.Dispose();
-    }
-
-    private static string? Load()
-    {
-        try
-        {
-            raw.SetProvider(new SQLite3Provider_e_sqlite3());
-            return null;
-        }
-        catch (Exception failure) when (failure is TypeLoadException or TypeInitializationException
-            or BadImageFormatException)
-        {
-            return "SQLite cannot be loaded on this system";
-        }
     }
 
     private int Check(int code) => code is raw.SQLITE_OK or raw.SQLITE_ROW or raw.SQLITE_DONE

@@ -33,8 +33,19 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
 
     private readonly Dictionary<string, SqliteDatabase> _writers = new(StringComparer.Ordinal);
 
-    public Task RunAsync(Action work) =>
-        Task.Factory.StartNew(work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+    public Task RunAsync(Action work)
+    {
+        try
+        {
+            return Task.Factory.StartNew(
+                work, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+        }
+        catch (TaskSchedulerException)
+        {
+            // The system allows no further thread.
+            return Task.Run(work);
+        }
+    }
 
     public (long TotalBytes, long FreeBytes) MeasureDisk()
     {
