@@ -133,7 +133,7 @@ internal sealed class EveryCallTests
     {
         var host = new ApiHost(state: ApiHost.NewState());
         var calls = Calls.Where(static call => Tables(call).Any(static table => table.Names.Contains("task_id"))
-            && call != ApiCalls.Import && call != ApiCalls.ListChanges).ToArray();
+            && call != ApiCalls.Import && call != ApiCalls.ListChanges && call != ApiCalls.ListHistory).ToArray();
         Assert.That(calls, Has.Length.EqualTo(10));
 
         foreach (var call in calls)

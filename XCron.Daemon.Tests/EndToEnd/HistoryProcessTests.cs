@@ -15,6 +15,9 @@ internal sealed class HistoryProcessTests : DaemonFixture
 
     private int _orders;
 
+    [SetUp]
+    public void Reset() => _orders = 0;
+
     [Test]
     public async Task Each_order_has_one_row_although_the_node_is_killed_again_and_again()
     {
@@ -45,7 +48,7 @@ internal sealed class HistoryProcessTests : DaemonFixture
             Directory.CreateDirectory(node.Directory);
             node.Start();
             await node.WaitUntilReadyAsync();
-            await node.UntilMembersAsync(static members => members is [{ IsVoter: true }, _, _]
+            await node.UntilMembersAsync(static members => members.Length == 3
                 && members.All(static member => member is { IsVoter: true, IsUp: true }));
             await Eventually.HoldsAsync(
                 async () => !$"{await node.GetAsync("/xcron/status")}".Contains("history_", StringComparison.Ordinal),

@@ -27,7 +27,7 @@ internal sealed class ListHistoryTests : IDisposable
         var (time, second) = (new WorldTime(() => _world!.Clock), TimeSpan.FromSeconds(1));
         var station = new HistoryStation(
             _store, new(), default, static () => HistoryNode.Cluster, second, time, NullLogger.Instance);
-        _world = new JobWorld(adapt: parts => parts with { History = new(station, second, time) })
+        _world = new JobWorld(adapt: parts => parts with { PastRuns = new(station, second, time) })
         {
             Respond = static call => Task.FromResult<HttpStatusCode?>(
                 call.Task.Contains("bad", StringComparison.Ordinal) ? HttpStatusCode.BadGateway : HttpStatusCode.OK),
@@ -151,7 +151,9 @@ internal sealed class ListHistoryTests : IDisposable
 
         await team.HandleAsync(request);
 
-        Assert.That(string.Join(' ', RowsOf((await ApiHost.ReadAsync(request)).Data, "name")), Is.EqualTo(names));
+        var answer = await ApiHost.ReadAsync(request);
+        Assert.That(answer.Code, Is.Zero, answer.Text);
+        Assert.That(string.Join(' ', RowsOf(answer.Data, "name")), Is.EqualTo(names));
     }
 
     [Test]

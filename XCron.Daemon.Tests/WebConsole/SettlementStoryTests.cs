@@ -64,7 +64,7 @@ internal sealed class SettlementStoryTests
         await Expect(_page.Page.Locator("#runs .status")).ToHaveTextAsync("cancelled");
         _receiver.Answer = static _ => HttpStatusCode.OK;
         await RunAsync("archive");
-        await _page.SeesAsync("Older runs are forgotten");
+        await _page.SeesAsync("The task has forgotten older runs");
     }
 
     [Test]

@@ -95,7 +95,7 @@ internal sealed class ClusterView(
             OddSettings = { poll.FindOddSettings() ?? [] },
             IsDiskFull = raft.IsDiskFull,
             FailingWrites = OwnWrites(),
-            History = HistoryTrouble() is { } found
+            HistoryTrouble = HistoryTrouble() is { } found
                 ? new() { Kind = found.Kind, Detail = found.Detail ?? "", UntilMs = found.Until?.UnixMs ?? 0 }
                 : null,
             HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
@@ -205,6 +205,7 @@ internal sealed class ClusterView(
             IsUpToDate = readiness.IsUpToDate,
             BrokenLinks = [.. broken],
             IsMemoryFull = IsMemoryFull(),
+            FollowsAnother = tasks.Start.FollowsAnother,
             CanLose = FailureTolerance.Of(
                 members.Count(static member => member.IsVoter),
                 [.. members.Where(static member => member.IsVoter && member.FollowsLog).Select(member => member.Id)],
@@ -258,7 +259,7 @@ internal sealed class ClusterView(
             IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,
             Certificates = condition?.Certificates ?? [],
-            HistoryTrouble = condition?.History is not { } history ? null : new Finding
+            HistoryTrouble = condition?.HistoryTrouble is not { } history ? null : new Finding
             {
                 Kind = history.Kind,
                 Name = member.Address,

@@ -37,7 +37,7 @@ internal static class PartOptions
         HowToTestCopy = "To test a copy, see \"Practise a restore\" in docs/operate/backup.md.",
     };
 
-    public static HistoryOptions History(XCronOptions options) =>
+    public static HistoryOptions HistoryOf(XCronOptions options) =>
         new() { Keep = options.Get(Settings.HistoryKeep), MaxBytes = options.Get(Settings.HistoryMaxBytes) };
 
     public static PeerOptions Peer(XCronOptions options) => new()

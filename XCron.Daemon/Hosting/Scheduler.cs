@@ -116,7 +116,7 @@ internal sealed class Scheduler : IAsyncDisposable
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, Session, _time);
         _settings = new SharedSettings(options);
         _poll = new PeerPoll(_raft, around.Dialer, _settings, around.LookInterval, _time);
-        _history = PartOptions.History(options) is { Keep.Ticks: > 0 } history
+        _history = PartOptions.HistoryOf(options) is { Keep.Ticks: > 0 } history
             ? new(around.HistoryStore, history, _raft, Session, around.Dialer, around.Peer, around.LookInterval, _time,
                 _logger)
             : null;
@@ -432,7 +432,7 @@ internal sealed class Scheduler : IAsyncDisposable
                 MaxMessageBytes = () => _memory.MaxMessageBytes,
             },
             Runs = _runs,
-            History = _history?.Reader,
+            PastRuns = _history?.Reader,
             Cluster = _clusterView,
             ChangeMembers = ChangeMembersAsync,
             Sender = _tests.ToSender(),

@@ -16,7 +16,7 @@ internal sealed class ConfigurationErrorsTests
         "3: [log] raft_dir is not a setting; did you mean raft_dir, above the first [section]?")]
     [TestCase("[perr]\nself = \"\"", "1: [perr] is not a section; did you mean [peer]?")]
     [TestCase("[cluster]", "1: [cluster] is not a section; there are [peer], [raft], [callback], [alerts], "
-        + "[backup], [auth], [auth.oidc], [tls], [log].")]
+        + "[history], [backup], [auth], [auth.oidc], [tls], [log].")]
     [TestCase("[[peer]]", "1: [[peer]] must be written [peer].")]
     [TestCase("http_port = \"8000\"", "1: http_port is \"8000\"; " + Port)]
     [TestCase("[backup]\nto = \"${DIR}\"", "2: the variable DIR is empty. Set it, or write $${ for a plain ${.")]

@@ -305,7 +305,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Get(
                 ListHistoryOperation.Parameters,
-                static scope => new ListHistoryOperation(scope.State, scope.Parts.History, scope.Parts.Cluster)),
+                static scope => new ListHistoryOperation(scope.State, scope.Parts.PastRuns, scope.Parts.Cluster)),
             ServesPrefix = true,
             Codes = [ApiCode.BadType, ApiCode.NoLeader, ApiCode.Overloaded],
         });

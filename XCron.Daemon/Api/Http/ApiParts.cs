@@ -23,7 +23,7 @@ internal sealed record ApiParts
     public required IRecentRuns Runs { get; init; }
 
     /// <summary>Null if this node has no history.</summary>
-    public HistoryReader? History { get; init; }
+    public HistoryReader? PastRuns { get; init; }
 
     public required IClusterView Cluster { get; init; }
 

@@ -57,6 +57,9 @@ internal sealed record ClusterFigures
     /// <summary>Whether the tasks leave no room for another one.</summary>
     public bool IsMemoryFull { get; init; }
 
+    /// <inheritdoc cref="State.Tables.StartTable.FollowsAnother"/>
+    public bool FollowsAnother { get; init; }
+
     /// <summary>The newest backup of each lost cluster that any member has found, newest first.</summary>
     public IEnumerable<LostBackup> Lost => Members.SelectMany(static member => member.Lost)
         .OrderByDescending(static lost => lost.Time.UnixMs).DistinctBy(static lost => lost.Cluster);

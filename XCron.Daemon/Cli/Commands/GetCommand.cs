@@ -31,10 +31,10 @@ internal static class GetCommand
         {
             return await ShowAsync(cli);
         }
-        catch (NotFoundException gone) when (gone.History.Length > 0 && !cli.IsJson)
+        catch (NotFoundException gone) when (gone.Rows.Length > 0 && !cli.IsJson)
         {
-            HistoryCommand.Show(cli, gone.History);
-            if (gone.History[0].RunId == cli.Get(Task))
+            HistoryCommand.Show(cli, gone.Rows);
+            if (gone.Rows[0].RunId == cli.Get(Task))
                 return ExitCode.Ok;
             throw;
         }

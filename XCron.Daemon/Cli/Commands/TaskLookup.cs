@@ -35,7 +35,7 @@ internal static partial class TaskLookup
         return (task, await api.FindRunAsync(task.Data.TaskId, text)
             ?? throw new NotFoundException($"{task.Data.Label} has no run {text}, or has forgotten it")
             {
-                History = await api.ReadHistoryAsync("run_id", text),
+                Rows = await api.ReadHistoryAsync("run_id", text),
             });
     }
 
@@ -136,12 +136,12 @@ internal static partial class TaskLookup
             var who = Words.Who(deletion.By, deletion.User);
             return new NotFoundException($"{message}; {who} deleted it. See xcron changes {text}")
             {
-                History = history,
+                Rows = history,
             };
         }
 
         if (history.Length > 0)
-            return new NotFoundException($"{message} any more. See xcron history {text}") { History = history };
+            return new NotFoundException($"{message} any more. See xcron history {text}") { Rows = history };
         if (text.Length is > 0 and <= MaxSearchChars && await api.NamesAsync("q", text) is [var only])
             return new CommandException(ExitCode.Failed, $"{message}; did you mean \"{only}\"?");
         var names = IsName(text) ? await api.NamesAsync("name_prefix", text[..1]) : [];
@@ -155,6 +155,6 @@ internal static partial class TaskLookup
 /// <summary>A task or a run is not there, but may have been.</summary>
 internal sealed class NotFoundException(string message) : CommandException(ExitCode.Failed, message)
 {
-    /// <summary>Its latest rows.</summary>
-    public required PastRunResponse[] History { get; init; }
+    /// <summary>Its latest rows in the history.</summary>
+    public required PastRunResponse[] Rows { get; init; }
 }

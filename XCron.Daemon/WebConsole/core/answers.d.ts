@@ -76,6 +76,13 @@ interface Run {
   after_run_id?: string; earlier_attempts?: TaskLastRun[];
 }
 
+interface PastRun {
+  task_id: string; name?: string; type: number; run_id: string | null; status: string; scheduled_time: string;
+  start_time: string | null; end_time: string | null; attempt: number; http_status: number | null; error: string | null;
+  work?: string; message?: string; worker?: string; url: string; queue?: string; node?: string; missed?: number;
+  missed_until?: string; dismissed_until?: string; by?: string; user?: string; note?: string;
+}
+
 interface MemberMachine {
   cpu: number; memory_total: number; memory_available: number; disk_total: number; disk_free: number; load: number;
   process_memory: number;
@@ -228,6 +235,10 @@ interface ListFamiliesAnswer {
 
 interface ListRunsAnswer {
   runs: Run[]; complete: boolean; next_cursor: string | null;
+}
+
+interface ListHistoryAnswer {
+  runs: PastRun[]; complete: boolean; complete_since: string | null; next_cursor: string | null; warnings?: string[];
 }
 
 interface ListChangesAnswerChanges {
@@ -391,9 +402,9 @@ interface Answers {
   cancelRun: UpdateTaskAnswer; setQueue: Queue; deleteQueue: DeleteQueueAnswer; listQueues: ListQueuesAnswer;
   setCalendar: SetCalendarAnswer; deleteCalendar: DeleteQueueAnswer; listCalendars: ListCalendarsAnswer;
   queryTask: Task; listTasks: ListTasksAnswer; listFamilies: ListFamiliesAnswer; listRuns: ListRunsAnswer;
-  listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer; import: ImportAnswer; cluster: ClusterAnswer;
-  addPeer: AddPeerAnswer; removePeer: AddPeerAnswer; drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer;
-  transferLeader: AddPeerAnswer; stats: StatsAnswer; status: StatusAnswer; timeline: TimelineAnswer;
-  targets: TargetsAnswer; testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer;
-  whoami: WhoamiAnswer;
+  listHistory: ListHistoryAnswer; listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer;
+  import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer; removePeer: AddPeerAnswer;
+  drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer; stats: StatsAnswer;
+  status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer; testCallback: TestCallbackAnswer;
+  listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
 }

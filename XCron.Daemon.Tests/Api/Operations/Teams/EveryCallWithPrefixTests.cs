@@ -127,6 +127,7 @@ internal sealed class EveryCallWithPrefixTests
             "", .. ByQuery, "status=failed", "status=failed&limit=1", "status=running", "status=waiting",
             "status=due&limit=5", "queue=shop/q", "url_prefix=http://shop",
         ],
+        [ApiCalls.ListHistory] = ["", .. ByQuery],
         [ApiCalls.ListChanges] = ["", .. ByQuery, "name_prefix=shop/", "name_prefix=pay"],
         [ApiCalls.PreviewSchedule] = ["format=@daily&calendar=cn", "format=@after%20shop/sync"],
         [ApiCalls.Export] = [""],

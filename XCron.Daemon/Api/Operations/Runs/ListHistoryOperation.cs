@@ -135,8 +135,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
     /// <summary>The tasks of a restored or lost cluster have lived before this log began.</summary>
     private bool IsComplete(HistoryQuery query, HistorySpan newest) => query.BeginMs != 0
         ? query.BeginMs > newest.CompleteSinceMs
-        : newest is { After.Term: 0, ImportedMs: 0 } && !state.Tasks.Start.FollowsAnother
-            && !clusterView.Read().Lost.Any();
+        : newest is { After.Term: 0, ImportedMs: 0 }
+            && clusterView.Read() is { FollowsAnother: false } cluster && !cluster.Lost.Any();
 
     private PastRunResponse ResponseOf(HistoryRow row) => new()
     {
