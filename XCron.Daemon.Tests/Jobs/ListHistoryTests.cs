@@ -120,6 +120,29 @@ internal sealed class ListHistoryTests : IDisposable
         Assert.That(await RowsAsync($"since={On(2)}&name=job", "status"), Is.EqualTo(["skipped"]));
     }
 
+    [Test]
+    public async Task A_task_without_a_name_is_found_by_its_family()
+    {
+        await _world.DoAsync(
+            "createTask", """{"type": 2, "format": "+1s", "callback": {"url": "http://a.test/b?id=7"}}""");
+        await _world.PassAsync(2);
+
+        Assert.That(await RowsAsync("family=http://a.test/b%3Fid%3D*", "status"), Is.EqualTo(["ok"]));
+    }
+
+    [Test]
+    public async Task A_rewind_cancels_the_early_run_that_was_retrying()
+    {
+        await _world.CreateAsync("bad", "0 4 * * *", """ "timezone": "UTC", "retry": {"min_backoff": 60} """);
+        _world.Clock.Set(On(30, 4) * 1000);
+        await _world.PassAsync(1);
+        _world.Clock.Set(On(0, 9) * 1000);
+
+        await _world.DoAsync("updateTask", """{"name": "bad", "rewind": true}""");
+
+        Assert.That(await RowsAsync("status=cancelled", "http_status user"), Is.EqualTo(["502 ann"]));
+    }
+
     [TestCase("name_prefix=a_", "a_b/1")]
     [TestCase("name_prefix=a%25", "")]
     [TestCase("name_prefix=A", "Ab/2")]
@@ -157,7 +180,8 @@ internal sealed class ListHistoryTests : IDisposable
     }
 
     [Test]
-    public async Task A_span_is_complete_only_from_the_beginning_of_the_history_and_after_a_restore()
+    public async Task A_span_is_complete_only_from_the_beginning_of_the_history_and_after_a_restore(
+        [Values("backup", "export")] string file)
     {
         using var lost = new JobWorld { Respond = _world.Respond };
         await lost.PassAsync(1);
@@ -168,7 +192,7 @@ internal sealed class ListHistoryTests : IDisposable
         string[] spans = ["", "since=1799999999", "since=1800000005", "ended_since=1800000011"];
         var before = await Task.WhenAll(spans.Select(IsCompleteAsync));
 
-        await _world.DoAsync("import?paused=true", await lost.BackupAsync());
+        await _world.DoAsync("import?paused=true", await lost.BackupAsync(file));
 
         Assert.That(before, Is.EqualTo([true, false, true, true]));
         Assert.That(await Task.WhenAll(spans.Select(IsCompleteAsync)), Is.EqualTo([false, false, false, true]));

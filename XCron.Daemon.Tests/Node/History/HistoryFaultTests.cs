@@ -40,6 +40,32 @@ internal sealed class HistoryFaultTests : IDisposable
     }
 
     [Test]
+    public async Task A_read_that_somebody_keeps_open_costs_no_rows()
+    {
+        var node = new HistoryNode(_store, _clock, new() { MaxBytes = 4_000_000, MaxFileRows = 5000 });
+        node.Apply(1, 5000);
+        await node.TurnAsync();
+        await node.WorkAsync(5001, 5010);
+        using var person = new SqliteDatabase(PathOf(node, 0));
+        person.Execute("BEGIN; SELECT count(*) FROM rows");
+
+        await node.WorkAsync(5011, 9000);
+
+        await node.ExpectAsync(Numbers(1, 9000), isWhole: true);
+    }
+
+    [Test]
+    public async Task Rows_that_are_dropped_before_the_first_file_give_a_notice()
+    {
+        var node = new HistoryNode(_store, _clock, new());
+
+        node.Apply(1, 13_000, message: new string('x', 1000));
+        await node.TurnAsync();
+
+        Assert.That(node.Trouble, Is.EqualTo(FindingKinds.HistoryGap));
+    }
+
+    [Test]
     public async Task A_locked_older_file_is_missed_only_for_that_time([Values] bool restarts)
     {
         var node = await StartAsync();
@@ -107,12 +133,12 @@ internal sealed class HistoryFaultTests : IDisposable
         await node.WorkAsync(1, 10);
 
         store.IsFull = static () => true;
-        await node.WorkAsync(11, 50);
+        await node.WorkAsync(11, 12_000);
         await node.ExpectAsync(Numbers(1, 10), isWhole: false, FindingKinds.HistoryFailing);
         store.IsFull = static () => false;
         await node.TurnAsync();
 
-        await node.ExpectAsync(Numbers(1, 50), isWhole: true);
+        await node.ExpectAsync(Numbers(1, 12_000), isWhole: true);
     }
 
     [Test]

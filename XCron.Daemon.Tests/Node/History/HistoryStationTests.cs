@@ -206,6 +206,35 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
     }
 
     [Test]
+    public async Task A_clock_that_was_behind_for_a_moment_removes_nothing()
+    {
+        var node = Start(0, new());
+        await node.WorkAsync(1, 30, turnMs: DayMs);
+
+        _clock.Set(_clock.NowMs - (60 * DayMs));
+        await node.WorkAsync(31, 40);
+        _clock.Set(_clock.NowMs + (60 * DayMs));
+        await node.WorkAsync(41, 100, turnMs: HourMs);
+
+        await node.ExpectAsync(Numbers(1, 100), isWhole: true);
+        var files = node.Station.Coverage.Files;
+        Assert.That(files[^4].Span.SinceMs, Is.AtLeast(files[^3].Span.UntilMs), "it holds when the others are gone");
+    }
+
+    [Test]
+    public async Task A_start_takes_the_rows_of_a_lost_first_file_from_the_log()
+    {
+        var damaged = Start();
+        await damaged.WorkAsync(1, 70);
+        _stores[0].Delete(damaged.Station.Coverage.Files[^1].Name);
+
+        var node = Start();
+        node.Apply(1, 71);
+
+        await node.ExpectAsync(Numbers(1, 71), isWhole: true);
+    }
+
+    [Test]
     public async Task The_files_stay_within_max_bytes_and_keep_the_newest_rows()
     {
         const int MaxBytes = 4_000_000;

@@ -35,7 +35,7 @@ internal static partial class TaskLookup
         return (task, await api.FindRunAsync(task.Data.TaskId, text)
             ?? throw new NotFoundException($"{task.Data.Label} has no run {text}, or has forgotten it")
             {
-                Rows = await api.ReadHistoryAsync("run_id", text),
+                Rows = await api.ReadHistoryAsync(text),
             });
     }
 
@@ -91,20 +91,27 @@ internal static partial class TaskLookup
 
     /// <summary>The parameter of listHistory for the text. A name can look like an id.</summary>
     public static async Task<string> FindHistoryKeyAsync(this ApiClient api, string text) =>
-        (RunId().IsMatch(text) ? "run_id" : text.All(char.IsAsciiDigit) ? "task_id" : null) is { } key
-        && (await api.ReadHistoryAsync(key, text)).Length > 0
+        HistoryIdOf(text) is { } key && await api.ListHistory([(key, text)], limit: 1).ReadAsync().AnyAsync()
             ? key
             : "name";
 
-    /// <summary>The latest rows. There are none if the history cannot answer.</summary>
-    private static async Task<PastRunResponse[]> ReadHistoryAsync(this ApiClient api, string key, string text)
+    private static string? HistoryIdOf(string text) =>
+        !long.TryParse(text.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0
+            ? null
+        : RunId().IsMatch(text) ? "run_id"
+        : text.All(char.IsAsciiDigit) ? "task_id"
+        : null;
+
+    /// <summary>The latest rows. There are none if the history cannot answer, as on an older server.</summary>
+    private static async Task<PastRunResponse[]> ReadHistoryAsync(this ApiClient api, string text)
     {
+        const int MaxRows = 10;
         try
         {
-            var page = await api.TryReadAsync<HistoryResponse>("listHistory", (key, text), ("limit", "10"));
-            return [.. page?.Runs ?? []];
+            var rows = api.ListHistory([(await api.FindHistoryKeyAsync(text), text)], MaxRows);
+            return await rows.ReadAsync().Select(static row => row.Data).ToArrayAsync();
         }
-        catch (ApiException error) when (error.IsTemporary)
+        catch (ApiException)
         {
             return [];
         }
@@ -130,7 +137,7 @@ internal static partial class TaskLookup
         var message = $"there is no task \"{text}\"";
         var key = text.All(char.IsAsciiDigit) ? "task_id" : "name";
         var journal = IsName(text) ? await api.TryReadAsync<JournalResponse>("listChanges", (key, text)) : null;
-        var history = IsName(text) ? await api.ReadHistoryAsync(await api.FindHistoryKeyAsync(text), text) : [];
+        var history = IsName(text) ? await api.ReadHistoryAsync(text) : [];
         if (journal?.Changes.FirstOrDefault(static one => one.Kind == "task") is { Action: "delete" } deletion)
         {
             var who = Words.Who(deletion.By, deletion.User);

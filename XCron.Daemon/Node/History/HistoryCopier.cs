@@ -52,7 +52,8 @@ internal sealed class HistoryCopier(
         var reply = new CopyReply { AskAgain = true };
         if (station.ClusterId?.ToString() != request.Cluster || station.Recorder.Applied.Until < gap.Until)
             return reply;
-        if (station.Coverage.Until < gap.Until && !await station.CatchUpAsync(cancellationToken))
+        await station.CatchUpAsync(gap.Until, cancellationToken);
+        if (station.Coverage.Until < gap.Until)
             return reply;
         if (station.Coverage.Files.FirstOrDefault(file => file.Span.Within(gap) is not null) is not { } newest)
             return new CopyReply();
@@ -114,7 +115,7 @@ internal sealed class HistoryCopier(
                 Position.Of(reply.After), Position.Of(reply.Until), reply.SinceMs, reply.UntilMs, reply.OldestMs);
             if (reply.AskAgain)
                 silent.Add(member.Id);
-            else if (span.After < span.Until && span.Within(gap) is not null)
+            else if (span.After < span.Until && span.Within(gap) is not null && span.UntilMs > station.KeptSinceMs)
                 return new HistoryPiece(span with { ImportedMs = reply.ImportedMs }, reply.Rows.Memory);
         }
 

@@ -27,8 +27,9 @@ internal sealed class HistoryReader(HistoryStation station, TimeSpan timeLimit, 
         {
             if (Interlocked.Increment(ref _callers) > MaxWaiting)
                 return null;
-            var isCurrent = await station.CatchUpAsync(cancellationToken);
-            await SearchAsync(() => page = Find(query, limit, isCurrent), cancellationToken);
+            var applied = station.Recorder.Applied.Until;
+            await station.CatchUpAsync(applied, cancellationToken);
+            await SearchAsync(() => page = Find(query, limit, applied), cancellationToken);
             return page;
         }
         finally
@@ -80,10 +81,11 @@ internal sealed class HistoryReader(HistoryStation station, TimeSpan timeLimit, 
         }
     }
 
-    private HistoryPage Find(HistoryQuery query, int limit, bool isCurrent)
+    private HistoryPage Find(HistoryQuery query, int limit, Position applied)
     {
         var (coverage, started) = (station.Coverage, time.GetTimestamp());
-        var page = new HistoryPage { Newest = isCurrent && coverage.Spans.Count > 0 ? coverage.Spans[0] : null };
+        var isCurrent = coverage.Spans.Count > 0 && coverage.Until >= applied;
+        var page = new HistoryPage { Newest = isCurrent ? coverage.Spans[0] : null };
         foreach (var file in coverage.Files)
         {
             // Each position is read from one file only, so rows that two files have are not doubled.

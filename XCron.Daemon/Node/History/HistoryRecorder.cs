@@ -29,7 +29,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     private readonly Queue<HistoryPiece> _waiting = new();
 
     // For the applier. Who has asked for the runs that have not ended yet.
-    private readonly Dictionary<(TaskId Task, long Run), Author> _asked = [];
+    private readonly Dictionary<(TaskId Task, long Run), (Author Who, bool Cancels)> _asked = [];
     private readonly Queue<(TaskId Task, long Run)> _askedInOrder = new();
     private Position _command;
     private Author? _author;
@@ -41,6 +41,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     private long _sinceMs;
     private long _importedMs;
     private long _waitingBytes;
+    private Position _droppedUntil;
     private bool _isCurrent;
     private TaskCompletionSource _filled = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -51,6 +52,16 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         {
             lock (_gate)
                 return (_until, _isCurrent);
+        }
+    }
+
+    /// <summary>The end of the latest piece that had to be dropped.</summary>
+    public Position DroppedUntil
+    {
+        get
+        {
+            lock (_gate)
+                return _droppedUntil;
         }
     }
 
@@ -130,9 +141,12 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
             RunStatus.Skipped => HistoryStatus.Skipped,
             RunStatus.Cancelled => HistoryStatus.Cancelled,
         };
-        var asker = _asked.Count > 0 && _asked.Remove((before.Id, run.Sequence), out var found) ? found : null;
-        Add(before, run, status, _author ?? asker);
+        var wasAsked = _asked.Remove((before.Id, run.Sequence), out var asked);
+        var isAsked = wasAsked && (!asked.Cancels || status == HistoryStatus.Cancelled);
+        Add(before, run, status, _author ?? (isAsked ? asked.Who : null));
     }
+
+    public void RunDropped(TaskRecord task, OpenRun run) => AddAbandoned(task, run, HistoryStatus.Cancelled);
 
     public void Acted(ChangeAction action, TaskRecord task, ChangeEntry? details)
     {
@@ -140,8 +154,11 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
             AddDeleted(task);
         else if (action == ChangeAction.Dismiss)
             AddDismissed(task, details!);
-        else if (action is ChangeAction.Run or ChangeAction.Retry or ChangeAction.Cancel && _author is not null)
-            RememberAsker((task.Id, details!.RunSequence), _author);
+        else if (action == ChangeAction.Restore && task.RunCount + task.MissedCount > 0)
+            HistoryRestored();
+        else if (action is ChangeAction.Run or ChangeAction.Retry or ChangeAction.Cancel
+            && details is { RunSequence: not 0 and var run } && _author is not null)
+            RememberAsker((task.Id, run), (_author, action == ChangeAction.Cancel));
     }
 
     /// <summary>A command from before 0.5 has no author, and so no time.</summary>
@@ -151,14 +168,16 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     private void AddDeleted(TaskRecord task)
     {
         foreach (var run in task.Runs)
-        {
-            var last = (run.IsUnderWay ? null : run.LastAttempt) ?? run.EndedAs(RunStatus.Cancelled, ActedMs);
-            var abandoned = last with { EndMs = ActedMs, Work = WorkRules.OfAbandoned(run) };
-            Add(task, WorkRules.End(run, abandoned), HistoryStatus.Deleted, _author);
-        }
-
+            AddAbandoned(task, run, HistoryStatus.Deleted);
         if (task.NextDueMs != 0 && task.Definition.Type == TaskType.OneShot)
             Add(task, Unsent(task.NextDueMs, 0), HistoryStatus.Deleted, _author);
+    }
+
+    private void AddAbandoned(TaskRecord task, OpenRun run, HistoryStatus status)
+    {
+        var last = (run.IsUnderWay ? null : run.LastAttempt) ?? run.EndedAs(RunStatus.Cancelled, ActedMs);
+        var abandoned = last with { EndMs = ActedMs, Work = WorkRules.OfAbandoned(run) };
+        Add(task, WorkRules.End(run, abandoned), status, _author);
     }
 
     private void AddDismissed(TaskRecord task, ChangeEntry times)
@@ -174,9 +193,9 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         Sequence = sequence, ScheduledMs = scheduledMs, Attempt = 0, Status = RunStatus.Skipped, EndMs = ActedMs,
     };
 
-    private void RememberAsker((TaskId, long) run, Author author)
+    private void RememberAsker((TaskId, long) run, (Author, bool) asker)
     {
-        _asked[run] = author;
+        _asked[run] = asker;
         _askedInOrder.Enqueue(run);
         if (_askedInOrder.Count > MaxAskedRuns)
             _asked.Remove(_askedInOrder.Dequeue());
@@ -214,7 +233,11 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
 
         // After a start, the oldest rows are those that the files already have.
         while (_waitingBytes > MaxWaitingBytes || _waiting.Count > MaxWaitingPieces)
-            _waitingBytes -= _waiting.Dequeue().Rows.Length;
+        {
+            var dropped = _waiting.Dequeue();
+            (_waitingBytes, _droppedUntil) = (_waitingBytes - dropped.Rows.Length, dropped.Span.Until);
+        }
+
         if (_waitingBytes > MaxWaitingBytes / 4)
             _filled.TrySetResult();
     }

@@ -41,19 +41,32 @@ internal sealed class HistoryShelf(
 
     public ShelfCondition Condition => _condition;
 
+    /// <summary>Rows that have ended before this time may be deleted.</summary>
+    public long KeptSinceMs => NowMs - _keepMs;
+
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>Writes what the files lack of a piece from the log. Expired rows do not come back.</summary>
+    /// <summary>A file has the rows of at most one such part of the time.</summary>
+    private long PeriodMs => Math.Clamp(_keepMs / MinFiles, 1000, DayMs);
+
+    /// <summary>Writes what the files lack of a piece from the log.</summary>
     public void Record(HistoryPiece piece)
     {
         if (!_isLoaded)
             Tidy();
-        var holes = _coverage.Gaps.Select(static one => one.Gap).Where(static gap => gap.After != default);
-        foreach (var gap in holes.Append(new Gap(_coverage.Until, Position.Last)))
+
+        // A start applies old entries again. With the margin, those that have expired do not come back.
+        foreach (var (gap, endMs) in FindWanted(KeptSinceMs + PeriodMs))
         {
-            if (piece.Within(gap) is { } part)
-                Put(part);
+            if (piece.Within(gap) is { Span: var span } part)
+            {
+                span = span with { SinceMs = Math.Min(span.SinceMs, endMs), UntilMs = Math.Min(span.UntilMs, endMs) };
+                Put(part with { Span = span });
+            }
         }
+
+        if (piece.Within(new Gap(_coverage.Until, Position.Last)) is { } newest)
+            Put(newest);
     }
 
     /// <summary>Writes what the files lack of a piece from another node.</summary>
@@ -66,11 +79,9 @@ internal sealed class HistoryShelf(
         }
     }
 
-    /// <summary>The gaps whose rows would be kept, newest first.</summary>
-    public IEnumerable<Gap> FindWanted() =>
-        from one in _coverage.Gaps
-        where one.UntilMs > NowMs - _keepMs && (one.Gap.After != default || _condition.HasRoom)
-        select one.Gap;
+    /// <summary>The gaps that end after this time, and whose rows would fit. The newest comes first.</summary>
+    public IEnumerable<(Gap Gap, long UntilMs)> FindWanted(long sinceMs) =>
+        _coverage.Gaps.Where(one => one.UntilMs > sinceMs && (one.Gap.After != default || _condition.HasRoom));
 
     public void Sync()
     {
@@ -130,14 +141,15 @@ internal sealed class HistoryShelf(
         var later = _coverage.Files.FirstOrDefault(file => file.Span.After == span.Until);
         if (Array.Find([earlier, later], file => file is not null && HasRoom(file, span)) is { } chosen)
         {
-            // If somebody has locked the file, the history goes on in a new one.
+            // If somebody has locked the file or keeps reading it, the history goes on in a new one.
             if (Try(chosen.Name, () => Replace(_written = chosen.Name, store.Add(chosen, piece))) is null)
                 return;
             _open.Remove(chosen.Name);
         }
 
-        // Without this, the time between two files would look like a gap once the earlier one has expired.
-        var sinceMs = Math.Min(span.SinceMs, earlier?.Span.UntilMs ?? long.MaxValue);
+        // The clock can be behind now. The time must still hold for the earlier rows when they are gone.
+        var sinceMs = _coverage.Files.Where(file => file.Span.Until <= span.After)
+            .Select(static file => file.Span.UntilMs).Append(span.SinceMs).Max();
         var created = store.Create(cluster, piece with { Span = span with { SinceMs = sinceMs } });
         Replace(_written = created.Name, created);
         _open.Add(created.Name);
@@ -146,8 +158,7 @@ internal sealed class HistoryShelf(
 
     private bool HasRoom(HistoryFile file, HistorySpan added) =>
         _open.Contains(file.Name) && file.Rows < options.MaxFileRows && file.Bytes < _allowedBytes / MinFiles
-        && Math.Max(added.UntilMs - file.Span.SinceMs, file.Span.UntilMs - added.UntilMs)
-            < Math.Clamp(_keepMs / MinFiles, 1000, DayMs);
+        && added.UntilMs / PeriodMs == file.Span.UntilMs / PeriodMs;
 
     private void Expire(IReadOnlyList<ListedFile> listed)
     {
@@ -162,9 +173,15 @@ internal sealed class HistoryShelf(
 
         // The newest file stays, and needs room to grow.
         var limitBytes = _allowedBytes - (_allowedBytes / MinFiles);
-        foreach (var (name, untilMs, lengthMs) in OldestFirst(listed))
+        foreach (var aside in listed.Where(one => one.IsAside && (bytes > limitBytes || one.ModifiedMs < KeptSinceMs)))
         {
-            var isOld = untilMs < NowMs - _keepMs && lengthMs <= _expiryCreditMs;
+            Delete(aside.Name);
+            bytes -= aside.Bytes;
+        }
+
+        foreach (var (name, untilMs, lengthMs) in OldestFirst())
+        {
+            var isOld = untilMs < KeptSinceMs && lengthMs <= _expiryCreditMs;
             if (bytes <= limitBytes && !isOld)
                 break;
             _expiryCreditMs -= isOld ? lengthMs : 0;
@@ -176,15 +193,20 @@ internal sealed class HistoryShelf(
         _condition = _condition with { HasRoom = hasRoom, IsDiskShort = !hasRoom && _allowedBytes < options.MaxBytes };
     }
 
-    private IEnumerable<(string Name, long UntilMs, long LengthMs)> OldestFirst(IReadOnlyList<ListedFile> listed)
+    private IEnumerable<(string Name, long UntilMs, long LengthMs)> OldestFirst()
     {
-        // A file is at least as old as any later one, also if the clock was ahead when it was written.
-        var untilMs = long.MaxValue;
-        var files = _coverage.Files.Select(file => (
-            file.Name, untilMs = Math.Min(untilMs, file.Span.UntilMs),
-            Math.Clamp(file.Span.UntilMs - file.Span.SinceMs, 0, DayMs))).ToList().Skip(1).Reverse();
-        var aside = listed.Where(static one => one.IsAside).Select(static one => (one.Name, one.ModifiedMs, 0L));
-        return aside.Concat(files).OrderBy(static one => one.Item2);
+        // A file that was written while the clock was ahead is as old as the next one. One from a clock that was behind
+        // expires only after the files before it.
+        var (files, nowMs) = (new Stack<(string, long, long)>(), NowMs);
+        var laterMs = Math.Min(nowMs, _coverage.Files.Count == 0 ? 0 : _coverage.Files[0].Span.UntilMs);
+        foreach (var file in _coverage.Files.Skip(1))
+        {
+            var untilMs = file.Span.UntilMs > nowMs ? laterMs : file.Span.UntilMs;
+            files.Push((file.Name, untilMs, Math.Clamp(laterMs - untilMs, 0, DayMs)));
+            laterMs = untilMs;
+        }
+
+        return files;
     }
 
     private void Delete(string name)

@@ -44,7 +44,12 @@ internal sealed class HistoryStation(
     public Coverage Coverage => _shelf?.Coverage ?? Coverage.None;
 
     /// <summary>The gaps that another node should fill, newest first.</summary>
-    public IEnumerable<Gap> Wanted => _shelf is { Condition.HasUnread: false } shelf ? shelf.FindWanted() : [];
+    public IEnumerable<Gap> Wanted => _shelf is { Condition.HasUnread: false } shelf
+        ? shelf.FindWanted(shelf.KeptSinceMs).Select(static one => one.Gap)
+        : [];
+
+    /// <inheritdoc cref="HistoryShelf.KeptSinceMs"/>
+    public long KeptSinceMs => _shelf?.KeptSinceMs ?? 0;
 
     private TimeSpan Patience => PatientIntervals * interval;
 
@@ -67,13 +72,11 @@ internal sealed class HistoryStation(
         },
         Patience, stopping);
 
-    /// <summary>Returns whether the files have all that is applied now, as far as it was not dropped.</summary>
-    public async Task<bool> CatchUpAsync(CancellationToken cancellationToken)
+    /// <summary>Writes the rows that wait, unless the files reach this position already.</summary>
+    public async Task CatchUpAsync(Position applied, CancellationToken cancellationToken)
     {
-        var applied = Recorder.Applied.Until;
         if (Coverage.Until < applied)
             await UseAsync(Write, interval, cancellationToken);
-        return Coverage.Until >= applied && _shelf is not null;
     }
 
     /// <summary>A start applies only what follows its snapshot. So the rows before it must be durable first.</summary>
@@ -110,7 +113,9 @@ internal sealed class HistoryStation(
         // What is missing before the oldest row has usually expired, or is from before 0.7.
         var isDamaged = condition.DamagedAt is { } at && time.GetElapsedTime(at) < GapNotice;
         var sinceMs = (time.GetUtcNow() - GapNotice).ToUnixTimeMilliseconds();
-        return Coverage.Gaps.Where(one => isDamaged || (one.Gap.After != default && one.UntilMs > sinceMs))
+        return Coverage.Gaps
+            .Where(one => isDamaged
+                || (one.UntilMs > sinceMs && (one.Gap.After != default || one.Gap.Until == Recorder.DroppedUntil)))
             .Select(static one => new Finding { Kind = FindingKinds.HistoryGap, Until = new Moment(one.UntilMs) })
             .FirstOrDefault();
     }
@@ -144,14 +149,19 @@ internal sealed class HistoryStation(
                 shelf.SetAside(name, why);
         }
 
-        var until = Recorder.Close();
-        while (Recorder.Peek() is { } piece && piece.Span.After < until)
-        {
-            shelf.Record(piece);
-            Recorder.Remove(piece);
-        }
-
+        // While writes fail, no small pieces are made, of which only so many can wait.
+        WriteWaiting(Recorder.Applied.Until);
+        WriteWaiting(Recorder.Close());
         Volatile.Write(ref _writtenAt, time.GetTimestamp());
+
+        void WriteWaiting(Position until)
+        {
+            while (Recorder.Peek() is { } piece && piece.Span.After < until)
+            {
+                shelf.Record(piece);
+                Recorder.Remove(piece);
+            }
+        }
     }
 
     /// <summary>Returns whether the work has succeeded in time.</summary>

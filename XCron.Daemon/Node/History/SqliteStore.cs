@@ -11,6 +11,7 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
     public const string Folder = "history";
 
     private const int Format = 1;
+    private const long MaxLogBytes = 8 * 1024 * 1024;
     private const string Ending = ".sqlite";
     private const string AsideEnding = ".damaged";
 
@@ -83,7 +84,7 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
 
     public HistoryFile Create(Guid cluster, HistoryPiece piece)
     {
-        var began = DateTimeOffset.FromUnixTimeMilliseconds(piece.Span.SinceMs)
+        var began = DateTimeOffset.FromUnixTimeMilliseconds(piece.Span.UntilMs)
             .ToString("yyyy-MM-dd-HHmmss", CultureInfo.InvariantCulture);
         var name = Enumerable.Range(1, int.MaxValue).Select(number => $"{began}-{number}{Ending}")
             .First(free => !File.Exists(PathOf(free)));
@@ -108,8 +109,13 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
 
     public HistoryFile Add(HistoryFile file, HistoryPiece piece) => Write(file, database =>
     {
+        // While somebody keeps a read open, the write-ahead log only grows.
+        var logBytes = new FileInfo(PathOf($"{file.Name}-wal")) is { Exists: true } log ? log.Length : 0;
+        if (logBytes > MaxLogBytes)
+            throw new IOException($"{file.Name}: somebody keeps reading it");
         database.Execute("BEGIN IMMEDIATE");
-        return Commit(database, file.Name, piece, file.Span.Join(piece.Span));
+        var added = Commit(database, file.Name, piece, file.Span.Join(piece.Span));
+        return added with { Bytes = added.Bytes + logBytes };
     });
 
     /// <summary>A commit with a full sync also syncs the earlier ones.</summary>

@@ -27,6 +27,8 @@ internal static class ChainRewind
             }
 
             var task = tables.Find(id)!;
+            foreach (var run in task.Runs.Where(run => run.ScheduledMs > nowMs))
+                tables.Observers.RunDropped(task, run);
             tables.Change(task, Forget(task, nowMs));
         }
     }

@@ -67,6 +67,11 @@ internal interface IStateObserver
     {
     }
 
+    /// <summary>A rewind removes an open run, which so never ends.</summary>
+    void RunDropped(TaskRecord task, OpenRun run)
+    {
+    }
+
     /// <summary>An attempt has failed, and its run waits for a retry.</summary>
     void AttemptFailed(TaskId task, FinishedRun attempt)
     {
@@ -178,6 +183,12 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.EndWithdrawn(task, sequence);
+    }
+
+    public void RunDropped(TaskRecord task, OpenRun run)
+    {
+        foreach (var observer in _observers)
+            observer.RunDropped(task, run);
     }
 
     public void AttemptFailed(TaskId task, FinishedRun attempt)

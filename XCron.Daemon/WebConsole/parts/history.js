@@ -36,23 +36,27 @@ export class PastRuns extends Question {
     yield page.runs.length === 0 && orPrefix ? this.#read({ name_prefix: filter.name }, this.#size) : page;
   }
 
-  /** A page that is not full has reached the time limit of the node. @param {object} filter @param {number} limit */
+  /**
+   * The node ends each call after a second, also if it has found nothing yet. "More" allows twice as many calls.
+   * @param {object} filter @param {number} limit
+   */
   async #read(filter, limit) {
     /** @type {PastRun[]} */
     const runs = [];
     /** @type {Answers['listHistory'] | undefined} */
     let page;
+    let calls = this.#size / PageSize + Math.floor(limit / MaxInOneCall);
     do {
       const size = Math.min(limit - runs.length, MaxInOneCall);
       page = await get('listHistory', { ...filter, limit: size, cursor: page?.next_cursor });
-    } while (runs.push(...page?.runs ?? []) < limit && page?.runs.length === MaxInOneCall && page.next_cursor);
+    } while (runs.push(...page?.runs ?? []) < limit && page?.next_cursor && --calls > 0);
     return { ...page, runs };
   }
 
-  /** Draws nothing unless there are rows. */
+  /** Draws nothing if the search has ended without rows. */
   drawFound() {
     const runs = this.data?.runs ?? [];
-    return runs.length > 0 && this.#draw(words.title, runs, true);
+    return Boolean(runs.length > 0 || this.error || this.data?.next_cursor) && this.#draw(words.title, runs, true);
   }
 
   /** @param {Run[]} known The runs that the task remembers. @param {import('./run-list.js').Format} [format] */

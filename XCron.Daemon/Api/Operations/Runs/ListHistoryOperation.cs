@@ -78,7 +78,9 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             Run = run,
             Status = (HistoryStatus)(Array.IndexOf(Statuses, query[Status]) + 1),
             Type = type,
-            Family = family,
+
+            // The family of a task without a name has the query of its URL, which no row has.
+            Family = family?.Split('?', '#')[0],
             Queue = query["queue"],
             NamePrefix = query["name_prefix"] ?? "",
             Team = state.Guard?.Prefix.Text ?? "",
@@ -96,7 +98,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
         var query = request.Query;
-        if (query.Name.Length > 0 && state.Tasks.FindByName(query.Name) is { RunCount: > 0 } task)
+        if (query.Name.Length > 0 && state.Tasks.FindByName(query.Name) is { } task)
             query = query with { TaskId = task.Id.Value };
         var page = history is null
             ? new HistoryPage { Error = "this node has [history] keep = 0" }
