@@ -1,6 +1,7 @@
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -20,6 +21,7 @@ internal sealed class StateChecker(string context) : IStateObserver
     private readonly Dictionary<TaskId, long> _neverSent = [];
     private readonly HashSet<(TaskId Task, long Sequence, int Attempt)> _grants = [];
     private readonly HashSet<(TaskId Task, long ScheduledMs)> _opened = [];
+    private readonly HashSet<(TaskId Task, long Sequence)> _numbers = [];
 
     // An update that forbids overlaps leaves those there are to end.
     private readonly Dictionary<TaskId, int> _claimedAtUpdate = [];
@@ -51,6 +53,7 @@ internal sealed class StateChecker(string context) : IStateObserver
             _neverSent.Remove(id);
             _grants.RemoveWhere(grant => grant.Task == id);
             _opened.RemoveWhere(run => run.Task == id);
+            _numbers.RemoveWhere(run => run.Task == id);
             return;
         }
 
@@ -63,6 +66,8 @@ internal sealed class StateChecker(string context) : IStateObserver
             CheckChange(before, record);
         else
             Begin(record);
+        _numbers.UnionWith(OpenOf(record).Select(run => (id, run.Sequence)));
+        _numbers.UnionWith(record.History?.ToList().Select(run => (id, run.Sequence)) ?? []);
         CheckRuns(record);
         Require(record.RunCount == _runsOver.GetValueOrDefault(id), "each finished run is counted once");
         Require(
@@ -151,9 +156,14 @@ internal sealed class StateChecker(string context) : IStateObserver
             if (before.Runs.Find(run.Sequence) is not null)
                 continue;
             var isItsTime = run.Sequence == run.ScheduledMs && run.Sequence <= after.RunSequence;
+
+            // The scheduled run of a one-time task keeps its low number after a run by hand has had a high one.
+            var isUnused = type == TaskType.OneShot && before.RunSequence > RunSequences.FirstRepetition
+                && !_numbers.Contains((after.Id, run.Sequence));
             Require(
-                isItsTime || (run.Sequence > before.RunSequence && run.Sequence == after.RunSequence),
-                "a new run has its time or a new number");
+                isItsTime || isUnused || (run.Sequence > before.RunSequence && run.Sequence == after.RunSequence),
+                $"a new run has its time or a new number, but {run.Sequence} follows {before.RunSequence}: "
+                    + string.Join(' ', _numbers.Where(one => one.Task == after.Id).Select(static one => one.Sequence)));
             _runsOpened[after.Id]++;
         }
 

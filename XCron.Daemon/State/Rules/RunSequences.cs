@@ -43,7 +43,8 @@ internal static class RunSequences
     /// </summary>
     private static long? AfterRunsByHand(RecordAccount account) => account.ForgottenUntilMs != 0
         ? null
-        : account.Runs.Select(static run => run.Sequence).FirstOrDefault(static number => number < FirstRepetition) + 1;
+        : account.Runs.Select(static run => run.Sequence).Concat(account.Rows.Select(static row => row.Sequence))
+            .Where(static number => number < FirstRepetition).DefaultIfEmpty().Max() + 1;
 
     private static long AboveAll(TaskRecord record, long nowMs) =>
         Math.Max(FirstRepetition + nowMs, record.RunSequence + 1);
