@@ -16,7 +16,10 @@ internal sealed class HistoryStoryTests() : StoryFixture(HttpStatusCode.OK)
         await Server.PostAsync("/xcron/deleteTask", """{"name": "order/1001", "note": "<b>paid</b>"}""");
         await Server.PostAsync(
             "/xcron/createTask",
-            $$"""{"type":1, "name":"tick", "format":"* * * * * *", "keep_runs":1, "max_runs":4, {{callback}} }""");
+            $$"""
+            {"type":1, "name":"tick", "format":"* * * * * *", "keep_runs":1, "max_runs":4, {{callback}},
+             "overlap":"allow", "misfire":"fire_all"}
+            """);
         var rows = Tab.Page.Locator("#history li");
 
         await Tab.GoToAsync("/tasks");

@@ -68,7 +68,11 @@ internal sealed class StillnessTests
         await _page.GoToAsync($"/tasks/{await CreateAsync("every-second", "* * * * * *")}");
         var runs = _page.Page.Locator("#runs li");
         var button = runs.Nth(1).GetByRole(AriaRole.Button);
-        await button.HoverAsync();
+
+        // A new row can move the button away before the pointer is there.
+        do
+            await button.HoverAsync();
+        while (!await button.EvaluateAsync<bool>("button => button.matches(':hover')"));
         var before = await PlaceOfAsync(button);
         var newest = await runs.First.InnerTextAsync();
 

@@ -193,7 +193,7 @@ internal sealed class HistoryShelf(
         _condition = _condition with { HasRoom = hasRoom, IsDiskShort = !hasRoom && _allowedBytes < options.MaxBytes };
     }
 
-    private IEnumerable<(string Name, long UntilMs, long LengthMs)> OldestFirst()
+    private Stack<(string Name, long UntilMs, long LengthMs)> OldestFirst()
     {
         // A file that was written while the clock was ahead is as old as the next one. One from a clock that was behind
         // expires only after the files before it.

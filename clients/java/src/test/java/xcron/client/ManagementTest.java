@@ -211,7 +211,7 @@ public class ManagementTest {
     }
 
     @Test
-    void theHistoryHasATaskThatIsGone() {
+    public void theHistoryHasATaskThatIsGone() {
         client.schedule(XCronTask.after("paid", HOUR, "/a").build());
         client.withNote("paid").delete("paid");
 
