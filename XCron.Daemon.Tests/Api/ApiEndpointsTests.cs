@@ -16,6 +16,21 @@ internal sealed class ApiEndpointsTests
     [SetUp]
     public void SetUp() => _host = new ApiHost();
 
+    [Test]
+    public async Task A_call_that_expects_another_cluster_writes_nothing()
+    {
+        List<string> answers = [];
+        foreach (var expected in (string[])["any", $"{FixedCluster.Id}", $"{Guid.Empty}"])
+        {
+            var call = ApiHost.Request("POST", Create, Good);
+            call.Request.Headers[ExpectedCluster.Header] = expected;
+            answers.Add($"{(await _host.SendAsync(call)).Code} {call.Response.Headers[ExpectedCluster.Header]}");
+        }
+
+        Assert.That(answers, Is.EqualTo([$"0 {FixedCluster.Id}", $"0 {FixedCluster.Id}", "1050 "]));
+        Assert.That(_host.Replica.Proposed, Has.Count.EqualTo(2));
+    }
+
     [TestCase("/")]
     [TestCase("/xcron")]
     [TestCase("/xcron/")]

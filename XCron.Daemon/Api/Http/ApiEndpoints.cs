@@ -196,6 +196,8 @@ internal sealed class ApiEndpoints
             return CrossSite.Refusal;
         if (_parts.Keys.Refuse(request, route.Call.Role, out var prefix) is { } error)
             return error;
+        if (ExpectedCluster.Refuse(request, _parts.Cluster) is { } other)
+            return other;
         if (prefix is not null)
             route = _limitedRoutes.GetOrAdd(prefix, static (team, api) => api.RoutesOf(team), this)[route.Call.Path];
         return route.Refusal
