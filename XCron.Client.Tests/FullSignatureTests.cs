@@ -25,6 +25,22 @@ internal sealed class FullSignatureTests
             vector.GetProperty("valid").GetBoolean() ? Is.Null : Does.StartWith("X-Xcron-Signature"));
     }
 
+    [TestCase("/api/jobs/li%40shop.test?to=a@b", "", "/jobs/li@shop.test?to=a@b", true)]
+    [TestCase("/api/jobs/8:00/li%40shop.test", "/shop", "/shop/jobs/8:00/li@shop.test", true)]
+    [TestCase("/api/jobs/a?to=a%40b", "", "/jobs/a?to=a@b", false)]
+    [TestCase("/api/a", "/shop", "/shop/jobs/a", false)]
+    public void A_proxy_may_remove_escapes_and_add_a_path_base(string sent, string pathBase, string seen, bool isValid)
+    {
+        var request = new DefaultHttpContext().Request;
+        request.HttpContext.Features.GetRequiredFeature<IHttpRequestFeature>().RawTarget = seen;
+        (request.Method, request.PathBase) = ("POST", pathBase);
+
+        var targets = new FullSignature("https://shop.test/api").HeadsOf(request)
+            .Select(static head => Encoding.UTF8.GetString(head).Split('\n')[3]);
+
+        Assert.That(targets.Contains(sent), Is.EqualTo(isValid));
+    }
+
     private static Task<string?> FindFaultAsync(JsonElement vector, FullSignature? full)
     {
         var request = new DefaultHttpContext().Request;

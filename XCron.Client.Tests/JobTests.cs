@@ -1,12 +1,9 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Routing;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using XCron.Daemon.Tests.EndToEnd;
 using XCron.Raft.Tests.EndToEnd;
@@ -21,7 +18,7 @@ internal sealed class JobTests
 
     private static readonly TimeSpan Limit = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
-    private static readonly string Secret = CallbackSignatureTests.NewSecret(11);
+    private static readonly string Secret = Shop.Secret;
 
     private DaemonProcess _server = null!;
 
@@ -278,6 +275,23 @@ internal sealed class JobTests
         Assert.That(traceParent, Does.Contain($"{span.TraceId}"));
     }
 
+    [Test]
+    public async Task The_fake_and_the_server_agree_about_schedules()
+    {
+        await using var shop = new Shop(_server, set: null);
+        var lines = (await File.ReadAllLinesAsync(Path.Join(AppContext.BaseDirectory, "cron-lines.txt")))[1..];
+        var tasks = lines.Select(static (line, at) =>
+            XCronTask.Cron($"line/{at}", line[3..], "/a", options: new() { Paused = true })).ToList();
+
+        foreach (var client in (IXCronClient[])[shop.Client, new Testing.FakeXCronClient()])
+        {
+            var results = await client.ScheduleManyAsync(tasks);
+            Assert.That(
+                results.Zip(lines, static (result, line) => (result.Error is null ? "ok" : "no") + line[2..]),
+                Is.EqualTo(lines));
+        }
+    }
+
     [TestCase("/b", "a", true, "/jobs/a and /jobs/b are both named a")]
     [TestCase("/b/{id}", "b", true, "must have no parameters")]
     [TestCase("/b", "b", false, "XCron:CallbackUrl is not set")]
@@ -355,83 +369,6 @@ internal sealed class JobTests
     private static DaemonProcess NewServer(string directory, params string[] more) =>
         new(directory, Ports.Free(), ["--callback.signing_secrets", Secret, .. more]);
 
-    private sealed class Shop : IAsyncDisposable
-    {
-        public Shop(
-            DaemonProcess server,
-            string? set,
-            Action<XCronOptions>? configure = null,
-            Action<IServiceCollection>? add = null)
-        {
-            var url = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
-            var builder = WebApplication.CreateSlimBuilder();
-            builder.Logging.ClearProviders().AddProvider(Log);
-            builder.WebHost.UseUrls(url);
-            builder.Services.AddSingleton<TimeProvider>(new ShortPauses()).AddHealthChecks().AddXCronCheck();
-            builder.Services.AddXCron(options =>
-            {
-                (options.Servers, options.SigningSecrets) = ([server.HttpAddress], [Secret]);
-                (options.CallbackUrl, options.Set, options.Worker) = (url, set, "w");
-                configure?.Invoke(options);
-            });
-            add?.Invoke(builder.Services);
-            Application = builder.Build();
-            Jobs = Application.MapXCron("/jobs");
-        }
-
-        public WarningLog Log { get; } = new();
-
-        public ConcurrentQueue<string> Received { get; } = [];
-
-        public WebApplication Application { get; }
-
-        public RouteGroupBuilder Jobs { get; }
-
-        public IXCronClient Client => Application.Services.GetRequiredService<IXCronClient>();
-
-        public void Receive(XCronRun run)
-        {
-            run.Log("received");
-            Received.Enqueue(run.TaskName);
-        }
-
-        public async Task StartAsync(HealthStatus status, string text)
-        {
-            await Application.StartAsync();
-            await UntilAsync(status, text);
-        }
-
-        public Task<HealthReportEntry> UntilAsync(HealthStatus status, string text) => EventuallyAsync(
-            async () => (await Application.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync())
-                .Entries["xcron"],
-            check => check.Status == status && check.Description!.Contains(text),
-            static check => check.Description);
-
-        public async Task<XCronStoredRun> RunOfAsync(string task, XCronRunStatus status) => (await EventuallyAsync(
-            async () => await Client.ListRunsAsync(new() { TaskName = task }).FirstOrDefaultAsync(),
-            run => run?.Status == status,
-            static run => run?.Json))!;
-
-        public async ValueTask DisposeAsync()
-        {
-            await Application.DisposeAsync();
-            Log.Dispose();
-        }
-
-        private static async Task<T> EventuallyAsync<T>(Func<Task<T>> read, Func<T, bool> holds, Func<T, object?> show)
-        {
-            var start = TimeProvider.System.GetTimestamp();
-            while (true)
-            {
-                var value = await read();
-                if (holds(value))
-                    return value;
-                Assert.That(TimeProvider.System.GetElapsedTime(start), Is.LessThan(Limit), $"{show(value)}");
-                await Task.Delay(TimeSpan.FromMilliseconds(20), TimeProvider.System);
-            }
-        }
-    }
-
     /// <summary>Refuses what a cluster refuses while it has a member of 0.4.</summary>
     private sealed class MixedCluster(Task upgraded) : DelegatingHandler
     {
@@ -443,12 +380,5 @@ internal sealed class JobTests
                 ? new() { Content = new StringContent("""{"code":1040,"reason":"upgrade_pending","message":"no"}""") }
                 : await base.SendAsync(request, cancellationToken);
         }
-    }
-
-    /// <summary>The minutes between two looks at the set pass at once.</summary>
-    private sealed class ShortPauses : TimeProvider
-    {
-        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
-            base.CreateTimer(callback, state, dueTime.TotalMinutes >= 1 ? TimeSpan.FromSeconds(0.1) : dueTime, period);
     }
 }

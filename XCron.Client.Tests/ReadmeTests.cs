@@ -31,9 +31,9 @@ internal sealed partial class ReadmeTests
             WorkingDirectory = directory.FullName,
             RedirectStandardOutput = true,
         };
-        start.Environment["XCron__Servers__0"] = server.HttpAddress;
+        start.Environment["XCron__Servers"] = server.HttpAddress;
         start.Environment["XCron__CallbackUrl"] = url;
-        start.Environment["XCron__SigningSecrets__0"] = secret;
+        start.Environment["XCron__SigningSecrets"] = secret;
         start.Environment["PayWithin"] = "00:00:01";
         using var shop = Process.Start(start)!;
 
@@ -47,24 +47,15 @@ internal sealed partial class ReadmeTests
             using var customer = new HttpClient { BaseAddress = new Uri(url) };
             List<string> lines = [];
 
-            // The shop starts and sells while xcron is down.
+            // The shop starts while xcron is down.
             await ReadUntilAsync("Application started.");
-            await PostAsync("/orders/1");
-            await PostAsync("/orders/2");
-            Assert.That(await PostAsync("/orders/2/paid"), Is.EqualTo("paid"));
-            await ReadUntilAsync("order 1 is left to the sweep");
-
             server.Start();
             await ReadUntilAsync("The set shop is declared.");
-            await server.PostAsync("/xcron/runTask", """{"name":"order/sweep"}""");
+            await PostAsync("/orders/1");
             await ReadUntilAsync("order 1 has expired");
-            await server.PostAsync("/xcron/pauseTask", """{"name":"order/sweep"}""");
-            await PostAsync("/orders/3");
-            await ReadUntilAsync("order 3 has expired");
             await server.PostAsync("/xcron/runTask", """{"name":"pay/settle"}""");
             await ReadUntilAsync("reconciling");
             Assert.That(await PostAsync("/orders/1/paid"), Is.EqualTo("refund"));
-            Assert.That(lines, Has.None.Contains("order 2 has expired"));
 
             async Task<string> PostAsync(string path)
             {

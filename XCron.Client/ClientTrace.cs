@@ -37,4 +37,24 @@ internal static partial class ClientTrace
 
     [LoggerMessage(10, LogLevel.Information, "The application stops when its jobs have ended. At work: {Count}.")]
     public static partial void WaitsForJobs(this ILogger logger, int count);
+
+    [LoggerMessage(11, LogLevel.Warning,
+        "XCron:Enabled is false, so no job runs by itself, and no task reaches xcron. To call a job from this machine: "
+        + "{Command}")]
+    public static partial void SwitchedOff(this ILogger logger, string command);
+
+    [LoggerMessage(12, LogLevel.Warning,
+        "The set {Set} is declared without a test callback, because none of its tasks calls a MapXCron group of this "
+        + "application. So each start changes the set, also that in a build or on a laptop.")]
+    public static partial void DeclaresUnchecked(this ILogger logger, string set);
+
+    [LoggerMessage(13, LogLevel.Warning,
+        "The set {Set} is declared again, because the version that had changed it gets no callbacks any more.")]
+    public static partial void Repaired(this ILogger logger, string set);
+
+    [LoggerMessage(14, LogLevel.Warning, "The outbox cannot be sent, and keeps its rows: {Error}")]
+    public static partial void OutboxFailed(this ILogger logger, string error);
+
+    [LoggerMessage(15, LogLevel.Information, "The outbox is sent again.")]
+    public static partial void OutboxRecovered(this ILogger logger);
 }

@@ -1,4 +1,5 @@
 using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -11,22 +12,25 @@ namespace XCron.Client;
 /// Declares the set of this application in the background, and then compares the cluster with it now and then.
 /// </summary>
 /// <remarks>
-/// A set that was accepted is not applied again. Otherwise the two versions of a rolling deployment would undo each
-/// other's schedules for as long as both run, and no change by an operator would last. Differences are only shown.
+/// A set that was accepted is applied again only when <see cref="ServingVersion"/> allows it. Otherwise the versions of
+/// a rolling deployment would undo each other's schedules, and no change by an operator would last.
 ///
 /// A test callback that fails makes it degraded, and never unhealthy. Many load balancers ask all health checks, and
 /// would never send the callback to an instance that is waiting for it.
 /// </remarks>
 internal sealed class Declaration(
     IServiceProvider services, IOptions<XCronOptions> options, TimeProvider time, ILogger<Declaration> log)
-    : IHostedLifecycleService, IHealthCheck, IDisposable
+    : IHostedLifecycleService, IDisposable
 {
     private const string TestServer = "Microsoft.AspNetCore.TestHost.TestServer";
+
+    /// <summary>While all is well, only so many comparisons are followed by a test callback.</summary>
+    private const int LooksForOneTest = 15;
 
     private static readonly TimeSpan MinBackoff = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan RefusalPause = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan ComparisonPause = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan ComparisonPause = TimeSpan.FromSeconds(20);
 
     private readonly CancellationTokenSource _stopping = new();
     private Task _loop = Task.CompletedTask;
@@ -37,16 +41,17 @@ internal sealed class Declaration(
     // Only the loop uses these. What was accepted is the set, or its form for older servers.
     private XCronTaskSet? _accepted;
     private bool _owesPrune;
+    private bool _listens;
+    private int _calmLooks;
     private CallbackCheck? _check;
+    private ServingVersion? _version;
 
     /// <summary>Empty if the application declares nothing.</summary>
     public string SetName { get; private set; } = "";
 
-    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken)
-    {
-        var (status, text, _) = _state;
-        return Task.FromResult(new HealthCheckResult(status, text));
-    }
+    public string? Fingerprint => _check?.Fingerprint;
+
+    public HealthCheckResult Health => _state is var (status, text, _) ? new(status, text) : default;
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -55,40 +60,38 @@ internal sealed class Declaration(
     /// <summary>The application listens by now, so a task that is due at once finds its handler.</summary>
     public Task StartedAsync(CancellationToken cancellationToken)
     {
+        var server = services.GetService<IServer>();
+        var addresses = server?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
+        if (!options.Value.Enabled)
+            services.GetRequiredService<LocalCalls>().Announce(addresses);
         if (ReadSet() is not { } set)
             return Task.CompletedTask;
 
+        // Such a test must pass without a cluster, and stay healthy.
         var client = services.GetRequiredService<IXCronClient>();
-        if (client is XCronClient && services.GetService<IServer>()?.GetType().FullName == TestServer)
+        if (client is XCronClient && server?.GetType().FullName == TestServer)
         {
             Show(new(HealthStatus.Healthy, $"The set {set.Name} is not declared, because no web server listens."));
             return Task.CompletedTask;
         }
 
-        (SetName, _owesPrune) = (set.Name, set.Prune);
+        if (client is XCronClient)
+            PrepareCheck(set);
+        (SetName, _owesPrune, _listens) = (set.Name, set.Prune, addresses.Count > 0);
         _state = new State(HealthStatus.Degraded, $"The set {set.Name} is pending.");
-        if (client is XCronClient && options.Value.CallbackUrl is { } url)
-            _check =
-                new(services.GetRequiredService<Servers>(), url, services.GetRequiredService<JobCatalog>().Prefixes);
         _loop = LoopAsync(client, set with { Prune = false }, _stopping.Token);
         return Task.CompletedTask;
     }
 
-    public Task StoppingAsync(CancellationToken cancellationToken) =>
-        _stopping.IsCancellationRequested ? Task.CompletedTask : _stopping.CancelAsync();
+    public Task StoppingAsync(CancellationToken cancellationToken) => _stopping.CancelAsync();
 
     public async Task StopAsync(CancellationToken cancellationToken) =>
         await _loop.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public void Dispose()
-    {
-        // The container disposes this service twice, because it has two registrations.
-        if (!_stopping.IsCancellationRequested)
-            _stopping.Cancel();
-        _stopping.Dispose();
-    }
+    /// <summary>The source is not disposed, because a host can stop a service after it has disposed it.</summary>
+    public void Dispose() => _stopping.Cancel();
 
     /// <summary>A server of 0.5 blames the other field if it refuses must_report together with one.</summary>
     private static bool IsTooNew(XCronException refusal) =>
@@ -120,6 +123,21 @@ internal sealed class Declaration(
         IXCronClient client, XCronTaskSet set, CancellationToken stop) =>
         (await client.ApplyAsync(set with { DryRun = true, IsQuiet = true }, note: null, stop)).Changes;
 
+    private void PrepareCheck(XCronTaskSet set)
+    {
+        var (servers, jobs) = (services.GetRequiredService<Servers>(), services.GetRequiredService<JobCatalog>());
+        if (options.Value.CallbackUrl is { } url && jobs.Prefixes.Count > 0)
+        {
+            var sorted = set with { Tasks = [.. set.Tasks.OrderBy(static task => task.Name, StringComparer.Ordinal)] };
+            var declaration = services.GetRequiredService<TaskFields>().ToApply(sorted);
+            if (new CallbackCheck(servers, url, jobs.Prefixes, set, declaration) is { IsPossible: true } check)
+                (_check, _version) = (check, new ServingVersion(servers, check, set.Name));
+        }
+
+        if (_check is null)
+            log.DeclaresUnchecked(set.Name);
+    }
+
     /// <summary>Returns null if the application declares nothing.</summary>
     private XCronTaskSet? ReadSet()
     {
@@ -128,7 +146,8 @@ internal sealed class Declaration(
         XCronTask[] tasks = [.. jobs.Tasks, .. own?.Tasks.Select(jobs.Resolve) ?? []];
         if (own is null && settings.Set is null && tasks.Length == 0)
             return null;
-        if (settings.CallbackUrl is null && Array.Find(tasks, static task => task.Path.StartsWith('/')) is { } local)
+        if (settings is { Enabled: true, CallbackUrl: null }
+            && Array.Find(tasks, static task => task.Path.StartsWith('/')) is { } local)
         {
             throw new InvalidOperationException(
                 $"{local.Name} calls this application and XCron:CallbackUrl is not set; must be the URL at which xcron "
@@ -192,7 +211,7 @@ internal sealed class Declaration(
             if (changes.Count > 0)
                 changes = await PlanAsync(client, set, stop);
             else
-                await client.ApplyAsync(set, note: null, stop);
+                await ApplyAsync(client, set, stop);
             _accepted = set;
         }
         catch (XCronException refusal) when (IsTooNew(refusal))
@@ -200,7 +219,7 @@ internal sealed class Declaration(
             if (_accepted is null)
             {
                 var older = ForOlderServers(set);
-                await client.ApplyAsync(older, note: null, stop);
+                await ApplyAsync(client, older, stop);
                 _accepted = older;
             }
         }
@@ -208,30 +227,88 @@ internal sealed class Declaration(
         return changes;
     }
 
-    private async Task<State> LookAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    private async Task ApplyAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
     {
-        List<string> notes = [];
-        if (_accepted is null && _check is not null
-            && _check.FindElsewhere(set, await ListAsync(client, set, stop)) is [_, ..] moved
-            && await _check.FindFaultAsync(set, stop) is { } why)
+        try
         {
-            var text = $"The set {set.Name} is not declared. {Describe(moved)} The tasks move here only when callbacks "
-                + $"arrive. {why}";
-            return new State(HealthStatus.Degraded, text, AwaitsCallback: true);
+            await client.ApplyAsync(set, _version?.Note, stop);
+        }
+        catch (XCronException older) when (
+            _version is not null
+            && older is { Code: Servers.BadRequest, Reason: null } or { Reason: "upgrade_pending" })
+        {
+            // A cluster with a member of 0.3 takes no note.
+            await client.ApplyAsync(set, note: null, stop);
+        }
+    }
+
+    /// <summary>Says why this instance may not declare its set yet. Returns null if it may.</summary>
+    private async Task<string?> FindObstacleAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    {
+        if (_version is null)
+            return null;
+
+        // A new set harms nothing, and xcron alerts about its jobs if their callbacks never arrive.
+        var stored = await ListAsync(client, set, stop);
+        if ((stored.Count == 0 && _listens) || await _version.FindObstacleAsync(stop) is not { } why)
+            return null;
+        IReadOnlyList<XCronChange> plan;
+        try
+        {
+            // A wrong set must show before the instance gets any traffic.
+            plan = await PlanAsync(client, set, stop);
+        }
+        catch (XCronException older) when (IsTooNew(older))
+        {
+            plan = await PlanAsync(client, ForOlderServers(set), stop);
         }
 
-        if (await DeclareAsync(client, set, stop) is { Count: > 0 } changes)
+        // Its first request may schedule a task that needs a new queue. Such items belong to no set.
+        var additions = set with
+        {
+            Tasks = [],
+            Queues = [.. set.Queues.Where(queue => IsNew("queue", queue.Name))],
+            Calendars = [.. set.Calendars.Where(calendar => IsNew("calendar", calendar.Name))],
+        };
+        if (_listens && additions.Queues.Count + additions.Calendars.Count > 0)
+            await client.ApplyAsync(additions, note: null, stop);
+
+        var moved = _check!.FindElsewhere(stored) is [_, ..] elsewhere ? $"{Describe(elsewhere)} " : "";
+        return $"{moved}This instance changes the set only when callbacks reach it. {why}";
+
+        bool IsNew(string kind, string name) =>
+            plan.Any(one => (one.Action, one.Kind, one.Name) == ("create", kind, name));
+    }
+
+    private async Task<State> LookAsync(IXCronClient client, XCronTaskSet set, CancellationToken stop)
+    {
+        if (_accepted is null && await FindObstacleAsync(client, set, stop) is { } obstacle)
+            return new(HealthStatus.Degraded, $"The set {set.Name} is not declared. {obstacle}", AwaitsCallback: true);
+
+        var changes = await DeclareAsync(client, set, stop);
+        if (_version is not null && await _version.MayRepairAsync(client, changes, stop))
+        {
+            await ApplyAsync(client, _accepted!, stop);
+            log.Repaired(set.Name);
+            changes = [];
+        }
+
+        if (changes.Count == 0 && _state.Status == HealthStatus.Healthy && ++_calmLooks % LooksForOneTest != 0)
+            return _state;
+
+        List<string> notes = [];
+        if (changes.Count > 0)
         {
             var items = changes.Select(static change =>
                 $"{change.Name} ({(change.Action == "create" ? "missing" : string.Join(", ", change.Fields))})");
             notes.Add(
                 $"Since then, a person, a restore or another version has changed {ApiValues.ListOf(items, ", ")}. "
-                + "To declare the set again, restart an instance.");
+                + "The change of another version is undone when that version is gone. Otherwise, restart an instance.");
         }
         else if (_owesPrune)
         {
             // A call of its own, because a leftover whose job is at work must not hold back the other tasks.
-            await client.ApplyAsync(_accepted! with { Prune = true, IsQuiet = true }, note: null, stop);
+            await ApplyAsync(client, _accepted! with { Prune = true, IsQuiet = true }, stop);
             _owesPrune = false;
         }
 
@@ -239,9 +316,9 @@ internal sealed class Declaration(
             notes.Add("Until all servers have 0.5, it is declared without must_report and without its manual tasks.");
 
         var stored = await client.ListAsync(new() { Set = set.Name }, stop).ToListAsync(stop);
-        if (_check?.FindElsewhere(set, stored) is [_, ..] elsewhere)
+        if (_check?.FindElsewhere(stored) is [_, ..] elsewhere)
             notes.Add($"This instance gets no runs for some tasks: {Describe(elsewhere)}");
-        var fault = _check is null ? null : await _check.FindFaultAsync(set, stop);
+        var fault = _check is null ? null : await _check.FindFaultAsync(stop);
         if (fault is not null)
             notes.Add($"Its jobs cannot run. {fault}");
 
@@ -264,7 +341,8 @@ internal sealed class Declaration(
         IXCronClient client, XCronTaskSet set, CancellationToken stop)
     {
         var stored = await client.ListAsync(new() { Set = set.Name }, stop).ToListAsync(stop);
-        var others = set.Tasks.Select(static task => task.Name).Except(stored.Select(static task => task.Name!));
+        var others = set.Tasks.SelectMany(static task => new[] { task.Name, task.Options.RenamedFrom ?? task.Name })
+            .Except(stored.Select(static task => task.Name!));
         foreach (var name in set.Adopt ? others.ToList() : [])
         {
             if (await client.QueryAsync(name, stop) is { } task)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 
 namespace XCron.Client;
 
@@ -10,29 +11,58 @@ internal sealed class ForeignJobs(Servers servers, TimeProvider time)
 
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(1);
 
+    /// <summary>The options of a stored job have no objects of the application.</summary>
+    private static readonly TaskFields Plain = new(callbackUrl: null, new JsonSerializerOptions());
+
     private readonly ConcurrentDictionary<string, (JsonElement Job, long ReadAt)> _kept = new(StringComparer.Ordinal);
 
     /// <summary>
     /// Gives a task the callback, queue and retries of the job that it names, if the servers have it.
     /// </summary>
-    public async Task<XCronTask> ResolveAsync(XCronTask task, CancellationToken cancellationToken)
-    {
-        if (!_kept.TryGetValue(task.Path, out var known) || time.GetElapsedTime(known.ReadAt) > MaxAge)
-        {
-            try
-            {
-                var job = await servers.GetAsync("queryTask", new() { ["name"] = task.Path }, cancellationToken);
-                if (_kept.Count >= MaxKept)
-                    _kept.Clear();
-                _kept[task.Path] = known = (job, time.GetTimestamp());
-            }
-            catch (XCronException missing) when (missing.Code == Servers.NotFound)
-            {
-                return task;
-            }
-        }
+    public async Task<XCronTask> ResolveAsync(XCronTask task, CancellationToken cancellationToken) =>
+        await FindAsync(task.Path, cancellationToken) is { } job ? With(task, job) : task;
 
-        return task.With(known.Job.Find("callback")!.Value.Text("url")!, task.Options.Or(OptionsOf(known.Job)));
+    /// <summary>Does the same to the body of a create, whose callback.url may be the name of a job.</summary>
+    public async Task ResolveAsync(JsonObject create, CancellationToken cancellationToken)
+    {
+        if ((string?)create["callback"]?["url"] is not { } name || XCronTask.IsPathOrUrl(name)
+            || !XCronTask.IsName(name) || await FindAsync(name, cancellationToken) is not { } job)
+            return;
+        var defaults = Plain.ToCreate(With(XCronTask.Manual(name, name), job));
+        create["callback"]!.AsObject().Remove("url");
+        if (create["retry"]?["for"] is not null)
+            defaults.Remove("retry");
+        AddMissing(create, defaults);
+    }
+
+    private static void AddMissing(JsonObject own, JsonObject defaults)
+    {
+        foreach (var (name, value) in defaults)
+        {
+            if (!own.TryAdd(name, value!.DeepClone()) && name is "callback" or "retry" or "async")
+                AddMissing(own[name]!.AsObject(), value.AsObject());
+        }
+    }
+
+    private static XCronTask With(XCronTask task, JsonElement job) =>
+        task.With(job.Find("callback")!.Value.Text("url")!, task.Options.Or(OptionsOf(job)));
+
+    private async Task<JsonElement?> FindAsync(string name, CancellationToken cancellationToken)
+    {
+        if (_kept.TryGetValue(name, out var known) && time.GetElapsedTime(known.ReadAt) <= MaxAge)
+            return known.Job;
+        try
+        {
+            var job = await servers.GetAsync("queryTask", new() { ["name"] = name }, cancellationToken);
+            if (_kept.Count >= MaxKept)
+                _kept.Clear();
+            _kept[name] = (job, time.GetTimestamp());
+            return job;
+        }
+        catch (XCronException missing) when (missing.Code == Servers.NotFound)
+        {
+            return null;
+        }
     }
 
     private static XCronTaskOptions OptionsOf(JsonElement job)

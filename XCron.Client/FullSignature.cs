@@ -11,6 +11,11 @@ internal sealed class FullSignature(string? callbackUrl)
 {
     public const string Header = "X-Xcron-Signature";
 
+    /// <summary>These mean the same in a path with and without their escape.</summary>
+    private const string Unescaped = "@:+,=&;$!*'()[]";
+
+    private const int MaxUnescaped = 6;
+
     private readonly Uri? _application = callbackUrl is null ? null : new Uri(callbackUrl);
 
     /// <summary>The heads that xcron may have signed. A proxy may have removed the path of the callback URL.</summary>
@@ -20,7 +25,14 @@ internal sealed class FullSignature(string? callbackUrl)
             ? raw
             : request.GetEncodedPathAndQuery();
         var headers = request.Headers.Select(static one => KeyValuePair.Create(one.Key, one.Value.ToString()));
-        return HeadsOf(request.Method, request.Headers.Host.ToString(), target, headers);
+
+        // A proxy may have put the application's path base in the place of the path of the callback URL.
+        var pathBase = request.PathBase.ToUriComponent();
+        string[] targets = _application is not null && target.StartsWith($"{pathBase}/", StringComparison.Ordinal)
+            ? [target, target[pathBase.Length..]]
+            : [target];
+        return targets.Distinct().SelectMany(SpellingsOf)
+            .SelectMany(sent => HeadsOf(request.Method, request.Headers.Host.ToString(), sent, headers));
     }
 
     /// <inheritdoc cref="HeadsOf(HttpRequest)"/>
@@ -42,6 +54,20 @@ internal sealed class FullSignature(string? callbackUrl)
         return targets.Distinct().Select(sent => Encoding.UTF8.GetBytes(
             $"xcron-v1\n{method}\n{(_application is null ? host : HostOf(_application))}\n{sent}\n{id}\n{timestamp}\n"
             + $"{own}\n"));
+    }
+
+    /// <summary>The target, and what it may have been before a proxy has removed escapes from its path.</summary>
+    private static List<string> SpellingsOf(string target)
+    {
+        var path = target.Split('?')[0];
+        List<string> paths = [path];
+        foreach (var sign in Unescaped.Where(path.Contains).Take(MaxUnescaped))
+        {
+            var escape = $"%{(int)sign:X2}";
+            paths.AddRange(paths.ConvertAll(one => one.Replace($"{sign}", escape, StringComparison.Ordinal)));
+        }
+
+        return paths.ConvertAll(one => one + target[path.Length..]);
     }
 
     public static string HostOf(Uri url)

@@ -10,6 +10,9 @@ namespace XCron.Client;
 /// <summary>What <see cref="XCronCallbacks.AsJob"/> says about an endpoint.</summary>
 internal sealed record JobMetadata(string Name, string Schedule, XCronTaskOptions Options);
 
+/// <summary>What <see cref="XCronCallbacks.MapFormerJobRoute"/> says about an endpoint.</summary>
+internal sealed record FormerRouteMetadata(string Job);
+
 /// <summary>
 /// The jobs of this application. It reads them from the endpoints before the application listens, so a mistake in them
 /// stops the start. Thread-safe once the endpoints are mapped.
@@ -27,6 +30,7 @@ internal sealed class JobCatalog : IStartupFilter
     /// <summary>Written once by the start, and read by all calls.</summary>
     private volatile Dictionary<string, XCronTask>? _started;
 
+    private volatile Dictionary<string, Endpoint> _endpoints = [];
     private volatile string[] _prefixes = [];
     private int _groups;
 
@@ -57,6 +61,7 @@ internal sealed class JobCatalog : IStartupFilter
         next(application);
         var all = _routes.Count == 0 ? null : application.ApplicationServices.GetService<EndpointDataSource>();
         _started = Read(all?.Endpoints ?? []);
+        _endpoints = EndpointsOf(all?.Endpoints ?? []);
         _prefixes =
         [
             .. (all?.Endpoints ?? []).OfType<RouteEndpoint>().Select(static endpoint => endpoint.RoutePattern)
@@ -66,9 +71,11 @@ internal sealed class JobCatalog : IStartupFilter
         ];
     };
 
+    public Endpoint EndpointOf(string job) => _endpoints[job];
+
     /// <summary>Whether the task names a job that this application does not have.</summary>
     public bool IsForeign(XCronTask task) =>
-        !XCronTask.IsPathOrUrl(task.Path) && XCronTask.IsName(task.Path) && !Jobs.ContainsKey(task.Path);
+        !XCronTask.IsPathOrUrl(task.Path) && XCronTask.IsName(task.Path) && Find(Jobs, task.Path) is null;
 
     /// <summary>A task that names a job gets its path and its options. Any other is returned as it is.</summary>
     public XCronTask Resolve(XCronTask task)
@@ -76,12 +83,31 @@ internal sealed class JobCatalog : IStartupFilter
         if (XCronTask.IsPathOrUrl(task.Path))
             return task;
         var jobs = Jobs;
-        if (jobs.TryGetValue(task.Path, out var job))
+        if (Find(jobs, task.Path) is { } job)
             return task.With(job.Path, Complete(task.Options.Or(job.Options)), namesJob: true);
         return jobs.Count == 0 ? task : throw new ArgumentException(
             $"The path of task {task.Name} is '{task.Path}'; must begin with /, be a URL, or be the name of a job: "
             + ApiValues.ListOf(jobs.Keys, ", "),
             nameof(task));
+    }
+
+    private static XCronTask? Find(Dictionary<string, XCronTask> jobs, string name) =>
+        jobs.GetValueOrDefault(name) ?? jobs.Values.FirstOrDefault(job => job.Options.RenamedFrom == name);
+
+    private static Dictionary<string, Endpoint> EndpointsOf(IReadOnlyList<Endpoint> all)
+    {
+        var byJob = all.SelectMany(static one => one.Metadata.GetOrderedMetadata<JobMetadata>(), KeyValuePair.Create)
+            .ToDictionary(static one => one.Value.Name, static one => one.Key);
+        foreach (var former in all.SelectMany(static one => one.Metadata.GetOrderedMetadata<FormerRouteMetadata>()))
+        {
+            if (!byJob.ContainsKey(former.Job))
+            {
+                throw new InvalidOperationException(
+                    $"A former route names {former.Job}; must name a job: {ApiValues.ListOf(byJob.Keys, ", ")}");
+            }
+        }
+
+        return byJob;
     }
 
     /// <summary>Adds the defaults of a job. They stay within the limits that its own options set.</summary>

@@ -33,6 +33,9 @@ internal interface IReportTarget
 {
     /// <returns>Whether the worker must stop.</returns>
     Task<bool> ReportAsync(JsonObject report, TimeSpan attemptLimit, CancellationToken cancellationToken);
+
+    /// <summary>Whether it notes the wait that a handler asks for. Otherwise the job waits itself.</summary>
+    bool TakesWait(string runId, TimeSpan wait) => false;
 }
 
 /// <summary>The token of an attempt, and the reports that are made with it.</summary>

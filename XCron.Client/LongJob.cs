@@ -132,7 +132,8 @@ internal sealed class LongJob(
             await asked.Task.WaitAsync(MaxStartDelay, time, stop.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var outcome = await callback.HandleAsync(scopes, stop.Token);
-            if (outcome.MayRetry && callback.RetryAfter > TimeSpan.Zero)
+            if (outcome.MayRetry && callback.RetryAfter > TimeSpan.Zero
+                && !servers.TakesWait(runId, callback.RetryAfter))
             {
                 run.ReportProgress(null, outcome.Message);
                 using var either = CancellationTokenSource.CreateLinkedTokenSource(stop.Token, shutdown.Begun);

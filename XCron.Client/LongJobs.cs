@@ -39,6 +39,8 @@ internal sealed class LongJobs(
     public Task ReceiveAsync(HttpContext context, RequestDelegate handler)
     {
         var headers = context.Request.Headers;
+        if (!options.Value.Enabled)
+            return handler(context);
         if (headers["X-Xcron-Report-Token"].ToString() is not { Length: > 0 } token)
         {
             log.NoToken(context.GetEndpoint()?.DisplayName);
@@ -77,52 +79,53 @@ internal sealed class LongJobs(
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppingAsync(CancellationToken cancellationToken)
+    /// <summary>It waits already here, because a job may need the hosted services, which stop after this.</summary>
+    public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         if (!_stopping.IsCancellationRequested && host.Value.ShutdownTimeout is var limit && limit >= TimeSpan.Zero)
             _late.CancelAfter(limit - (limit / 3 < MaxTimeToReport ? limit / 3 : MaxTimeToReport));
-        Cancel(_stopping);
-        return Task.CompletedTask;
+        await _stopping.CancelAsync();
+        if (Working() is { Length: > 0 and var working })
+            log.WaitsForJobs(working);
+        await WaitForJobsAsync(cancellationToken);
     }
 
     public async Task StopAsync(CancellationToken cancellationToken)
     {
-        LongJob[] jobs;
-        lock (_gate)
-            jobs = [.. _oldestFirst];
-        if (jobs.Count(static job => !job.Loop.IsCompleted) is > 0 and var working)
-            log.WaitsForJobs(working);
-        await Task.WhenAll(jobs.Select(static job => job.Loop)).WaitAsync(cancellationToken)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        foreach (var job in jobs.Where(static job => !job.Loop.IsCompleted))
+        // A run that has arrived again since then has its outcome to report.
+        await WaitForJobsAsync(cancellationToken);
+        foreach (var job in Working())
             log.Abandoned(job.RunId);
         _late.CancelAfter(TimeSpan.Zero);
-        Cancel(_stopped);
+        await _stopped.CancelAsync();
     }
 
     public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
+    /// <summary>The sources are not disposed, because a host can stop a service after it has disposed it.</summary>
     public void Dispose()
     {
-        Cancel(_stopped);
-        Cancel(_stopping);
-        Cancel(_late);
-        _stopped.Dispose();
-        _late.Dispose();
-        _stopping.Dispose();
+        _stopped.Cancel();
+        _stopping.Cancel();
+        _late.Cancel();
     }
 
-    /// <summary>The container disposes this service twice, because it has two registrations.</summary>
-    private static void Cancel(CancellationTokenSource source)
+    private LongJob[] Working()
     {
-        if (!source.IsCancellationRequested)
-            source.Cancel();
+        lock (_gate)
+            return [.. _oldestFirst.Where(static job => !job.Loop.IsCompleted)];
     }
+
+    private async Task WaitForJobsAsync(CancellationToken cancellationToken) =>
+        await Task.WhenAll(Working().Select(static job => job.Loop)).WaitAsync(cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     private bool TryOffer(DetachedCallback callback, JobReports reports)
     {
         lock (_gate)
         {
+            if (_stopped.IsCancellationRequested)
+                return false;
             if (!_jobs.TryGetValue(callback.Run.Id, out var job))
             {
                 if (_stopping.IsCancellationRequested)

@@ -13,10 +13,12 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
 {
     public const int BadRequest = 1000;
     public const int NotFound = 1030;
+    public const int NoSuchPath = 1031;
     public const int Conflict = 1040;
     public const int TooLarge = 1041;
 
     private const int Overloaded = 1051;
+    private const string ClusterHeader = "X-Xcron-Cluster";
 
     /// <summary>Longer than a server needs to report that there is no majority.</summary>
     public static readonly TimeSpan AttemptLimit = TimeSpan.FromSeconds(5);
@@ -32,7 +34,12 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
     /// <summary>The last server that responded. Concurrent calls can overwrite it, which is harmless.</summary>
     private volatile int _server;
 
+    /// <summary>The last server that has named its cluster. Any other but the first must be in that cluster.</summary>
+    private volatile Member? _known;
+
     public ILogger Log => log;
+
+    public string? CallbackUrl => options.CallbackUrl;
 
     public ForeignJobs Jobs => field ??= new(this, time);
 
@@ -132,6 +139,8 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
     private async Task<JsonElement> InsistAsync(
         string call, byte[]? body, bool isRepeatable, CancellationToken cancellationToken)
     {
+        if (!options.Enabled)
+            throw new XCronException("XCron:Enabled is false, so no server is called");
         var start = time.GetTimestamp();
 
         // After an attempt that may have had an effect, no later one can say that nothing was written.
@@ -173,12 +182,16 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             request.Content = new ByteArrayContent(body) { Headers = { ContentType = new("application/json") } };
         if (mayMoveOn)
             request.Options.Set(ConnectLimit.Option, HeadStart);
+        if (options.Servers.Length > 1)
+            request.Headers.Add(ClusterHeader, ClusterExpectedOf(server));
         if (options.ApiKey is { } key)
             request.Headers.Authorization = new AuthenticationHeaderValue("Bearer", key);
         try
         {
             using var http = clients.CreateClient(nameof(XCronClient));
             using var response = await http.SendAsync(request, either.Token);
+            if (response.Headers.TryGetValues(ClusterHeader, out var cluster))
+                _known = new Member(server, cluster.First());
             var answer = await response.Content.ReadAsByteArrayAsync(either.Token);
             return DataIn(answer, url, response.StatusCode);
         }
@@ -194,6 +207,10 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             };
         }
     }
+
+    /// <summary>A cluster that is built anew at the same addresses has a new id. Its known servers say so.</summary>
+    private string ClusterExpectedOf(int server) =>
+        _known is { } known && server != 0 && server != known.Server ? known.Cluster : "any";
 
     private static JsonElement DataIn(byte[] answer, Uri url, HttpStatusCode status)
     {
@@ -224,4 +241,6 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             };
         }
     }
+
+    private sealed record Member(int Server, string Cluster);
 }

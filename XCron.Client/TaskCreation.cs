@@ -6,10 +6,10 @@ namespace XCron.Client;
 /// <summary>Creates tasks, and updates a periodic task whose name is taken. Thread-safe.</summary>
 internal sealed class TaskCreation(Servers servers, TaskFields fields)
 {
-    private const int MaxBatchTasks = 1000;
-
     /// <summary>Below the default of max_request_bytes, with room for a note.</summary>
-    private const int MaxBatchBytes = 250_000;
+    public const int MaxBatchBytes = 250_000;
+
+    private const int MaxBatchTasks = 1000;
 
     private static readonly string[] FieldsOf05 = ["in_order", "needs", "must_report"];
 

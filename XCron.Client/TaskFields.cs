@@ -56,6 +56,17 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
         return fields;
     }
 
+    public JsonObject ToApply(XCronTaskSet taskSet) => new()
+    {
+        ["set"] = taskSet.Name,
+        ["tasks"] = new JsonArray([.. taskSet.Tasks.Select(Resolve).Select(ToCreate)]),
+        ["queues"] = new JsonArray([.. taskSet.Queues.Select(static queue => queue.ToJson())]),
+        ["calendars"] = new JsonArray([.. taskSet.Calendars.Select(static calendar => calendar.ToJson())]),
+        ["prune"] = taskSet.Prune,
+        ["adopt"] = taskSet.Adopt,
+        ["dry_run"] = taskSet.DryRun,
+    };
+
     /// <summary>An option that is not set is null, which resets it. A task stays in its set.</summary>
     public JsonObject ToUpdate(XCronTask task)
     {

@@ -12,6 +12,9 @@ namespace XCron.Client;
 /// <summary>Receives the callbacks of xcron.</summary>
 public static class XCronCallbacks
 {
+    /// <summary>Returns why a request is refused, or null.</summary>
+    private delegate Task<string?> Guard(HttpRequest request);
+
     /// <summary>
     /// Maps a group of endpoints that only xcron can call. Requests without a valid signature, or with one that is
     /// older than 5 minutes, get 401 and do not reach your handlers. Add handlers to the group with <c>MapPost</c>.
@@ -23,19 +26,23 @@ public static class XCronCallbacks
     public static RouteGroupBuilder MapXCron(this IEndpointRouteBuilder endpoints, string prefix)
     {
         var options = endpoints.ServiceProvider.GetRequiredService<IOptions<XCronOptions>>().Value;
-        if (options.SigningSecrets.Length == 0)
+        if (options is { Enabled: true, SigningSecrets: [] })
         {
             throw new InvalidOperationException(
                 "XCron:SigningSecrets is empty; must have the [callback] signing_secrets of the server, which are " +
                 CallbackSignature.ExpectedSecret);
         }
 
-        var signature = new CallbackSignature(
-            options.SigningSecrets,
-            endpoints.ServiceProvider.GetRequiredService<TimeProvider>(),
-            options.RequireFullSignature ? new FullSignature(options.CallbackUrl) : null);
+        var services = endpoints.ServiceProvider;
+        var full = options is { Enabled: true, RequireFullSignature: true }
+            ? new FullSignature(options.CallbackUrl)
+            : null;
+        Guard signature = options.Enabled
+            ? new CallbackSignature(options.SigningSecrets, services.GetRequiredService<TimeProvider>(), full)
+                .FindFaultAsync
+            : services.GetRequiredService<LocalCalls>().FindFaultAsync;
 
-        var order = endpoints.ServiceProvider.GetRequiredService<JobCatalog>().Watch(endpoints);
+        var order = services.GetRequiredService<JobCatalog>().Watch(endpoints);
 
         // A group of its own keeps it from the filters and jobs that the application adds to all its handlers.
         MapSigned(endpoints, prefix, signature).MapPost(CallbackCheck.Path, CallbackCheck.AnswerAsync)
@@ -104,8 +111,33 @@ public static class XCronCallbacks
         return builder.AsLongJob();
     }
 
-    private static RouteGroupBuilder MapSigned(
-        IEndpointRouteBuilder endpoints, string prefix, CallbackSignature signature)
+    /// <summary>
+    /// Lets a job serve its former route too. One-time tasks keep the URL that they were scheduled with, so leave this
+    /// in until the last of them has run.
+    /// </summary>
+    /// <param name="endpoints">The application, and not the group of <see cref="MapXCron"/>.</param>
+    /// <param name="route">The whole former route, such as <c>/jobs/expire</c>.</param>
+    /// <param name="job">The name from <see cref="AsJob"/>.</param>
+    public static void MapFormerJobRoute(this IEndpointRouteBuilder endpoints, string route, string job)
+    {
+        var jobs = endpoints.ServiceProvider.GetRequiredService<JobCatalog>();
+
+        // The job's own endpoint checks the signature.
+        var former = endpoints.Map(route, context =>
+        {
+            var current = jobs.EndpointOf(job);
+            context.SetEndpoint(current);
+            return current.RequestDelegate!(context);
+        });
+        former.AllowAnonymous().ExcludeFromDescription().WithMetadata(new FormerRouteMetadata(job));
+        former.Finally(endpoint =>
+        {
+            if (endpoint.Metadata.OfType<SignedMetadata>().Any())
+                throw new InvalidOperationException($"The former route {route} must be mapped on the application.");
+        });
+    }
+
+    private static RouteGroupBuilder MapSigned(IEndpointRouteBuilder endpoints, string prefix, Guard signature)
     {
         // The signature authenticates the caller, so the application's authorization policies for users do not apply.
         var group = endpoints.MapGroup(prefix).AllowAnonymous();
@@ -118,9 +150,9 @@ public static class XCronCallbacks
         return group;
     }
 
-    private static async Task ReceiveAsync(HttpContext context, CallbackSignature signature, RequestDelegate handler)
+    private static async Task ReceiveAsync(HttpContext context, Guard signature, RequestDelegate handler)
     {
-        if (await signature.FindFaultAsync(context.Request) is { } fault)
+        if (await signature(context.Request) is { } fault)
         {
             context.Response.StatusCode = StatusCodes.Status401Unauthorized;
             await context.Response.WriteAsync(fault, context.RequestAborted);
@@ -230,20 +262,24 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
 /// </summary>
 public sealed class XCronOutcome : IResult
 {
-    private readonly int _status;
-    private readonly string _reason;
-    private readonly (string Name, string Value)? _header;
-
-    private XCronOutcome(int status, string reason = "", (string Name, string Value)? header = null)
-    {
-        _status = status;
-        _reason = reason;
-        _header = header;
-    }
+    private XCronOutcome(bool isOk, bool mayRetry, string message = "", TimeSpan? retryAfter = null) =>
+        (IsOk, MayRetry, Message, RetryAfter) = (isOk, mayRetry, message, retryAfter);
 
     /// <summary>The run succeeded. This is also the result of a handler that returns nothing, unless it was
     /// cancelled.</summary>
-    public static XCronOutcome Done { get; } = new(StatusCodes.Status200OK);
+    public static XCronOutcome Done { get; } = new(isOk: true, mayRetry: false);
+
+    /// <summary>Whether the run has succeeded.</summary>
+    public bool IsOk { get; }
+
+    /// <summary>Whether xcron tries again, if the task has attempts left.</summary>
+    public bool MayRetry { get; }
+
+    /// <summary>The reason, or an empty text.</summary>
+    public string Message { get; }
+
+    /// <summary>The wait that the handler has asked for.</summary>
+    public TimeSpan? RetryAfter { get; }
 
     /// <summary>
     /// The attempt failed. xcron waits at least this long before the next one, but no longer than <see
@@ -258,24 +294,26 @@ public sealed class XCronOutcome : IResult
     public static XCronOutcome TryAgainAfter(TimeSpan delay, string? reason)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(delay, TimeSpan.Zero);
-        var seconds = Math.Ceiling(delay.TotalSeconds).ToString("F0", CultureInfo.InvariantCulture);
-        return new XCronOutcome(StatusCodes.Status503ServiceUnavailable, reason ?? "", ("Retry-After", seconds));
+        return new XCronOutcome(isOk: false, mayRetry: true, reason ?? "", delay);
     }
 
     /// <summary>The run failed and is not tried again. Later runs of a periodic task are not affected.</summary>
     /// <param name="reason">The reason. The console shows the first 1 KiB.</param>
-    public static XCronOutcome GiveUp(string reason) =>
-        new(StatusCodes.Status422UnprocessableEntity, reason, ("X-Xcron-No-Retry", "true"));
+    public static XCronOutcome GiveUp(string reason) => new(isOk: false, mayRetry: false, reason);
 
     Task IResult.ExecuteAsync(HttpContext httpContext)
     {
         httpContext.Features.Get<XCronRun>()?.HasOutcome = true;
         var response = httpContext.Response;
-        response.StatusCode = _status;
-        if (_header is var (name, value))
-            response.Headers[name] = value;
+        response.StatusCode = IsOk ? StatusCodes.Status200OK
+            : MayRetry ? StatusCodes.Status503ServiceUnavailable
+            : StatusCodes.Status422UnprocessableEntity;
+        if (RetryAfter is { } delay)
+            response.Headers.RetryAfter = Math.Ceiling(delay.TotalSeconds).ToString("F0", CultureInfo.InvariantCulture);
+        if (!IsOk && !MayRetry)
+            response.Headers["X-Xcron-No-Retry"] = "true";
 
         // The outcome of a long job counts also after its handler was cancelled.
-        return response.WriteAsync(_reason, CancellationToken.None);
+        return response.WriteAsync(Message, CancellationToken.None);
     }
 }

@@ -82,18 +82,9 @@ public sealed class XCronClient : IXCronClient
         XCronTaskSet taskSet, string? note = null, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(taskSet);
-        var request = new JsonObject
-        {
-            ["set"] = taskSet.Name,
-            ["tasks"] = new JsonArray([.. taskSet.Tasks.Select(_fields.Resolve).Select(_fields.ToCreate)]),
-            ["queues"] = new JsonArray([.. taskSet.Queues.Select(static queue => queue.ToJson())]),
-            ["calendars"] = new JsonArray([.. taskSet.Calendars.Select(static calendar => calendar.ToJson())]),
-            ["prune"] = taskSet.Prune,
-            ["adopt"] = taskSet.Adopt,
-            ["dry_run"] = taskSet.DryRun,
-        };
+        var request = _fields.ToApply(taskSet);
         return XCronApplied.Read(await (taskSet.IsQuiet
-            ? _servers.CallQuietlyAsync("apply", request, cancellationToken)
+            ? _servers.CallQuietlyAsync("apply", request.With("note", note), cancellationToken)
             : PostAsync("apply", request, note, cancellationToken)));
     }
 

@@ -6,6 +6,8 @@ namespace XCron.Client.Testing;
 /// <summary>The tasks of a <see cref="FakeXCronClient"/>, with the server's rules for names and sets.</summary>
 internal sealed class FakeTasks(TaskFields fields)
 {
+    private const int BadSchedule = 1010;
+
     private readonly OrderedDictionary<string, Entry> _entries = new(StringComparer.Ordinal);
     private long _lastId;
 
@@ -23,7 +25,7 @@ internal sealed class FakeTasks(TaskFields fields)
     public XCronScheduled Add(XCronTask task)
     {
         task = fields.Resolve(task);
-        if (FindFault(task.Name) is { } fault)
+        if (FindFault(task) is { } fault)
             return new XCronScheduled { Name = task.Name, Error = fault };
         var known = _entries.GetValueOrDefault(task.Name);
         var isSame = known is not null && task.IsRepeatable && IsSame(known, task);
@@ -50,7 +52,7 @@ internal sealed class FakeTasks(TaskFields fields)
         List<XCronChange> changes = [];
         foreach (var task in taskSet.Tasks)
         {
-            if (FindFault(task.Name) is { } fault)
+            if (FindFault(task) is { } fault)
                 throw fault;
             var (known, former) = (_entries.GetValueOrDefault(task.Name), FormerOf(task));
             if (known is not null && former is not null)
@@ -104,10 +106,11 @@ internal sealed class FakeTasks(TaskFields fields)
         return new XCronChanged(changed, tasks.Length - changed, 0, []);
     }
 
-    private static XCronException? FindFault(string name) =>
-        XCronTask.IsName(name)
-            ? null
-            : new($"name is '{name}'; must be 1 to 128 of A-Za-z0-9._:/-", Servers.BadRequest, "invalid_request");
+    private static XCronException? FindFault(XCronTask task) => !XCronTask.IsName(task.Name)
+        ? new($"name is '{task.Name}'; must be 1 to 128 of A-Za-z0-9._:/-", Servers.BadRequest, "invalid_request")
+        : task.Schedule is { } schedule && CronRanges.FindFault(schedule) is { } fault
+            ? new($"{task.Name}: {fault}", BadSchedule, "invalid_schedule")
+            : null;
 
     private static bool WouldChange(XCronStoredTask task, XCronAction action) =>
         action == XCronAction.Delete || (task.State == XCronTaskState.Paused) == (action == XCronAction.Resume);

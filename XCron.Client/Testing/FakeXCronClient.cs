@@ -6,7 +6,7 @@ namespace XCron.Client.Testing;
 
 /// <summary>
 /// A client for tests, which keeps what was scheduled in memory. It follows the server's rules for names. It has no
-/// clock, runs nothing, and does not check schedules, options or chains. Thread-safe.
+/// clock, and runs nothing. It checks the numbers of a plain cron line, but no options or chains. Thread-safe.
 /// </summary>
 public sealed class FakeXCronClient : IXCronClient
 {

@@ -42,7 +42,7 @@ public sealed class XCronCaller : IReportTarget
         ArgumentNullException.ThrowIfNull(task);
         run ??= new XCronTestRun();
         var token = $"{Interlocked.Increment(ref _calls)}";
-        var job = _jobs[token] = new Job(run.Stop);
+        var job = _jobs[token] = new Job(run.Id ?? $"0-{token}", run.Stop);
         if (run.Id is { } id)
             _forget(id);
         try
@@ -50,7 +50,7 @@ public sealed class XCronCaller : IReportTarget
             using var request = RequestOf(task, run, token, application.BaseAddress);
             using var response = await application.SendAsync(request, cancellationToken);
             if (response.StatusCode == HttpStatusCode.Accepted && task.Options.JobTimeout is not null)
-                return await job.Ended.Task.WaitAsync(cancellationToken);
+                return await job.Ended.Task.WaitAsync(cancellationToken) with { RetryAfter = job.Wait };
 
             var status = (int)response.StatusCode;
             if (task.Options.MustReport == true && response.IsSuccessStatusCode)
@@ -78,6 +78,13 @@ public sealed class XCronCaller : IReportTarget
         if ($"{report["status"]}" is not "running" and var status)
             job.Ended.TrySetResult(new(status == "ok", (bool?)report["retry"] ?? false, $"{report["message"]}"));
         return Task.FromResult(job.Stop.IsCancellationRequested);
+    }
+
+    bool IReportTarget.TakesWait(string runId, TimeSpan wait)
+    {
+        foreach (var job in _jobs.Values.Where(job => job.RunId == runId))
+            job.Wait = wait;
+        return true;
     }
 
     private HttpRequestMessage RequestOf(XCronTask task, XCronTestRun run, string token, Uri? application)
@@ -124,8 +131,11 @@ public sealed class XCronCaller : IReportTarget
         return request;
     }
 
-    private sealed record Job(CancellationToken Stop)
+    private sealed record Job(string RunId, CancellationToken Stop)
     {
+        /// <summary>Written before the job ends.</summary>
+        public TimeSpan? Wait { get; set; }
+
         public TaskCompletionSource<XCronCallResult> Ended { get; } =
             new(TaskCreationOptions.RunContinuationsAsynchronously);
     }
@@ -159,6 +169,6 @@ public sealed record XCronTestRun
 /// <param name="Message">The text of the response, or the last message of a long job.</param>
 public sealed record XCronCallResult(bool IsOk, bool MayRetry, string Message)
 {
-    /// <summary>The wait that the handler has asked for. A long job waits itself, before it reports.</summary>
+    /// <summary>The wait that the handler has asked for. In a test, nobody waits for it.</summary>
     public TimeSpan? RetryAfter { get; init; }
 }

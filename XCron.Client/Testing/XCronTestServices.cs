@@ -19,7 +19,7 @@ public static class XCronTestServices
         services.AddXCron();
         services.PostConfigure<XCronOptions>(static options =>
         {
-            options.Servers = ["http://xcron.invalid"];
+            (options.Enabled, options.Servers) = (true, ["http://xcron.invalid"]);
             options.CallbackUrl ??= "http://application.invalid";
             if (options.SigningSecrets.Length == 0)
                 options.SigningSecrets = [$"whsec_{Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))}"];

@@ -1,65 +1,70 @@
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
 using XCron.Client;
 
 namespace Shop;
 
-/// <summary>Cancels the orders that are not paid within 30 minutes.</summary>
-internal sealed partial class Orders(Database db, ILogger logger)
+/// <summary>Cancels the orders that are not paid within 30 minutes. Program.cs registers the outbox.</summary>
+internal static class Orders
 {
     private static long Now => TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
 
-    public void Map(IEndpointRouteBuilder app, IEndpointRouteBuilder jobs)
+    public static void Map(IEndpointRouteBuilder app, IEndpointRouteBuilder jobs)
     {
-        jobs.MapPost("/order/cancel", Cancel).AsJob("order/cancel");
-        jobs.MapPost("/order/sweep", Sweep).AsJob("order/sweep", "@every 10m", new()
-        {
-            DoneWithin = TimeSpan.FromMinutes(30), OnlyLatest = true,
-        });
+        jobs.MapPost("/order/cancel", CancelAsync).AsJob("order/cancel");
+        jobs.MapPost("/order/sweep", SweepAsync).AsJob("order/sweep");
 
         // These stand for your shop's API, which has its own login.
-        app.MapPost("/orders", Create);
-        app.MapPost("/orders/{id}/paid", Pay);
+        app.MapPost("/orders", CreateAsync);
+        app.MapPost("/orders/{id}/paid", PayAsync);
     }
 
-    [LoggerMessage(LogLevel.Warning, "Order {Id} is left to the sweep: {Reason}")]
-    private static partial void LogNoTask(ILogger logger, string id, string reason);
-
-    private string Create(IXCronClient xcron)
+    /// <summary>The order and its task are stored together or not at all, and no customer waits for xcron.</summary>
+    private static async Task<string> CreateAsync(Store db, XCronOutbox outbox)
     {
-        var (id, expires) = (Guid.NewGuid().ToString(), Now + (30 * 60));
-        db.Change("INSERT INTO orders VALUES (@1, 'unpaid', @2)", id, expires);
+        var order = new Order { Id = Guid.NewGuid().ToString(), Status = "unpaid", Expires = Now + (30 * 60) };
+        var task = XCronTask.At(
+            $"order/{order.Id}/cancel", DateTimeOffset.FromUnixTimeSeconds(order.Expires), "order/cancel",
+            new Expiry(order.Id), new() { RetryFor = TimeSpan.FromDays(1) });
 
-        // The order is stored by now, and the customer does not wait for xcron.
-        _ = ScheduleAsync(xcron, id, DateTimeOffset.FromUnixTimeSeconds(expires));
-        return id;
+        await using var transaction = await db.Database.BeginTransactionAsync();
+        db.Orders.Add(order);
+        await db.SaveChangesAsync();
+        await outbox.ScheduleAsync(transaction.GetDbTransaction(), task);
+        await transaction.CommitAsync();
+        return order.Id;
     }
 
-    private async Task ScheduleAsync(IXCronClient xcron, string id, DateTimeOffset expires)
-    {
-        try
-        {
-            await xcron.ScheduleAtAsync(
-                $"order/{id}/cancel", expires, "order/cancel", new Order(id),
-                new() { RunIfPast = true, RetryFor = TimeSpan.FromDays(1) });
-        }
-        catch (XCronException failure)
-        {
-            LogNoTask(logger, id, failure.Message);
-        }
-    }
-
-    private string Pay(string id) =>
-        db.Change("UPDATE orders SET status = 'paid' WHERE id = @1 AND status <> 'cancelled'", id) == 1
+    private static async Task<string> PayAsync(string id, Store db) =>
+        await SetAsync(db.Orders.Where(order => order.Id == id && order.Status != "cancelled"), "paid") == 1
             ? "paid"
             : "refund";
 
     /// <summary>The task of one order calls this. It can come twice, late, or after the payment.</summary>
-    private void Cancel(Order order) =>
-        db.Change("UPDATE orders SET status = 'cancelled' WHERE id = @1 AND status = 'unpaid'", order.Id);
+    private static async Task CancelAsync(Expiry expiry, Store db) =>
+        await SetAsync(db.Orders.Where(order => order.Id == expiry.Id && order.Status == "unpaid"), "cancelled");
 
-    /// <summary>Finds the orders whose task was never created, or was lost.</summary>
-    private string Sweep() =>
-        db.Change("UPDATE orders SET status = 'cancelled' WHERE status = 'unpaid' AND expires <= @1", Now)
+    /// <summary>It has no schedule. Run it after you have restored an older backup of xcron.</summary>
+    private static async Task<string> SweepAsync(Store db) =>
+        await SetAsync(db.Orders.Where(order => order.Status == "unpaid" && order.Expires <= Now), "cancelled")
         + " cancelled";
 
-    internal sealed record Order(string Id);
+    private static Task<int> SetAsync(IQueryable<Order> orders, string status) =>
+        orders.ExecuteUpdateAsync(change => change.SetProperty(order => order.Status, status));
+
+    internal sealed record Expiry(string Id);
+
+    internal sealed class Order
+    {
+        public required string Id { get; init; }
+
+        public required string Status { get; init; }
+
+        public long Expires { get; init; }
+    }
+
+    internal sealed class Store(DbContextOptions<Store> options) : DbContext(options)
+    {
+        public DbSet<Order> Orders => Set<Order>();
+    }
 }

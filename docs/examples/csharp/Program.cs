@@ -1,4 +1,6 @@
 // The program of the three guides. Start it with: dotnet run --project docs/examples/csharp -- settlement
+using Microsoft.Data.Sqlite;
+using Microsoft.EntityFrameworkCore;
 using Shop;
 using XCron.Client;
 
@@ -13,6 +15,13 @@ if (args is not [("settlement" or "prices" or "orders") and var guide] || string
 var builder = WebApplication.CreateBuilder();
 builder.Services.AddXCron(options => options.SigningSecrets = [secret]);
 builder.Services.DeclareXCron(new() { Name = $"shop/{guide}", Queues = guide == "prices" ? [Prices.Queue] : [] });
+var connection = new SqliteConnectionStringBuilder { DataSource = builder.Configuration["Database"] }.ToString();
+if (guide == "orders")
+{
+    builder.Services.AddDbContext<Orders.Store>(options => options.UseSqlite(connection));
+    builder.Services.AddXCronOutbox(_ => new SqliteConnection(connection));
+}
+
 var app = builder.Build();
 
 // Only xcron can call the endpoints of this group.
@@ -23,6 +32,6 @@ if (guide == "settlement")
 else if (guide == "prices")
     new Prices(db).Map(app, jobs);
 else
-    new Orders(db, app.Logger).Map(app, jobs);
+    Orders.Map(app, jobs);
 await app.RunAsync();
 return 0;

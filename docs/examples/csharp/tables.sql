@@ -9,4 +9,8 @@ CREATE TABLE reconciled (paid_on CHAR(10) PRIMARY KEY);
 CREATE TABLE items (id BIGINT PRIMARY KEY, cents BIGINT, price_time BIGINT NOT NULL DEFAULT 0);
 
 CREATE TABLE orders (id CHAR(36) PRIMARY KEY, status VARCHAR(10) NOT NULL, expires BIGINT NOT NULL);
-CREATE INDEX orders_to_expire ON orders (status, expires);
+CREATE TABLE xcron_outbox (
+  id INTEGER PRIMARY KEY AUTOINCREMENT, name TEXT NOT NULL, task TEXT,
+  created BIGINT NOT NULL, claim BIGINT, next_try BIGINT NOT NULL DEFAULT 0, error TEXT
+);
+CREATE INDEX xcron_outbox_by_name ON xcron_outbox (name, id);

@@ -1,0 +1,131 @@
+using System.Data.Common;
+using System.Diagnostics;
+using System.Globalization;
+using Microsoft.Data.Sqlite;
+using MySqlConnector;
+using Npgsql;
+
+namespace XCron.Client.Tests;
+
+/// <summary>A new database with the tables of the orders guide. The benchmark of the outbox uses it too.</summary>
+/// <param name="kind">One of the <see cref="Kinds"/>. The two servers need the packages of .ci/database.</param>
+/// <param name="port">For a server.</param>
+internal sealed class OutboxDatabase(string kind, int port) : IAsyncDisposable
+{
+    /// <summary>In the order of their tables in the guide.</summary>
+    public static readonly string[] Kinds = ["postgresql", "mariadb", "sqlite"];
+
+    private static readonly TimeSpan MaxStart = TimeSpan.FromMinutes(2);
+
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("xcron-outbox-");
+    private Process? _server;
+
+    public string ConnectionString => kind switch
+    {
+        "postgresql" => $"Host=127.0.0.1;Port={port};Username=root;Database=postgres;Maximum Pool Size=20;"
+            + "GSS Encryption Mode=Disable",
+        "mariadb" => $"Server=127.0.0.1;Port={port};User ID=root;Database=test;Maximum Pool Size=20",
+        _ => $"Data Source={_folder.FullName}/db",
+    };
+
+    private static string Root
+    {
+        get
+        {
+            var folder = new DirectoryInfo(AppContext.BaseDirectory);
+            while (!File.Exists(Path.Join(folder.FullName, "XCron.slnx")))
+                folder = folder.Parent!;
+            return folder.FullName;
+        }
+    }
+
+    public static DbConnection Connect(string kind, string connectionString) => kind switch
+    {
+        "postgresql" => new NpgsqlConnection(connectionString),
+        "mariadb" => new MySqlConnection(connectionString),
+        _ => new SqliteConnection(connectionString),
+    };
+
+    /// <summary>Returns the first column of the result.</summary>
+    public static async Task<List<string?>> RunAsync(DbConnection connection, DbTransaction? transaction, string sql)
+    {
+        await using var command = connection.CreateCommand();
+        (command.CommandText, command.Transaction) = (sql, transaction);
+        await using var reader = await command.ExecuteReaderAsync();
+        List<string?> values = [];
+        while (await reader.ReadAsync())
+            values.Add(Convert.ToString(reader[0], CultureInfo.InvariantCulture));
+        return values;
+    }
+
+    public DbConnection Connect() => Connect(kind, ConnectionString);
+
+    public async Task<List<string?>> RunAsync(string sql)
+    {
+        await using var connection = Connect();
+        await connection.OpenAsync();
+        return await RunAsync(connection, transaction: null, sql);
+    }
+
+    public async Task InTransactionAsync(Func<DbTransaction, Task> work, bool commits = true)
+    {
+        await using var connection = Connect();
+        await connection.OpenAsync();
+        await using var transaction = await connection.BeginTransactionAsync();
+        await work(transaction);
+        await (commits ? transaction.CommitAsync() : transaction.RollbackAsync());
+    }
+
+    public async Task CreateAsync()
+    {
+        await StartAsync();
+        var guide = await File.ReadAllTextAsync(Path.Join(Root, "docs", "guides", "orders.md"));
+        var tables = guide.Split("```sql")[1..].Select(static block => block.Split("```")[0]).ToArray();
+        var statements = (tables[0] + tables[1 + Array.IndexOf(Kinds, kind)]).Trim()
+            .Split(';', StringSplitOptions.RemoveEmptyEntries);
+        foreach (var statement in kind == "sqlite" ? statements.Prepend("PRAGMA journal_mode = WAL") : statements)
+            await RunAsync(statement);
+    }
+
+    public async Task StartAsync()
+    {
+        if (kind == "sqlite")
+            return;
+        _server = Process.Start("bash", [Path.Join(Root, ".ci", "database"), kind, _folder.FullName, $"{port}"]);
+        for (var start = Stopwatch.GetTimestamp(); ;)
+        {
+            try
+            {
+                await RunAsync("SELECT 1");
+                return;
+            }
+            catch (DbException) when (!_server.HasExited && Stopwatch.GetElapsedTime(start) < MaxStart)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(100), TimeProvider.System);
+            }
+        }
+    }
+
+    /// <summary>kill -9.</summary>
+    public async Task KillAsync()
+    {
+        if (_server is null)
+            return;
+        _server.Kill(entireProcessTree: true);
+        await _server.WaitForExitAsync();
+        _server.Dispose();
+        _server = null;
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await KillAsync();
+        await using (var connection = Connect())
+        {
+            if (connection is SqliteConnection file)
+                SqliteConnection.ClearPool(file);
+        }
+
+        _folder.Delete(recursive: true);
+    }
+}

@@ -1,0 +1,254 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using XCron.Daemon.Tests.EndToEnd;
+using XCron.Raft.Tests.EndToEnd;
+
+namespace XCron.Client.Tests;
+
+/// <summary>The outbox on a real database, beside a real server.</summary>
+[TestFixture("sqlite")]
+[TestFixture("postgresql", Category = "Release,Slow,EndToEnd")]
+[TestFixture("mariadb", Category = "Release,Slow,EndToEnd")]
+[Parallelizable]
+internal sealed class OutboxTests(string kind)
+{
+    private const string Empty = "The outbox is empty.";
+
+    private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
+
+    private DaemonProcess _server = null!;
+    private OutboxDatabase _db = null!;
+
+    [OneTimeSetUp]
+    public async Task Start()
+    {
+        _server = await Shop.StartServerAsync();
+        _db = new OutboxDatabase(kind, FreePorts.Take(1)[0]);
+        await _db.CreateAsync();
+    }
+
+    [OneTimeTearDown]
+    public async Task Stop()
+    {
+        await _db.DisposeAsync();
+        await _server.DisposeAsync();
+        Directory.Delete(_server.Directory, recursive: true);
+    }
+
+    [TearDown]
+    public Task Clear() => _db.RunAsync("DELETE FROM xcron_outbox");
+
+    [Test]
+    public async Task A_commit_makes_the_task_with_the_time_of_its_insert_and_a_rollback_makes_none()
+    {
+        await using var shop = NewShop("pay");
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("pay/job");
+        var late =
+            XCronTask.At("pay/late", TimeProvider.System.GetUtcNow() - Hour, "pay/job", new Order("订单🧾", 1.50m));
+        var before = TimeProvider.System.GetUtcNow();
+        await ScheduleAsync(shop, late, XCronTask.After("pay/1", Hour, "pay/job"));
+        var after = TimeProvider.System.GetUtcNow();
+        await _db.InTransactionAsync(
+            transaction => shop.Outbox.ScheduleAsync(transaction, XCronTask.After("pay/undone", Hour, "pay/job")),
+            commits: false);
+
+        await shop.StartAsync(HealthStatus.Healthy, "declared");
+        await shop.RunOfAsync("pay/late", XCronRunStatus.Ok);
+        await UntilRowsAsync();
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(await NamesAsync(shop, "pay/"), Is.EquivalentTo(["pay/job", "pay/1", "pay/late"]));
+        Assert.That(
+            (await shop.Client.QueryAsync("pay/1"))!.NextRunTime - Hour, Is.InRange(before, after.AddSeconds(1)));
+        var body = (await shop.Client.QueryAsync("pay/late"))!.Json.GetProperty("callback").GetProperty("body");
+        Assert.That($"{body.GetProperty("id")} {body.GetProperty("amount")}", Is.EqualTo("订单🧾 1.50"));
+    }
+
+    [Test]
+    public async Task The_rows_of_a_name_keep_their_order_with_two_instances_and_lost_responses()
+    {
+        await using var one = NewShop(set: null, new LosesResponses());
+        await using var two = NewShop(set: null, new LosesResponses());
+        var names = Enumerable.Range(0, 300).Select(static number => $"line/{number}").ToArray();
+        await _db.InTransactionAsync(async transaction =>
+        {
+            foreach (var (number, name) in names.Index())
+            {
+                await one.Outbox.ScheduleAsync(transaction, XCronTask.After(name, Hour, "/first"));
+                await one.Outbox.DeleteAsync(transaction, name);
+                await one.Outbox.ScheduleAsync(transaction, XCronTask.After(name, Hour, "/second"));
+                await (number % 2 == 0
+                    ? one.Outbox.DeleteAsync(transaction, name)
+                    : one.Outbox.ScheduleAsync(
+                        transaction, XCronTask.After(name, Hour, "/last", options: new() { Replace = true })));
+            }
+        });
+
+        await Task.WhenAll(one.Application.StartAsync(), two.Application.StartAsync());
+        await UntilRowsAsync();
+
+        var tasks = await one.Client.ListAsync(new() { NamePrefix = "line/" }).ToListAsync();
+        Assert.That(tasks.Select(static task => task.Name), Is.EquivalentTo(names.Where((_, at) => at % 2 == 1)));
+        Assert.That(tasks.Select(static task => task.Url), Is.All.EndsWith("/last"));
+    }
+
+    [Test]
+    public async Task A_refused_row_stays_with_its_error_and_holds_back_only_its_name()
+    {
+        await using var shop = NewShop(set: null);
+        await ScheduleAsync(
+            shop,
+            XCronTask.After("no/queue", Hour, "/a", options: new() { Queue = "later" }),
+            XCronTask.After("no/room", Hour, "/a", new Order(new string('x', 300_000), 1)),
+            XCronTask.After("no/job", Hour, "nobody/has"));
+        await _db.RunAsync("INSERT INTO xcron_outbox (name, task, created) VALUES ('no/json', '[', 0)");
+        await ScheduleAsync(
+            shop,
+            XCronTask.After("no/queue", Hour, "/b", options: new() { Replace = true }),
+            XCronTask.After("no/fault", Hour, "/a"));
+
+        await shop.StartAsync(HealthStatus.Degraded, "xcron has refused 4, such as row");
+        await UntilRowsAsync("no/queue", "no/room", "no/job", "no/json", "no/queue");
+        Assert.That(await NamesAsync(shop, "no/"), Is.EqualTo(["no/fault"]));
+        Assert.That((await _db.RunAsync("SELECT error FROM xcron_outbox ORDER BY id"))[0], Does.Contain("later"));
+
+        await shop.Client.SetQueueAsync(new() { Name = "later" });
+        await _db.RunAsync("UPDATE xcron_outbox SET next_try = 0");
+        await UntilRowsAsync("no/room", "no/job", "no/json");
+        Assert.That((await shop.Client.QueryAsync("no/queue"))!.Url, Does.EndWith("/b"));
+    }
+
+    [Test]
+    public async Task Rows_wait_through_an_outage_which_the_health_check_shows()
+    {
+        var nobody = $"http://127.0.0.1:{FreePorts.Take(1)[0]}";
+        await using (var cutOff = new Shop(
+            _server, set: null, options => (options.Servers, options.Timeout) = ([nobody], TimeSpan.FromSeconds(1)),
+            services => services.AddXCronOutbox(_ => _db.Connect())))
+        {
+            await ScheduleAsync(cutOff, XCronTask.After("out/1", Hour, "/a"));
+            await cutOff.StartAsync(HealthStatus.Degraded, $"It cannot be sent: {nobody}");
+            await cutOff.Application.StopAsync();
+        }
+
+        Assert.That(await _db.RunAsync("SELECT name FROM xcron_outbox WHERE error IS NULL"), Is.EqualTo(["out/1"]));
+        await _db.RunAsync("UPDATE xcron_outbox SET next_try = 0");
+        await using var shop = NewShop(set: null);
+        await shop.Application.StartAsync();
+        await UntilRowsAsync();
+
+        Assert.That(await NamesAsync(shop, "out/"), Is.EqualTo(["out/1"]));
+    }
+
+    [Test]
+    public async Task The_row_of_another_pass_is_left_to_it_until_its_lease_has_ended()
+    {
+        await using var shop = NewShop(set: null);
+        await ScheduleAsync(shop, XCronTask.After("held/1", Hour, "/a"));
+        await using var connection = _db.Connect();
+        await connection.OpenAsync();
+        var dead = new OutboxTable(connection, TimeProvider.System);
+        var row = (await dead.ClaimAsync(false, default)).Single();
+        await _db.InTransactionAsync(transaction => shop.Outbox.DeleteAsync(transaction, "held/1"));
+
+        var meanwhile = await new OutboxTable(connection, TimeProvider.System).ClaimAsync(false, default);
+        await _db.RunAsync("UPDATE xcron_outbox SET next_try = next_try - 30000");
+        var afterwards = await new OutboxTable(connection, TimeProvider.System).ClaimAsync(false, default);
+        await dead.RemoveAsync([row.Id]);
+
+        Assert.That(meanwhile, Is.Empty);
+        Assert.That(afterwards, Is.EqualTo([row]));
+        Assert.That(await _db.RunAsync("SELECT name FROM xcron_outbox"), Has.Count.EqualTo(2));
+    }
+
+    [Test]
+    public async Task A_checkout_that_has_not_ended_holds_back_no_other()
+    {
+        if (kind == "sqlite")
+            Assert.Pass("SQLite has one writer at a time.");
+        await using var shop = NewShop(set: null);
+        await _db.InTransactionAsync(async open =>
+        {
+            await shop.Outbox.ScheduleAsync(open, XCronTask.After("slow", Hour, "/a"));
+            await ScheduleAsync(
+                shop, [.. Enumerable.Range(0, 400).Select(static at => XCronTask.After($"quick/{at}", Hour, "/a"))]);
+            await shop.Application.StartAsync();
+            await UntilRowsAsync();
+        });
+
+        await UntilRowsAsync();
+        Assert.That(await shop.Client.QueryAsync("slow"), Is.Not.Null);
+    }
+
+    [Test]
+    public async Task An_instance_that_is_switched_off_writes_rows_that_another_one_sends()
+    {
+        await using var off = new Shop(
+            _server, set: null, static options => (options.Enabled, options.CallbackUrl) = (false, null),
+            services => services.AddXCronOutbox(_ => _db.Connect()));
+        await ScheduleAsync(off, XCronTask.After("off/1", Hour, "/a"));
+
+        await using var shop = NewShop(set: null);
+        await shop.Application.StartAsync();
+        await UntilRowsAsync();
+
+        Assert.That((await shop.Client.QueryAsync("off/1"))!.Url, Is.EqualTo($"{shop.Url}/a"));
+    }
+
+    [Test]
+    public async Task A_row_can_name_the_job_of_another_application()
+    {
+        await using var worker = new Shop(_server, "far");
+        worker.Jobs.MapPut("/a", worker.Receive).AsJob("far/job");
+        await worker.StartAsync(HealthStatus.Healthy, "declared");
+        await using var checkout = NewShop(set: null);
+        await checkout.StartAsync(HealthStatus.Healthy, Empty);
+
+        await ScheduleAsync(
+            checkout, XCronTask.After("far/1", TimeSpan.Zero, "far/job", options: new() { RetryFor = Hour }));
+        await UntilRowsAsync();
+        await worker.RunOfAsync("far/1", XCronRunStatus.Ok);
+
+        Assert.That(
+            (await worker.Client.QueryAsync("far/1"))!.Json.GetRawText(),
+            Does.Contain("must_report").And.Contain("""{"for":3600}"""));
+    }
+
+    private static ValueTask<List<string?>> NamesAsync(Shop shop, string prefix) =>
+        shop.Client.ListAsync(new() { NamePrefix = prefix }).Select(static task => task.Name).ToListAsync();
+
+    private Shop NewShop(string? set, DelegatingHandler? line = null) => new(_server, set, add: services =>
+    {
+        services.AddXCronOutbox(_ => _db.Connect());
+        if (line is not null)
+            services.AddHttpClient(nameof(XCronClient)).AddHttpMessageHandler(() => line);
+    });
+
+    private Task ScheduleAsync(Shop shop, params XCronTask[] tasks) => _db.InTransactionAsync(async transaction =>
+    {
+        foreach (var task in tasks)
+            await shop.Outbox.ScheduleAsync(transaction, task);
+    });
+
+    private Task<List<string?>> UntilRowsAsync(params string[] names) => Shop.EventuallyAsync(
+        () => _db.RunAsync("SELECT name FROM xcron_outbox ORDER BY id"),
+        rows => rows.SequenceEqual(names),
+        static rows => string.Join(' ', rows.Take(20)));
+
+    /// <summary>The first response of each call is lost after the call has had its effect.</summary>
+    private sealed class LosesResponses : DelegatingHandler
+    {
+        private readonly ConcurrentDictionary<string, bool> _seen = [];
+
+        protected override async Task<HttpResponseMessage> SendAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
+            var response = await base.SendAsync(request, cancellationToken);
+            return _seen.TryAdd(request.RequestUri!.AbsolutePath, true)
+                ? throw new HttpRequestException("Connection reset")
+                : response;
+        }
+    }
+}
