@@ -74,11 +74,12 @@
       <type>test-jar</type>
       <scope>test</scope>
     </dependency>
+    <!-- Only for an application with an outbox. -->
     <dependency>
       <groupId>org.springframework</groupId>
       <artifactId>spring-jdbc</artifactId>
       <version>${spring.version}</version>
-      <scope>test</scope>
+      <scope>provided</scope>
     </dependency>
     <dependency>
       <groupId>org.eclipse.jetty</groupId>

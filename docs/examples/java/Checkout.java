@@ -17,15 +17,15 @@ public class Checkout {
     @Autowired JdbcTemplate db;
     @Autowired XCronJobs jobs;
 
-    /** No customer waits for xcron, and an order that is rolled back gets no task. */
+    /** The order and its task are stored together or not at all, and no customer waits for xcron. */
     @Transactional
     @PostMapping("/orders")
     public String create() {
         var id = UUID.randomUUID().toString();
         var expires = Instant.now().plus(Duration.ofMinutes(30)).truncatedTo(ChronoUnit.SECONDS);
         db.update("INSERT INTO orders VALUES (?, 'unpaid', ?)", id, expires.getEpochSecond());
-        var task = jobs.at("order/" + id + "/cancel", expires, "order/cancel").body(Map.of("id", id)).runIfPast();
-        jobs.scheduleAfterCommit(task.retryFor(Duration.ofDays(1)).build());
+        var task = jobs.at("order/" + id + "/cancel", expires, "order/cancel").body(Map.of("id", id));
+        jobs.scheduleInTransaction(task.retryFor(Duration.ofDays(1)).build());
         return id;
     }
 

@@ -15,8 +15,8 @@ public class Expiry {
         db.update("UPDATE orders SET status = 'cancelled' WHERE id = ? AND status = 'unpaid'", order.id);
     }
 
-    /** Finds the orders whose task was never created, or was lost. */
-    @XCronJob(name = "order/sweep", cron = "@every 10m", doneWithin = "30m", onlyLatest = true)
+    /** It has no schedule. Run it after you have restored an older backup of xcron. */
+    @XCronJob(name = "order/sweep")
     public String sweep() {
         return db.update("UPDATE orders SET status = 'cancelled' WHERE status = 'unpaid' AND expires <= ?",
             Instant.now().getEpochSecond()) + " cancelled";

@@ -37,8 +37,8 @@ final class Exchange {
     }
 
     /** Returns the data of the response. A null body makes a GET. */
-    JsonNode send(XCronOptions options, byte[] body) {
-        HttpURLConnection connection = connect(options, body);
+    JsonNode send(XCronOptions options, int server, byte[] body) {
+        HttpURLConnection connection = connect(options, server, body);
         ScheduledFuture<?> deadline = WATCHDOG.schedule(() -> {
             late = true;
             connection.disconnect();
@@ -50,6 +50,7 @@ final class Exchange {
                 }
             }
             int status = connection.getResponseCode();
+            options.cluster.learn(server, connection);
             if (status == HttpURLConnection.HTTP_UNAUTHORIZED) {
                 // HttpURLConnection drops the body of this response.
                 throw new XCronException(
@@ -96,13 +97,16 @@ final class Exchange {
         return bytes.toByteArray();
     }
 
-    private HttpURLConnection connect(XCronOptions options, byte[] body) {
+    private HttpURLConnection connect(XCronOptions options, int server, byte[] body) {
         try {
             HttpURLConnection connection = (HttpURLConnection) URI.create(url).toURL().openConnection();
             connection.setConnectTimeout((int) Math.max(1, connectLimit.toMillis()));
             connection.setReadTimeout((int) Math.max(1, limit.toMillis()));
             connection.setInstanceFollowRedirects(false);
             connection.setRequestProperty("Accept", "application/json");
+            if (options.servers.size() > 1) {
+                options.cluster.expect(server, connection);
+            }
             if (options.apiKey != null) {
                 connection.setRequestProperty("Authorization", "Bearer " + options.apiKey);
             }

@@ -47,8 +47,8 @@ final class FakeTasks {
     }
 
     XCronScheduled add(XCronTask task) {
-        if (!hasValidName(task)) {
-            return XCronScheduled.refused(task, wrongName(task));
+        if (findFault(task).isPresent()) {
+            return XCronScheduled.refused(task, findFault(task).get());
         }
         Entry known = entries.get(task.getName());
         boolean same = known != null && task.isRepeatable() && known.fields.equals(fieldsOf(task));
@@ -71,8 +71,8 @@ final class FakeTasks {
             .filter(name -> set.prune && set.name.equals(entries.get(name).set)).collect(Collectors.toList());
         for (XCronTask task : set.tasks) {
             Entry known = entries.getOrDefault(task.getName(), entries.get(formerNameOf(task)));
-            if (!hasValidName(task)) {
-                throw wrongName(task);
+            if (findFault(task).isPresent()) {
+                throw findFault(task).get();
             }
             if (entries.containsKey(task.getName()) && entries.containsKey(formerNameOf(task))) {
                 throw new XCronException(task + " and its former name exist", XCronException.CONFLICT, "name_taken");
@@ -126,13 +126,13 @@ final class FakeTasks {
         return new XCronChanged(ApiValues.object().put("changed", changed).put("unchanged", tasks.size() - changed));
     }
 
-    private static boolean hasValidName(XCronTask task) {
-        return task.getName().matches("[A-Za-z0-9._:/-]{1,128}");
-    }
-
-    private static XCronException wrongName(XCronTask task) {
-        String message = "name is '" + task.getName() + "'; must be 1 to 128 of A-Za-z0-9._:/-";
-        return new XCronException(message, XCronException.BAD_REQUEST, "invalid_request");
+    private static Optional<XCronException> findFault(XCronTask task) {
+        if (!task.getName().matches("[A-Za-z0-9._:/-]{1,128}")) {
+            String message = "name is '" + task.getName() + "'; must be 1 to 128 of A-Za-z0-9._:/-";
+            return Optional.of(new XCronException(message, XCronException.BAD_REQUEST, "invalid_request"));
+        }
+        return task.getSchedule().flatMap(CronRanges::findFault).map(fault ->
+            new XCronException(task.getName() + ": " + fault, XCronException.BAD_EXPRESSION, "invalid_schedule"));
     }
 
     private static boolean matches(JsonNode task, JsonNode filter) {

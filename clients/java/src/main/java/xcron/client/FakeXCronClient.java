@@ -20,7 +20,7 @@ import java.util.stream.StreamSupport;
 
 /**
  * A client for tests, which keeps what was scheduled in memory. It follows the server's rules for names. It has no
- * clock, runs nothing, and does not check schedules, bodies, options or chains. Thread-safe.
+ * clock, and runs nothing. It checks the numbers of a plain cron line, but no bodies, options or chains. Thread-safe.
  */
 public final class FakeXCronClient implements XCronClient {
     private final ObjectMapper mapper;

@@ -2,6 +2,7 @@ package xcron.client;
 
 import java.net.URI;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -10,6 +11,11 @@ import java.util.TreeMap;
 /** What X-Xcron-Signature covers before the body. docs/guides/callbacks.md has the format. Immutable. */
 final class FullSignature {
     static final String HEADER = "X-Xcron-Signature";
+
+    /** These mean the same in a path with and without their escape. */
+    private static final String UNESCAPED = "@:+,=&;$!*'()[]";
+
+    private static final int MAX_UNESCAPED = 6;
 
     // Null if the Host header counts.
     private final String host;
@@ -45,10 +51,25 @@ final class FullSignature {
     List<String> headsOf(String method, String target, XCronRun run) {
         String sentTo = host == null ? run.getHeader("Host").orElse("") : host;
         List<String> heads = new ArrayList<>();
-        heads.add(headOf(method, sentTo, prefix + target, run.headers()));
-        if (!prefix.isEmpty() && target.startsWith(prefix + "/")) {
-            heads.add(headOf(method, sentTo, target, run.headers()));
+        for (String sent : spellingsOf(target)) {
+            heads.add(headOf(method, sentTo, prefix + sent, run.headers()));
+            if (!prefix.isEmpty() && sent.startsWith(prefix + "/")) {
+                heads.add(headOf(method, sentTo, sent, run.headers()));
+            }
         }
         return heads;
+    }
+
+    /** The target, and what it may have been before a proxy has removed escapes from its path. */
+    private static List<String> spellingsOf(String target) {
+        String path = target.replaceFirst("(?s)\\?.*", "");
+        List<String> paths = new ArrayList<>(Collections.singletonList(path));
+        UNESCAPED.chars().filter(sign -> path.indexOf(sign) >= 0).limit(MAX_UNESCAPED).forEach(sign -> {
+            for (String known : new ArrayList<>(paths)) {
+                paths.add(known.replace(String.valueOf((char) sign), String.format("%%%02X", sign)));
+            }
+        });
+        paths.replaceAll(spelling -> spelling + target.substring(path.length()));
+        return paths;
     }
 }

@@ -40,12 +40,8 @@ final class HttpXCronClient implements XCronClient {
 
     @Override
     public XCronApplied apply(XCronTaskSet set) {
-        ObjectNode request = ApiValues.object()
-            .put("set", set.name).put("prune", set.prune).put("adopt", set.adopt).put("dry_run", set.dryRun);
-        set.tasks.forEach(task -> request.withArray("tasks").add(task.toCreate(options.callbackUrl, options.mapper)));
-        set.queues.forEach(queue -> request.withArray("queues").add(queue.toJson()));
-        set.calendars.forEach(calendar -> request.withArray("calendars").add(calendar.toJson()));
-        return new XCronApplied(post("apply", request, true));
+        ObjectNode request = set.toJson(options);
+        return new XCronApplied(set.quiet ? servers.callQuietly("apply", request) : post("apply", request, true));
     }
 
     @Override
@@ -211,7 +207,7 @@ final class HttpXCronClient implements XCronClient {
 
     /** Returns null if this application has no URL. */
     CallbackCheck checkOf(XCronTaskSet set) {
-        return options.callbackUrl == null ? null : new CallbackCheck(servers, options.callbackUrl, set);
+        return options.callbackUrl == null ? null : new CallbackCheck(servers, options, set);
     }
 
     private static ObjectNode named(String name) {

@@ -27,12 +27,22 @@ final class Servers {
     final ForeignJobs jobs = new ForeignJobs(this);
 
     private final XCronOptions options;
+    private final Duration timeout;
 
     /** The last server that responded. Concurrent calls can overwrite it, which is harmless. */
     private volatile int current;
 
     Servers(XCronOptions options) {
+        this(options, options.timeout);
+    }
+
+    Servers(XCronOptions options, Duration timeout) {
         this.options = options;
+        this.timeout = timeout;
+    }
+
+    String callbackUrl() {
+        return options.callbackUrl;
     }
 
     /** A parameter that is an array is repeated. */
@@ -58,6 +68,11 @@ final class Servers {
             LOG.warning("xcron warns about " + subject + ": " + warning);
         }
         return data;
+    }
+
+    /** Makes a repeatable call, and logs nothing. */
+    JsonNode callQuietly(String call, ObjectNode fields) {
+        return insist(call, ApiValues.bytesOf(ApiValues.JSON, fields), true);
     }
 
     /**
@@ -109,7 +124,7 @@ final class Servers {
         for (int attempt = 1;; attempt++) {
             // Each round waits longer, so that a slow call can end.
             int server = current;
-            Duration left = options.timeout.minusNanos(System.nanoTime() - start);
+            Duration left = timeout.minusNanos(System.nanoTime() - start);
             Duration limit = ATTEMPT_LIMIT.multipliedBy((attempt - 1) / options.servers.size() + 1);
             boolean mayMoveOn =
                 attempt < options.servers.size() && left.compareTo(HEAD_START.plus(PAUSE.multipliedBy(3))) > 0;
@@ -123,7 +138,7 @@ final class Servers {
                 doubt = latest.retry() == XCronException.Retry.SAFE ? doubt : latest;
                 XCronException failure = doubt == null ? latest : doubt;
                 Duration needed = PAUSE.multipliedBy(2).plusNanos(System.nanoTime() - start);
-                if (!repeatable && doubt != null || needed.compareTo(options.timeout) >= 0) {
+                if (!repeatable && doubt != null || needed.compareTo(timeout) >= 0) {
                     throw failure;
                 }
                 pause(attempt % options.servers.size() == 0 ? PAUSE : Duration.ZERO, failure);
@@ -142,6 +157,6 @@ final class Servers {
 
     private JsonNode send(int server, String call, byte[] body, Duration limit, boolean mayMoveOn) {
         String url = options.servers.get(server) + "/xcron/" + call;
-        return new Exchange(url, limit, mayMoveOn ? HEAD_START : limit).send(options, body);
+        return new Exchange(url, limit, mayMoveOn ? HEAD_START : limit).send(options, server, body);
     }
 }

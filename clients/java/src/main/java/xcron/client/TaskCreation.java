@@ -7,10 +7,10 @@ import java.util.List;
 
 /** Creates tasks, and updates a periodic task whose name is taken. Thread-safe. */
 final class TaskCreation {
-    private static final int MAX_BATCH_TASKS = 1000;
-
     /** Below the default of max_request_bytes, with room for a note. */
-    private static final int MAX_BATCH_BYTES = 250_000;
+    static final int MAX_BATCH_BYTES = 250_000;
+
+    private static final int MAX_BATCH_TASKS = 1000;
 
     private final XCronOptions options;
     private final Servers servers;

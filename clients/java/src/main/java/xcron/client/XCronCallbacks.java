@@ -70,7 +70,7 @@ public final class XCronCallbacks implements AutoCloseable {
             XCronOutcome outcome = run.attempt(handler);
             Optional<JobReports> reports = reportsOf(run);
             if (!outcome.isOk() || !reports.isPresent()) {
-                return XCronResponse.of(outcome);
+                return CallbackCheck.answer(options, run, outcome).orElseGet(() -> XCronResponse.of(outcome));
             }
             LongJob job = new LongJob(run.getId(), servers, stopped);
             job.reportSuccess(run, outcome, reports.get());

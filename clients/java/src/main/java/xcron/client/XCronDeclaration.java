@@ -9,6 +9,7 @@ import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.CountDownLatch;
+import java.util.function.Consumer;
 import java.util.logging.Level;
 import java.util.stream.Collectors;
 
@@ -16,11 +17,11 @@ import java.util.stream.Collectors;
  * Declares the tasks of an application in the background, until it works. The application starts without xcron.
  * Thread-safe.
  *
- * <p>After that it looks at the set every 5 minutes, and warns about leftovers and about tasks that somebody has
- * changed or deleted. It does not undo such changes, and it {@link XCronTaskSet.Builder#prune prunes} only once.
- * Otherwise the old and the new instances of a rolling deployment would keep overwriting each other's tasks.
+ * <p>With a {@link XCronTaskSet.Builder#checkPath}, it changes a set that exists only after a test callback has reached
+ * an instance that declares the same. It also undoes the changes of another version when that version is gone.
  *
- * <p>With a {@link XCronTaskSet.Builder#checkPath}, it also has xcron send a test callback at each look.
+ * <p>It compares the set every 20 seconds, and warns about leftovers and about tasks that somebody has changed or
+ * deleted. It does not undo what people have done, and it {@link XCronTaskSet.Builder#prune prunes} only once.
  *
  * <p>Servers before 0.5 get the tasks without {@link XCronTask.Builder#mustReport}, and no manual tasks, until they are
  * upgraded.
@@ -31,7 +32,10 @@ public final class XCronDeclaration implements AutoCloseable {
     /** The waits, as multiples of the first one, which is a second. */
     private static final int MAX_PENDING_WAIT = 30;
     private static final int REFUSED_WAIT = 60;
-    private static final int DECLARED_WAIT = 300;
+    private static final int DECLARED_WAIT = 20;
+
+    /** While all is well, only so many comparisons are followed by a test callback. */
+    private static final int LOOKS_FOR_ONE_TEST = 15;
 
     private final XCronClient client;
     private final XCronTaskSet set;
@@ -46,6 +50,8 @@ public final class XCronDeclaration implements AutoCloseable {
     // Only the thread uses these. The tasks are those that xcron has accepted, or null before that.
     private List<XCronTask> declared;
     private boolean owesPrune;
+    private ServingVersion version;
+    private int calmLooks;
 
     /** How far the declaration is. */
     public enum State {
@@ -144,6 +150,11 @@ public final class XCronDeclaration implements AutoCloseable {
     }
 
     private void runLoop() {
+        version = check == null ? null : check.open();
+        if (version == null && !(client instanceof FakeXCronClient) && (set.prune || !set.tasks.isEmpty())) {
+            Servers.LOG.warning("The set " + set.name + " is declared without a test callback. So each start changes"
+                + " it, also that in a test or on a laptop. Give it a checkPath, and a task of this application.");
+        }
         int backoff = 1;
         while (closed.getCount() > 0) {
             int wait = DECLARED_WAIT;
@@ -158,24 +169,34 @@ public final class XCronDeclaration implements AutoCloseable {
             }
             Threads.pause(closed, firstWait.multipliedBy(wait));
         }
+        if (check != null) {
+            check.close();
+        }
     }
 
     /** Returns whether a test callback has failed. */
     private boolean look() {
-        boolean mayMove = declared == null && check != null && set.checkPath != null;
-        Optional<String> moved = mayMove ? check.findElsewhere(findStored()) : Optional.empty();
-        Optional<CallbackCheck.Fault> obstacle = moved.flatMap(text -> check.findFault());
-        if (obstacle.isPresent()) {
-            String why = moved.get() + " The tasks move here only when callbacks arrive. " + obstacle.get().text;
-            publish(new Status(State.PENDING, healthOf(obstacle), why, status.leftovers));
+        if (declared == null && isHeldBack()) {
             return true;
+        }
+        List<XCronChange> changes = declared == null ? Collections.emptyList() : findChanged();
+        if (version != null && version.mayRepair(changes, this::listSet)) {
+            apply(declared, false);
+            Servers.LOG.warning("The set " + set.name + " is declared again, because the version that had changed it"
+                + " gets no callbacks any more.");
+            changes = Collections.emptyList();
+        }
+        boolean isCalm = status.state == State.DECLARED && status.problem == null && status.leftovers.isEmpty();
+        if (changes.isEmpty() && isCalm && !owesPrune && ++calmLooks % LOOKS_FOR_ONE_TEST != 0) {
+            return false;
         }
 
         List<String> problems = new ArrayList<>();
-        List<String> changed = declared == null ? Collections.emptyList() : findChanged();
-        if (!changed.isEmpty()) {
+        if (!changes.isEmpty()) {
+            List<String> changed = changes.stream().map(XCronChange::getName).collect(Collectors.toList());
             problems.add("Since this application declared them, these were changed or deleted: " + listOf(changed, ", ")
-                + ". Another version of it may have started. The next start declares them again.");
+                + ". The change of another version is undone when that version is gone. Otherwise, restart an"
+                + " instance.");
         } else if (declared == null || owesPrune || !declared.equals(set.tasks)) {
             declareAndPrune(problems);
         }
@@ -189,7 +210,7 @@ public final class XCronDeclaration implements AutoCloseable {
             List<XCronStoredTask> stored = listSet();
             leftovers = leftoversIn(stored);
             Optional<String> elsewhere = check == null ? Optional.empty() : check.findElsewhere(stored);
-            Optional<CallbackCheck.Fault> fault = check == null ? Optional.empty() : check.findFault();
+            Optional<CallbackCheck.Answer> fault = check == null ? Optional.empty() : check.findFault();
             elsewhere.ifPresent(problems::add);
             fault.ifPresent(found -> problems.add("Its jobs cannot run. " + found.text));
             health = elsewhere.isPresent() ? Health.DOWN : healthOf(fault);
@@ -200,7 +221,30 @@ public final class XCronDeclaration implements AutoCloseable {
         }
     }
 
-    private static Health healthOf(Optional<CallbackCheck.Fault> fault) {
+    /** A new set harms nothing, and xcron alerts about its jobs if their callbacks never arrive. */
+    private boolean isHeldBack() {
+        List<XCronStoredTask> stored = version == null ? Collections.emptyList() : findStored();
+        Optional<CallbackCheck.Answer> obstacle = stored.isEmpty() ? Optional.empty() : version.findObstacle();
+        if (obstacle.isPresent()) {
+            // A wrong set must show before the instance gets any traffic.
+            withOlderForms(tasks -> addNewItems(changesFor(tasks)));
+            String why = check.findElsewhere(stored).map(moved -> moved + " ").orElse("")
+                + "This instance changes the set only when callbacks reach it. " + obstacle.get().text;
+            publish(new Status(State.PENDING, healthOf(obstacle), why, status.leftovers));
+        }
+        return obstacle.isPresent();
+    }
+
+    /** The first request may schedule a task that needs a new queue. Such items belong to no set. */
+    private void addNewItems(List<XCronChange> plan) {
+        Set<String> missing = plan.stream().filter(change -> "create".equals(change.getAction()))
+            .map(change -> change.getKind() + " " + change.getName()).collect(Collectors.toSet());
+        set.queues.stream().filter(queue -> missing.contains("queue " + queue.getName())).forEach(client::setQueue);
+        set.calendars.stream().filter(calendar -> missing.contains("calendar " + calendar.getName()))
+            .forEach(client::setCalendar);
+    }
+
+    private static Health healthOf(Optional<CallbackCheck.Answer> fault) {
         return fault.map(found -> found.mayPass ? Health.UNKNOWN : Health.DOWN).orElse(Health.UP);
     }
 
@@ -210,12 +254,17 @@ public final class XCronDeclaration implements AutoCloseable {
 
     /** The stored tasks that a declaration would change. With adopt, they can belong to no set. */
     private List<XCronStoredTask> findStored() {
-        return !set.adopt ? listSet() : set.tasks.stream().map(task -> client.query(task.getName()))
-            .filter(Optional::isPresent).map(Optional::get).collect(Collectors.toList());
+        List<XCronStoredTask> stored = listSet();
+        for (XCronTask task : set.adopt ? set.tasks : Collections.<XCronTask>emptyList()) {
+            Optional<XCronStoredTask> own = client.query(task.getName());
+            (own.isPresent() ? own : ApiValues.text(task.getOptions(), "renamed_from").flatMap(client::query))
+                .filter(found -> !found.getJson().hasNonNull("set")).ifPresent(stored::add);
+        }
+        return stored;
     }
 
-    private List<String> findChanged() {
-        List<String> changed = changesFor(declared);
+    private List<XCronChange> findChanged() {
+        List<XCronChange> changed = changesFor(declared);
         if (!changed.isEmpty() && !declared.equals(set.tasks)) {
             // After an upgrade of the servers, another instance may have been the first to add must_report.
             try {
@@ -230,9 +279,8 @@ public final class XCronDeclaration implements AutoCloseable {
         return changed;
     }
 
-    private List<String> changesFor(List<XCronTask> tasks) {
-        return client.apply(set.with(tasks).prune(false).dryRun(true).build()).getChanges().stream()
-            .map(XCronChange::getName).collect(Collectors.toList());
+    private List<XCronChange> changesFor(List<XCronTask> tasks) {
+        return client.apply(set.with(tasks).plan().build()).getChanges();
     }
 
     private List<String> leftoversIn(List<XCronStoredTask> stored) {
@@ -257,8 +305,13 @@ public final class XCronDeclaration implements AutoCloseable {
     }
 
     private void declare(boolean prune) {
+        withOlderForms(tasks -> apply(tasks, prune));
+    }
+
+    /** Makes a call with the tasks, and again with their form for older servers if that may help. */
+    private void withOlderForms(Consumer<List<XCronTask>> call) {
         try {
-            apply(set.tasks, prune);
+            call.accept(set.tasks);
         } catch (XCronException refusal) {
             List<XCronTask> reduced = set.tasks.stream().map(XCronTask::withoutMustReport).collect(Collectors.toList());
             if (!refusal.mayBeTooNew() || reduced.equals(set.tasks)) {
@@ -268,7 +321,7 @@ public final class XCronDeclaration implements AutoCloseable {
             if (manual.isPresent() && !takesManualTask(manual.get())) {
                 reduced.removeIf(XCronTask::isManual);
             }
-            apply(reduced, prune);
+            call.accept(reduced);
         }
     }
 
@@ -276,7 +329,7 @@ public final class XCronDeclaration implements AutoCloseable {
     private boolean takesManualTask(String name) {
         XCronTask plain = XCronTask.manual(name, "/").build();
         try {
-            client.apply(set.with(Collections.singletonList(plain)).prune(false).dryRun(true).build());
+            changesFor(Collections.singletonList(plain));
             return true;
         } catch (XCronException refusal) {
             return !refusal.mayBeTooNew();
@@ -284,11 +337,24 @@ public final class XCronDeclaration implements AutoCloseable {
     }
 
     private void apply(List<XCronTask> tasks, boolean prune) {
-        for (XCronChange change : client.apply(set.with(tasks).prune(prune).build()).getChanges()) {
+        for (XCronChange change : applyWithNote(set.with(tasks).prune(prune).build()).getChanges()) {
             Servers.LOG.info("Set " + set.name + ": " + change.getAction() + " " + change.getKind() + " "
                 + change.getName() + ".");
         }
         declared = tasks;
+    }
+
+    private XCronApplied applyWithNote(XCronTaskSet tasks) {
+        try {
+            return (version == null ? client : client.withNote(version.note())).apply(tasks);
+        } catch (XCronException refusal) {
+            // A cluster with a member of 0.3 takes no note.
+            boolean isOlder = refusal.getCode() == XCronException.BAD_REQUEST && refusal.getReason() == null;
+            if (version == null || !isOlder && !"upgrade_pending".equals(refusal.getReason())) {
+                throw refusal;
+            }
+            return client.apply(tasks);
+        }
     }
 
     private void fail(Throwable failure) {

@@ -7,6 +7,7 @@ package xcron.client;
 public final class XCronException extends RuntimeException {
     static final int BAD_REQUEST = 1000;
     static final int NOT_FOUND = 1030;
+    static final int NO_SUCH_PATH = 1031;
     static final int CONFLICT = 1040;
     static final int BAD_EXPRESSION = 1010;
     static final int TOO_LARGE = 1041;

@@ -28,6 +28,9 @@ public final class XCronOptions {
     final ObjectMapper mapper;
     final Consumer<HttpURLConnection> customizer;
 
+    /** What all who use these options have learnt about the servers. */
+    final KnownCluster cluster = new KnownCluster();
+
     private XCronOptions(Builder builder) {
         servers = builder.servers;
         callbackUrl = builder.callbackUrl;

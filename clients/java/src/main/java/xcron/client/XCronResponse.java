@@ -64,7 +64,7 @@ public final class XCronResponse {
         out.write(getBody());
     }
 
-    private XCronResponse with(String name, String value) {
+    XCronResponse with(String name, String value) {
         headers.put(name, value);
         return this;
     }

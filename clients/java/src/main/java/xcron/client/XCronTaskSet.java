@@ -1,5 +1,6 @@
 package xcron.client;
 
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -14,6 +15,7 @@ public final class XCronTaskSet {
     final boolean adopt;
     final boolean dryRun;
     final String checkPath;
+    final boolean quiet;
 
     private XCronTaskSet(Builder builder) {
         name = builder.name;
@@ -24,6 +26,7 @@ public final class XCronTaskSet {
         adopt = builder.adopt;
         dryRun = builder.dryRun;
         checkPath = builder.checkPath;
+        quiet = builder.quiet;
     }
 
     /** Returns a builder that has all of this set, but other tasks. */
@@ -33,6 +36,15 @@ public final class XCronTaskSet {
         queues.forEach(builder::queue);
         calendars.forEach(builder::calendar);
         return builder;
+    }
+
+    ObjectNode toJson(XCronOptions options) {
+        ObjectNode request =
+            ApiValues.object().put("set", name).put("prune", prune).put("adopt", adopt).put("dry_run", dryRun);
+        tasks.forEach(task -> request.withArray("tasks").add(task.toCreate(options.callbackUrl, options.mapper)));
+        queues.forEach(queue -> request.withArray("queues").add(queue.toJson()));
+        calendars.forEach(calendar -> request.withArray("calendars").add(calendar.toJson()));
+        return request;
     }
 
     /** Begins with its name, which is written like that of a task. No other application may use it. */
@@ -50,6 +62,7 @@ public final class XCronTaskSet {
         private boolean adopt;
         private boolean dryRun;
         private String checkPath;
+        private boolean quiet;
 
         private Builder(String name) {
             this.name = name;
@@ -97,7 +110,7 @@ public final class XCronTaskSet {
         /**
          * A path of this application at which {@link XCronCallbacks#handle} answers with {@code XCronOutcome.done} and
          * the name of the set. An {@link XCronDeclaration} then has xcron send test callbacks there. It reports when
-         * they do not arrive, and moves no task to this application's address before they do.
+         * they do not arrive, and changes no set before one has reached an instance that declares the same.
          */
         public Builder checkPath(String path) {
             if (path != null && !path.startsWith("/")) {
@@ -105,6 +118,12 @@ public final class XCronTaskSet {
             }
             checkPath = path;
             return this;
+        }
+
+        /** Makes it a dry run whose warnings are not logged. */
+        Builder plan() {
+            quiet = true;
+            return prune(false).dryRun(true);
         }
 
         /** Returns the set. */

@@ -7,6 +7,8 @@ import static org.junit.Assert.assertTrue;
 
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Proxy;
+import java.nio.file.Files;
+import java.nio.file.Paths;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -163,6 +165,16 @@ public class DeclarationTest {
 
         awaitProblem(declaration, "not with ok_status");
         assertEquals(0, fake.getTasks().size());
+    }
+
+    @Test
+    public void theFakeRefusesTheSchedulesThatTheServerRefuses() throws Exception {
+        List<String> lines = Files.readAllLines(Paths.get("../../XCron.Client.Tests/cron-lines.txt"));
+        for (String line : lines.subList(1, lines.size())) {
+            XCronTask task = XCronTask.cron("a", line.substring(3), "/a").build();
+            boolean isRefused = fake.scheduleMany(Collections.singleton(task)).get(0).getError().isPresent();
+            assertEquals(line, line.startsWith("no"), isRefused);
+        }
     }
 
     @Test

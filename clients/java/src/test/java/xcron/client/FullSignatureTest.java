@@ -42,6 +42,20 @@ public class FullSignatureTest {
     }
 
     @Test
+    public void aProxyMayRemoveTheEscapesOfAPath() {
+        XCronCallbacks callbacks = new XCronCallbacks(XCronOptions.servers("http://xcron.invalid")
+            .callbackUrl("http://shop/api").signingSecrets(Nodes.SECRET).requireFullSignature(true).build());
+        XCronTestCall call = XCronTestCall.of(XCronTask.manual("mail", "/").build());
+        Map<String, String> headers = call.getHeaders(Nodes.SECRET, "http://shop/api/8:00/li%40shop.test?to=a%40b");
+
+        for (String query : new String[] {"a%40b", "a@b"}) {
+            XCronResponse response =
+                callbacks.handle("POST", "/8:00/li@shop.test?to=" + query, headers, call.getBody(), run -> null);
+            assertEquals(query.contains("@") ? 401 : 200, response.getStatus());
+        }
+    }
+
+    @Test
     public void theOptionBindsTheJobAndCannotBeBypassed() {
         XCronCallbacks callbacks = new XCronCallbacks(XCronOptions.servers("http://xcron.invalid")
             .callbackUrl("http://my_shop:8080").signingSecrets(Nodes.SECRET).requireFullSignature(true).build());

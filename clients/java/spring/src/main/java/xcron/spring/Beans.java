@@ -1,6 +1,7 @@
 package xcron.spring;
 
 import java.util.concurrent.CompletableFuture;
+import javax.sql.DataSource;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.BeanNameAware;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -15,6 +16,7 @@ import xcron.client.XCronCallbacks;
 import xcron.client.XCronClient;
 import xcron.client.XCronDeclaration;
 import xcron.client.XCronOptions;
+import xcron.client.XCronOutbox;
 import xcron.client.XCronTaskSet;
 
 /**
@@ -47,7 +49,14 @@ final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationCon
         settings = new Settings(beans, context.getEnvironment());
 
         // If a parent context has the jobs, it has the rest too.
-        if (!addIfMissing(registry, XCronJobs.class, "xcronJobs") || !settings.isOn("xcron.enabled", true)) {
+        if (!addIfMissing(registry, XCronJobs.class, "xcronJobs")) {
+            return;
+        }
+        if (settings.isOn("xcron.outbox", false)) {
+            addIfMissing(registry, XCronOutbox.class, "xcronOutbox");
+        }
+        if (!settings.isEnabled()) {
+            addReceiver(registry, "xcronLocalCalls");
             return;
         }
         optionsFromProperties = addIfMissing(registry, XCronOptions.class, "xcronOptions");
@@ -55,14 +64,9 @@ final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationCon
         addIfMissing(registry, XCronCallbacks.class, "xcronCallbacks");
         addIfMissing(registry, XCronDeclaration.class, "xcronDeclaration");
 
-        // Saying "not lazy" keeps Spring Boot's lazy initialization away.
-        registry.registerBeanDefinition(Worker.BEAN, fromMethod(Worker.BEAN).setLazyInit(false).getBeanDefinition());
-        if (ClassUtils.isPresent("org.springframework.web.servlet.DispatcherServlet", beans.getBeanClassLoader())) {
-            registry.registerBeanDefinition(ENDPOINT, BeanDefinitionBuilder.genericBeanDefinition(Endpoint.class)
-                .setFactoryMethod("mappingFor").addConstructorArgReference(Worker.BEAN).getBeanDefinition());
-        }
+        addReceiver(registry, Worker.BEAN);
         if (settings.isOn("management.health.xcron.enabled", true)) {
-            Health.indicator(beans.getBeanClassLoader(), () -> beans.getBean(XCronDeclaration.class))
+            Health.indicator(beans)
                 .ifPresent(indicator -> beans.registerSingleton("xcronHealthIndicator", indicator));
         }
     }
@@ -104,6 +108,30 @@ final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationCon
 
     Worker xcronWorker() {
         return new Worker(context, beans, settings, beans.getBean(XCronJobs.class), listening);
+    }
+
+    /** While xcron is switched off, rows are still written, and another instance can send them. */
+    XCronOutbox xcronOutbox() {
+        if (settings.isEnabled()) {
+            return new XCronOutbox(beans.getBean(XCronOptions.class), beans.getBean(DataSource.class));
+        }
+        XCronOptions.Builder unused = XCronOptions.servers("http://xcron.invalid");
+        settings.find("xcron.callback-url").ifPresent(unused::callbackUrl);
+        ApplicationMapper.find(beans).ifPresent(unused::objectMapper);
+        return new XCronOutbox(unused.build(), beans.getBean(DataSource.class));
+    }
+
+    LocalCalls xcronLocalCalls() {
+        return new LocalCalls(beans, settings);
+    }
+
+    private void addReceiver(BeanDefinitionRegistry registry, String name) {
+        // Saying "not lazy" keeps Spring Boot's lazy initialization away.
+        registry.registerBeanDefinition(name, fromMethod(name).setLazyInit(false).getBeanDefinition());
+        if (ClassUtils.isPresent("org.springframework.web.servlet.DispatcherServlet", beans.getBeanClassLoader())) {
+            registry.registerBeanDefinition(ENDPOINT, BeanDefinitionBuilder.genericBeanDefinition(Endpoint.class)
+                .setFactoryMethod("mappingFor").addConstructorArgReference(name).getBeanDefinition());
+        }
     }
 
     private boolean addIfMissing(BeanDefinitionRegistry registry, Class<?> type, String name) {

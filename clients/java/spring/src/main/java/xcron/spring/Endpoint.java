@@ -10,13 +10,11 @@ import java.net.HttpURLConnection;
 import java.nio.charset.StandardCharsets;
 import java.util.Collections;
 import java.util.Enumeration;
-import java.util.HashMap;
 import java.util.Map;
-import java.util.Optional;
+import java.util.TreeMap;
 import org.springframework.web.HttpRequestHandler;
 import org.springframework.web.servlet.HandlerMapping;
 import org.springframework.web.servlet.handler.SimpleUrlHandlerMapping;
-import xcron.client.XCronResponse;
 
 /**
  * Serves the callbacks in Spring MVC. It is no controller, because the application's converters and advice would change
@@ -34,17 +32,17 @@ final class Endpoint implements InvocationHandler {
     /** Before the controllers, which can have a mapping for all paths. */
     private static final int ORDER = -1;
 
-    private final Worker worker;
+    private final Receiver receiver;
 
-    private Endpoint(Worker worker) {
-        this.worker = worker;
+    private Endpoint(Receiver receiver) {
+        this.receiver = receiver;
     }
 
-    static SimpleUrlHandlerMapping mappingFor(Worker worker) {
+    static SimpleUrlHandlerMapping mappingFor(Receiver receiver) {
         SimpleUrlHandlerMapping mapping = new SimpleUrlHandlerMapping();
         mapping.setOrder(ORDER);
-        mapping.setUrlMap(
-            Collections.singletonMap(PATH + "**", Proxies.implement(HttpRequestHandler.class, new Endpoint(worker))));
+        Object handler = Proxies.implement(HttpRequestHandler.class, new Endpoint(receiver));
+        mapping.setUrlMap(Collections.singletonMap(PATH + "**", handler));
         return mapping;
     }
 
@@ -60,22 +58,7 @@ final class Endpoint implements InvocationHandler {
             reply.send(HttpURLConnection.HTTP_ENTITY_TOO_LARGE, "the body has more than " + MAX_BODY_BYTES + " bytes");
             return null;
         }
-        Map<String, Object> headers = new HashMap<>();
-        for (Object name : Collections.list((Enumeration<?>) type.getMethod("getHeaderNames").invoke(request))) {
-            headers.put((String) name, type.getMethod("getHeader", String.class).invoke(request, name));
-        }
-        String job = (String) type.getMethod("getAttribute", String.class)
-            .invoke(request, HandlerMapping.PATH_WITHIN_HANDLER_MAPPING_ATTRIBUTE);
-        Object query = type.getMethod("getQueryString").invoke(request);
-        String target = type.getMethod("getRequestURI").invoke(request) + (query == null ? "" : "?" + query);
-        Optional<XCronResponse> response =
-            worker.receive(job, (String) type.getMethod("getMethod").invoke(request), target, headers, body);
-        if (response.isPresent()) {
-            reply.send(response.get().getStatus(), response.get().getHeaders(), response.get().getBody());
-        } else {
-            // In a rolling deployment, the retry can reach an instance that has the job.
-            reply.send(HttpURLConnection.HTTP_NOT_FOUND, "this instance has no @XCronJob with this name");
-        }
+        receiver.receive(new Call(type, request, body), reply);
         return null;
     }
 
@@ -89,8 +72,38 @@ final class Endpoint implements InvocationHandler {
         return body.toByteArray();
     }
 
+    /** Who answers the requests. */
+    interface Receiver {
+        void receive(Call call, Reply reply) throws Exception;
+    }
+
+    /** What is needed of an HttpServletRequest. */
+    static final class Call {
+        final Map<String, Object> headers = new TreeMap<>(String.CASE_INSENSITIVE_ORDER);
+        final byte[] body;
+        final String job;
+        final String method;
+        final String target;
+        final String contextPath;
+        final String sender;
+
+        private Call(Class<?> type, Object request, byte[] body) throws ReflectiveOperationException {
+            this.body = body;
+            for (Object name : Collections.list((Enumeration<?>) type.getMethod("getHeaderNames").invoke(request))) {
+                headers.put((String) name, type.getMethod("getHeader", String.class).invoke(request, name));
+            }
+            job = (String) type.getMethod("getAttribute", String.class)
+                .invoke(request, HandlerMapping.PATH_WITHIN_HANDLER_MAPPING_ATTRIBUTE);
+            Object query = type.getMethod("getQueryString").invoke(request);
+            target = type.getMethod("getRequestURI").invoke(request) + (query == null ? "" : "?" + query);
+            method = (String) type.getMethod("getMethod").invoke(request);
+            contextPath = (String) type.getMethod("getContextPath").invoke(request);
+            sender = (String) type.getMethod("getRemoteAddr").invoke(request);
+        }
+    }
+
     /** An HttpServletResponse. */
-    private static final class Reply {
+    static final class Reply {
         private final Class<?> type;
         private final Object response;
 
@@ -100,7 +113,8 @@ final class Endpoint implements InvocationHandler {
         }
 
         void send(int status, String text) throws ReflectiveOperationException, IOException {
-            send(status, Collections.singletonMap("Content-Type", "text/plain"), text.getBytes(StandardCharsets.UTF_8));
+            send(status, Collections.singletonMap("Content-Type", "text/plain; charset=utf-8"),
+                text.getBytes(StandardCharsets.UTF_8));
         }
 
         void send(int status, Map<String, String> headers, byte[] body)

@@ -6,39 +6,51 @@ import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
-import java.util.function.Supplier;
 import java.util.stream.Stream;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.util.ClassUtils;
 import xcron.client.XCronDeclaration;
+import xcron.client.XCronOutbox;
 
 /** The health indicator of Spring Boot's Actuator. It does not change the application's readiness. */
 final class Health implements InvocationHandler {
     private static final String OF_BOOT_4 = "org.springframework.boot.health.contributor.HealthIndicator";
     private static final String OF_BOOT_2_AND_3 = "org.springframework.boot.actuate.health.HealthIndicator";
 
-    private final Supplier<XCronDeclaration> declaration;
+    private final ConfigurableListableBeanFactory beans;
 
-    private Health(Supplier<XCronDeclaration> declaration) {
-        this.declaration = declaration;
+    private Health(ConfigurableListableBeanFactory beans) {
+        this.beans = beans;
     }
 
     /** Returns nothing without the Actuator. */
-    static Optional<Object> indicator(ClassLoader loader, Supplier<XCronDeclaration> declaration) {
+    static Optional<Object> indicator(ConfigurableListableBeanFactory beans) {
+        ClassLoader loader = beans.getBeanClassLoader();
         return Stream.of(OF_BOOT_4, OF_BOOT_2_AND_3).filter(name -> ClassUtils.isPresent(name, loader)).findFirst()
-            .map(name -> Proxies.implement(ClassUtils.resolveClassName(name, loader), new Health(declaration)));
+            .map(name -> Proxies.implement(ClassUtils.resolveClassName(name, loader), new Health(beans)));
     }
 
     /** Stands for {@code health()}, and for {@code getHealth} or {@code health} with {@code includeDetails}. */
     @Override
     public Object invoke(Object proxy, Method method, Object[] arguments) throws ReflectiveOperationException {
-        XCronDeclaration current = declaration.get();
+        XCronDeclaration current = beans.getBean(XCronDeclaration.class);
+        Optional<XCronOutbox> outbox = beans.getBean(XCronJobs.class).outbox();
+        Optional<String> ofOutbox = outbox.flatMap(XCronOutbox::getProblem);
         Map<String, Object> details = new LinkedHashMap<>();
         if (arguments == null || Boolean.TRUE.equals(arguments[0])) {
             details.put("state", current.getState().name().toLowerCase(Locale.ROOT));
             current.getProblem().ifPresent(problem -> details.put("problem", problem));
             details.put("leftovers", current.getLeftovers());
+            outbox.ifPresent(found -> details.put("outboxRows", found.getRows()));
+            outbox.ifPresent(found -> details.put("outboxOldestSeconds", found.getOldestAge().getSeconds()));
+            ofOutbox.ifPresent(problem -> details.put("outboxProblem", problem));
         }
-        String status = current.getHealth().name().toLowerCase(Locale.ROOT);
+
+        // One refused row must not make all instances look dead.
+        XCronDeclaration.Health health = current.getHealth();
+        String status = health == XCronDeclaration.Health.UP && ofOutbox.isPresent()
+            ? "unknown"
+            : health.name().toLowerCase(Locale.ROOT);
         Object builder = method.getReturnType().getMethod(status).invoke(null);
         Method withDetail = builder.getClass().getMethod("withDetail", String.class, Object.class);
         for (Map.Entry<String, Object> detail : details.entrySet()) {

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.time.ZoneId;
 import java.util.Arrays;
 import java.util.Optional;
+import java.util.stream.Stream;
 import xcron.client.XCronTask;
 
 /** One {@link XCronJob} on a method, and the tasks that it stands for. Immutable. */
@@ -39,6 +40,32 @@ final class Job {
 
     String path() {
         return Endpoint.PATH + name;
+    }
+
+    Optional<String> formerName() {
+        return settings.resolve(options.renamedFrom());
+    }
+
+    boolean isSwitchedOff() {
+        return settings.resolve(options.cron()).filter(SWITCHED_OFF::equals).isPresent();
+    }
+
+    /** The tasks that it follows or needs. */
+    Stream<String> awaited() {
+        return Stream.concat(needs(), task.getSchedule().filter(cron -> cron.matches("(?i)@after\\s.*"))
+            .map(cron -> Stream.of(cron.split("\\s+")[1])).orElseGet(Stream::empty));
+    }
+
+    /**
+     * Its task while it has no due times, because it or a job that it awaits is switched off. A follower still follows
+     * a run by hand. A job with needs cannot wait for them any more, so it runs only on request.
+     */
+    XCronTask idleTask() {
+        XCronTask.Builder builder = withRunOptions(isSwitchedOff() || needs().findAny().isPresent()
+            ? XCronTask.manual(name, path())
+            : XCronTask.cron(name, task.getSchedule().get(), path()));
+        formerName().ifPresent(builder::renamedFrom);
+        return (options.keepRuns() == 0 ? builder : builder.keepRuns(options.keepRuns())).build();
     }
 
     /** Adds the options that one-time tasks have too. */
@@ -79,28 +106,29 @@ final class Job {
 
     /** Defaults are left out, because the server refuses some options for some schedules. */
     private XCronTask periodicTask() {
-        if (settings.resolve(options.cron()).filter(SWITCHED_OFF::equals).isPresent()) {
-            XCronTask.Builder manual = withRunOptions(XCronTask.manual(name, path()));
-            settings.resolve(options.renamedFrom()).ifPresent(manual::renamedFrom);
-            return (options.keepRuns() == 0 ? manual : manual.keepRuns(options.keepRuns())).build();
+        if (isSwitchedOff()) {
+            return idleTask();
         }
         XCronTask.Builder builder = withRunOptions(settings.resolve(options.cron())
             .map(cron -> XCronTask.cron(name, cron, path())).orElseGet(() -> XCronTask.manual(name, path())));
         settings.resolve(options.zone()).map(ZoneId::of).ifPresent(builder::timeZone);
-        settings.resolve(options.renamedFrom()).ifPresent(builder::renamedFrom);
+        formerName().ifPresent(builder::renamedFrom);
         settings.resolve(options.calendar()).ifPresent(builder::calendar);
         duration("doneWithin", options.doneWithin()).ifPresent(builder::doneWithin);
         if (options.keepRuns() != 0) {
             builder.keepRuns(options.keepRuns());
         }
         return builder.onlyLatest(options.onlyLatest()).inOrder(options.inOrder())
-            .needs(Arrays.stream(options.needs()).map(settings::resolve).filter(Optional::isPresent).map(Optional::get)
-                .toArray(String[]::new))
+            .needs(needs().toArray(String[]::new))
             .workingDays(options.workingDays().length == 0 ? null : options.workingDays())
             .dayOff(options.dayOff() == XCronTask.DayOff.SKIP ? null : options.dayOff())
             .overlap(options.overlap() == XCronTask.Overlap.QUEUE ? null : options.overlap())
             .misfire(options.misfire() == XCronTask.Misfire.FIRE_ONCE ? null : options.misfire())
             .build();
+    }
+
+    private Stream<String> needs() {
+        return Arrays.stream(options.needs()).map(settings::resolve).filter(Optional::isPresent).map(Optional::get);
     }
 
     private Optional<Duration> duration(String option, String text) {

@@ -47,7 +47,8 @@ final class JobSearch {
 
     /**
      * Creates the beans whose class nobody knows before, because their {@code @Bean} method returns an interface or an
-     * abstract class. Lazy initialization would hide their jobs. Spring's own beans and {@code @Lazy} ones stay lazy.
+     * abstract class. Lazy initialization would hide their jobs. Spring's own beans stay lazy, and so do those whose
+     * method or configuration class has {@code @Lazy}.
      */
     static void createHidden(ConfigurableListableBeanFactory beans) {
         for (String name : beans.getBeanDefinitionNames()) {
@@ -56,6 +57,7 @@ final class JobSearch {
                 ? ((AnnotatedBeanDefinition) definition).getFactoryMethodMetadata()
                 : null;
             if (factory == null || !definition.isSingleton() || factory.isAnnotated(Lazy.class.getName())
+                || ((AnnotatedBeanDefinition) definition).getMetadata().isAnnotated(Lazy.class.getName())
                 || factory.getDeclaringClassName().startsWith("org.springframework.")) {
                 continue;
             }

@@ -72,6 +72,10 @@ final class Settings {
         return value.matches("(?i)true|on|yes|1");
     }
 
+    boolean isEnabled() {
+        return isOn("xcron.enabled", true);
+    }
+
     String setName() {
         return find("xcron.set").orElseGet(() -> find("spring.application.name").orElseThrow(
             () -> missing("xcron.set", "the name of this application, unless spring.application.name has it")));

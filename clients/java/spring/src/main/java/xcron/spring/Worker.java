@@ -1,8 +1,8 @@
 package xcron.spring;
 
+import java.net.HttpURLConnection;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.DisposableBean;
@@ -17,6 +17,7 @@ import xcron.client.FakeXCronClient;
 import xcron.client.XCronCallbacks;
 import xcron.client.XCronDeclaration;
 import xcron.client.XCronHandler;
+import xcron.client.XCronOutbox;
 import xcron.client.XCronOutcome;
 import xcron.client.XCronResponse;
 
@@ -24,7 +25,9 @@ import xcron.client.XCronResponse;
  * Runs the jobs from the start of a context to its end. It checks them when all beans exist, declares them when the
  * start has succeeded in a web server, and lets them end before any bean is destroyed. Thread-safe.
  */
-final class Worker implements SmartInitializingSingleton, ApplicationListener<ApplicationContextEvent>, DisposableBean {
+final class Worker
+    implements SmartInitializingSingleton, ApplicationListener<ApplicationContextEvent>, DisposableBean,
+    Endpoint.Receiver {
     static final String BEAN = "xcronWorker";
 
     private final ApplicationContext context;
@@ -51,13 +54,18 @@ final class Worker implements SmartInitializingSingleton, ApplicationListener<Ap
     public void afterSingletonsInstantiated() {
         Map<String, XCronHandler> bound = new HashMap<>();
         Spans spans = new Spans(beans);
-        for (Job job : jobs.complete().values()) {
+        Map<String, Job> all = jobs.complete();
+        for (Job job : all.values()) {
             if (!beans.containsBean(Beans.ENDPOINT)) {
                 throw job.method.refusal("needs Spring MVC for its callbacks; add spring-webmvc", null);
             }
             bound.put(job.name, spans.around(job.name, job.method.handlerOn(beans.getBean(job.method.beanName))));
             beans.registerDependentBean(job.method.beanName, BEAN);
         }
+
+        // One-time tasks keep the URL that they were scheduled with.
+        all.values().forEach(job -> job.formerName().ifPresent(name -> bound.putIfAbsent(name, bound.get(job.name))));
+
         // A test of a controller needs no secret, unless it sends a callback.
         callbacks = bound.isEmpty() || WebServers.isMocked(context) ? null : beans.getBean(XCronCallbacks.class);
         handlers = bound;
@@ -69,6 +77,9 @@ final class Worker implements SmartInitializingSingleton, ApplicationListener<Ap
         ApplicationContext source = event.getApplicationContext();
         if (event instanceof ContextRefreshedEvent && source == context) {
             declare();
+            if (!jobs.fake().isPresent()) {
+                jobs.outbox().ifPresent(XCronOutbox::start);
+            }
         } else if (event instanceof ContextRefreshedEvent) {
             for (Job job : JobSearch.find(source, source.getBeanNamesForType(Object.class), settings).values()) {
                 throw job.method.refusal("is in a child of the context that has @EnableXCron; move one of them", null);
@@ -88,18 +99,31 @@ final class Worker implements SmartInitializingSingleton, ApplicationListener<Ap
         jobs.background.close();
     }
 
-    /** Returns nothing if this instance has no such job. */
-    Optional<XCronResponse> receive(String job, String method, String target, Map<String, ?> headers, byte[] body) {
-        if (handlers.isEmpty()) {
-            return Optional.empty();
+    @Override
+    public void receive(Endpoint.Call call, Endpoint.Reply reply) throws Exception {
+        if (handlers.isEmpty() || !Endpoint.CHECK.equals(call.job) && !handlers.containsKey(call.job)) {
+            // In a rolling deployment, the retry can reach an instance that has the job.
+            reply.send(HttpURLConnection.HTTP_NOT_FOUND, "this instance has no @XCronJob with this name");
+            return;
         }
         if (callbacks == null) {
             callbacks = beans.getBean(XCronCallbacks.class);
         }
-        return Endpoint.CHECK.equals(job)
-            ? Optional.of(callbacks.handle(method, target, headers, body, run -> XCronOutcome.done(settings.setName())))
-            : Optional.ofNullable(handlers.get(job))
-                .map(handler -> callbacks.longJob(method, target, headers, body, handler));
+        XCronResponse response = respond(call, call.target);
+
+        // A proxy may have put the context path in the place of the path of the callback URL.
+        if (response.getStatus() == HttpURLConnection.HTTP_UNAUTHORIZED && !call.contextPath.isEmpty()
+            && call.target.startsWith(call.contextPath) && settings.find("xcron.callback-url").isPresent()) {
+            response = respond(call, call.target.substring(call.contextPath.length()));
+        }
+        reply.send(response.getStatus(), response.getHeaders(), response.getBody());
+    }
+
+    private XCronResponse respond(Endpoint.Call call, String target) {
+        XCronHandler check = run -> XCronOutcome.done(settings.setName());
+        return Endpoint.CHECK.equals(call.job)
+            ? callbacks.handle(call.method, target, call.headers, call.body, check)
+            : callbacks.longJob(call.method, target, call.headers, call.body, handlers.get(call.job));
     }
 
     private void endJobs() {

@@ -25,7 +25,7 @@ public @interface XCronJob {
 
     /**
      * A cron expression, {@code @every 1h} or {@code @after pay/settle}. Without it, or with "-", the job runs only on
-     * request.
+     * request. With "-", the jobs that follow or need it have no due times either.
      */
     String cron() default "";
 
@@ -50,7 +50,10 @@ public @interface XCronJob {
     /** With {@link #inOrder}: the tasks that a run waits for. */
     String[] needs() default {};
 
-    /** The former name of the job. Its task is renamed and keeps its days, so no day is done twice. */
+    /**
+     * The former name of the job. Its task is renamed and keeps its days, so no day is done twice. The job also serves
+     * the one-time tasks that were scheduled for that name.
+     */
     String renamedFrom() default "";
 
     /** The calendar on whose working days the task runs. */

@@ -3,14 +3,22 @@ package xcron.spring;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.stream.Stream;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import xcron.client.FakeXCronClient;
 import xcron.client.XCronCalendar;
 import xcron.client.XCronClient;
+import xcron.client.XCronOutbox;
 import xcron.client.XCronQueue;
 import xcron.client.XCronScheduled;
 import xcron.client.XCronTask;
@@ -18,6 +26,8 @@ import xcron.client.XCronTaskSet;
 
 /** The bean that knows the {@link XCronJob} methods, and makes tasks for them. Thread-safe. */
 public final class XCronJobs {
+    private static final Log LOG = LogFactory.getLog("xcron.client");
+
     final BackgroundCalls background = new BackgroundCalls();
 
     private final ConfigurableListableBeanFactory beans;
@@ -48,15 +58,34 @@ public final class XCronJobs {
     }
 
     /**
+     * Schedules a task in the current transaction, through the outbox that {@code xcron.outbox=true} switches on. So
+     * the task exists if the transaction commits, whatever fails afterwards. See {@link XCronOutbox#schedule}. If there
+     * is a {@link FakeXCronClient} bean, that gets the task after the commit, and no table is needed.
+     */
+    public void scheduleInTransaction(XCronTask task) {
+        write((outbox, transaction) -> outbox.schedule(transaction, task), fake -> fake.schedule(task));
+    }
+
+    /** Deletes a task in the same way as {@link #scheduleInTransaction} schedules one. */
+    public void deleteInTransaction(String name) {
+        write((outbox, transaction) -> outbox.delete(transaction, name), fake -> fake.delete(name));
+    }
+
+    /**
      * Schedules a task in the background when the current transaction has committed, or at once if there is none. The
      * caller never waits for xcron. A failure is logged, and so is a call that finds 10,000 others waiting. The task is
-     * lost if the process dies first, so let a periodic job look for work that is left.
+     * lost if the process dies first; {@link #scheduleInTransaction} prevents that.
      *
      * @return the result of the call. After a rollback, it is cancelled
      */
     public CompletableFuture<XCronScheduled> scheduleAfterCommit(XCronTask task) {
-        XCronClient client = beans.getBean(XCronClient.class);
         CompletableFuture<XCronScheduled> result = new CompletableFuture<>();
+        if (!settings.isEnabled() && beansOf(XCronClient.class).isEmpty()) {
+            LOG.error("The task " + task.getName() + " is not scheduled, because xcron.enabled is false.");
+            result.completeExceptionally(new IllegalStateException("xcron.enabled is false"));
+            return result;
+        }
+        XCronClient client = beans.getBean(XCronClient.class);
         Transactions.afterEnd(mayHaveCommitted -> {
             if (mayHaveCommitted) {
                 background.schedule(client, task, result);
@@ -72,12 +101,21 @@ public final class XCronJobs {
         XCronTaskSet.Builder set = XCronTaskSet.named(settings.setName())
             .prune(settings.isOn("xcron.prune", false)).adopt(settings.isOn("xcron.adopt", false))
             .checkPath(all().isEmpty() ? null : Endpoint.PATH + Endpoint.CHECK);
-        all().values().forEach(job -> set.task(job.task));
+        Set<String> idle = findIdle();
+        all().values().forEach(job -> set.task(idle.contains(job.name) ? job.idleTask() : job.task));
         beansOf(XCronTask.class).forEach(set::task);
         beansOf(XCronQueue.class).forEach(set::queue);
         beansOf(XCronCalendar.class).forEach(set::calendar);
         setTaken = true;
         return set;
+    }
+
+    Optional<XCronOutbox> outbox() {
+        return beansOf(XCronOutbox.class).isEmpty() ? Optional.empty() : Optional.of(beans.getBean(XCronOutbox.class));
+    }
+
+    Optional<FakeXCronClient> fake() {
+        return beansOf(FakeXCronClient.class).stream().findFirst();
     }
 
     boolean hasOtherItems() {
@@ -108,6 +146,31 @@ public final class XCronJobs {
             }
         }
         return found;
+    }
+
+    private void write(JoinedOutbox.Insert insert, Consumer<XCronClient> ofFake) {
+        Optional<FakeXCronClient> fake = fake();
+        if (fake.isPresent()) {
+            Transactions.afterEnd(committed -> fake.filter(any -> committed).ifPresent(ofFake));
+        } else {
+            JoinedOutbox.write(outbox().orElseThrow(() -> new IllegalStateException(
+                "there is no outbox; create the table xcron_outbox, and set xcron.outbox to true")), insert);
+        }
+    }
+
+    /** The jobs that are switched off, and all that await them. The servers would refuse their order and needs. */
+    private Set<String> findIdle() {
+        Set<String> idle = new HashSet<>();
+        all().values().stream().filter(Job::isSwitchedOff).forEach(job -> idle.add(job.name));
+        for (int known = 0; known < idle.size();) {
+            known = idle.size();
+            for (Job job : all().values()) {
+                if (job.awaited().anyMatch(idle::contains) && idle.add(job.name)) {
+                    LOG.warn("The job " + job.name + " has no due times, because a job before it is switched off.");
+                }
+            }
+        }
+        return idle;
     }
 
     private Map<String, Job> search() {

@@ -1,7 +1,6 @@
 package xcron.client;
 
 import static org.junit.Assert.assertEquals;
-import static org.junit.Assert.assertFalse;
 import static org.junit.Assert.assertTrue;
 
 import java.io.IOException;
@@ -125,6 +124,20 @@ public class GuidesTest extends PageFixture {
     }
 
     @Test
+    public void aDashSwitchesOffTheNightAndWhatAwaitsIt() throws Exception {
+        prepare("settlement", code -> code);
+        serveSettlement().destroyForcibly().waitFor();
+        compile(Arrays.asList(read(DOCS + "examples/java/Settlement.java").replace("0 1 * * *", "-")));
+
+        serve(nodes.urls, "Settlement");
+        Await.until("the change", () -> output().contains("are refused")
+            || "@manual".equals(xcron.query("pay/nightly").get().getSchedule()));
+
+        assertEquals(output(), "@manual", xcron.query("pay/monthly").get().getSchedule());
+        assertEquals("@after pay/nightly", xcron.query("pay/reconcile").get().getSchedule());
+    }
+
+    @Test
     public void aWrongLineSchedulesNothingTheFileCanBeSentAgainAndTheNewestPriceWins() throws Exception {
         prepare("prices", code -> code);
         query("INSERT INTO items (id, cents) VALUES (42, 1), (43, 1)");
@@ -187,7 +200,7 @@ public class GuidesTest extends PageFixture {
 
     @Test
     public void theShopSellsThroughAnOutageAndARestoreAndOnlyUnpaidOrdersExpire() throws Exception {
-        prepare("orders", code -> code.replace("10m\"", "1s\", heartbeat = \"3s\", minBackoff = \"1s\""));
+        prepare("orders", code -> code);
         Process shop = serve(nodes.urls, "Expiry", "Checkout");
         String inBackup = post("/orders", "");
         String paidAfterBackup = post("/orders", "");
@@ -198,8 +211,9 @@ public class GuidesTest extends PageFixture {
         assertEquals("paid", pay(paidAfterBackup));
         String afterBackup = post("/orders", "");
         awaitTask(xcron, taskOf(afterBackup));
+        Await.until("the outbox", () -> "0".equals(query("SELECT COUNT(*) FROM xcron_outbox")));
 
-        // The shop also restarts in the outage, and so forgets the tasks that it still had to create.
+        // The shop also dies in the outage.
         nodes.kill(0);
         String inOutage = post("/orders", "");
         shop.destroyForcibly().waitFor();
@@ -208,17 +222,24 @@ public class GuidesTest extends PageFixture {
         assertEquals("paid", pay(paidInOutage));
         query("UPDATE orders SET expires = expires - 1800");
         String notDue = post("/orders", "");
-        assertFalse("a response has waited for a call to give up", output().contains(notDue));
+        assertEquals("3", query("SELECT COUNT(*) FROM xcron_outbox"));
 
         // The new cluster has other ports.
         startNode();
         command(nodes, "restore", "backup.jsonl", "--paused", "--replace", "--yes");
         shop.destroyForcibly().waitFor();
+
+        // The test does not wait for the lease of the killed shop.
+        query("UPDATE xcron_outbox SET next_try = 0");
         serve(nodes.urls, "Expiry", "Checkout");
         command(nodes, "resume", "--paused-by", "restore", "--yes");
-        runTaskOf(paidAfterBackup);
-        Await.until("the sweep", () -> sorted(notDue).equals(orders("unpaid")));
+        for (String order : Arrays.asList(inBackup, paidAfterBackup, inOutage, paidInOutage)) {
+            runTaskOf(order);
+        }
+        assertEquals("ok 1 cancelled", ended("order/sweep", xcron.run("order/sweep")));
 
+        awaitTask(xcron, taskOf(notDue));
+        assertEquals(sorted(notDue), orders("unpaid"));
         assertEquals(Optional.empty(), xcron.query(taskOf(afterBackup)));
         assertEquals(sorted(inBackup, afterBackup, inOutage), orders("cancelled"));
         assertEquals(sorted(paidAfterBackup, paidInOutage), orders("paid"));
@@ -263,7 +284,9 @@ public class GuidesTest extends PageFixture {
             sources.add(change.apply(read(DOCS + link.group())));
         }
         compile(sources);
-        for (String table : blocksOf(page, "sql").get(0).trim().split(";")) {
+        List<String> tables = blocksOf(page, "sql");
+        hasOutbox = "orders".equals(guide);
+        for (String table : (tables.get(0) + (hasOutbox ? tables.get(3) : "")).trim().split(";")) {
             query(table);
         }
     }

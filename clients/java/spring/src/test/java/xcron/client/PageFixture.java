@@ -54,6 +54,8 @@ public abstract class PageFixture {
     final String port = Integer.toString(Nodes.freePort());
     final String service = "http://127.0.0.1:" + port;
 
+    boolean hasOutbox;
+
     private final List<Process> programs = new ArrayList<>();
 
     @After
@@ -133,7 +135,8 @@ public abstract class PageFixture {
     /** Starts a Spring application of these classes with the properties of the README, and waits until it serves. */
     Process serve(List<String> nodes, String... classes) throws Exception {
         write("shop.properties", blocksOf(README, "properties").get(0)
-            .replace("http://localhost:8000", String.join(",", nodes)).replace("http://localhost:8080", service));
+            .replace("http://localhost:8000", String.join(",", nodes)).replace("http://localhost:8080", service)
+            + "xcron.outbox=" + hasOutbox);
         Map<String, String> environment = environmentOf(nodes);
         environment.put("DATABASE_URL", databaseUrl());
 

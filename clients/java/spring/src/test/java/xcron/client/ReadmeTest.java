@@ -156,6 +156,15 @@ public class ReadmeTest extends PageFixture {
             awaitTask(xcron, "report");
 
             assertEquals("ok sent", ended(xcron, "report", xcron.run("report")));
+
+            // A second instance, whose address nobody reaches.
+            String other = Integer.toString(Nodes.freePort());
+            compile(classesOf(README).stream().filter(code -> code.contains("class Plain"))
+                .map(code -> code.replace("localhost:8080", "127.0.0.1:" + Nodes.freePort()).replace("8080", other))
+                .collect(Collectors.toList()));
+            java(environmentOf(nodes.urls), "Plain");
+            Await.until("the warning", () -> output().contains("only when callbacks reach it"));
+            assertEquals(service + "/report", xcron.query("report").get().getUrl());
         }
     }
 

@@ -31,6 +31,9 @@ import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.CountDownLatch;
+import java.util.logging.Logger;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import javax.tools.ToolProvider;
 import org.eclipse.jetty.server.Server;
@@ -41,6 +44,8 @@ import org.junit.Test;
 import org.junit.rules.TemporaryFolder;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.context.annotation.AnnotationConfigApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Lazy;
@@ -197,7 +202,67 @@ public class SpringTest {
 
         assertEquals("once", off.getBean(XCronJobs.class).after("once", Duration.ZERO, "class").build().getName());
         assertTrue(off.getBeansOfType(XCronDeclaration.class).isEmpty());
-        assertFalse(off.containsBean("xcronEndpoint"));
+    }
+
+    @Test
+    public void switchedOffAJobIsCalledOnlyWithTheKeyFromTheLog() throws Exception {
+        properties.put("xcron.enabled", "false");
+        properties.remove("xcron.signing-secrets");
+        List<String> logged = new CopyOnWriteArrayList<>();
+        Logger log = Logger.getLogger("xcron.client");
+        log.setFilter(line -> logged.add(line.getMessage()));
+        try {
+            serve(Bodies.class);
+        } finally {
+            log.setFilter(null);
+        }
+        Matcher header = Pattern.compile("curl .* -H '(\\S+): (\\S+)'").matcher(logged.toString());
+        assertTrue(logged.toString(), header.find());
+        Map<String, String> key = Collections.singletonMap(header.group(1), header.group(2));
+        byte[] body = "{\"day\": \"2026-06-01\"}".getBytes(StandardCharsets.UTF_8);
+
+        assertEquals("200 done 2026-06-01 1\n", send("a.b/day.json", key, body));
+        assertTrue(send("other", key, body).endsWith("[a.b/day.json, map, text]"));
+        assertTrue(call("text", "signed").startsWith("404 xcron.enabled is false"));
+    }
+
+    @Test
+    public void aJobServesItsFormerNameAlsoBehindAProxyThatAddsTheContextPath() throws Exception {
+        properties.put("pay.zone", "UTC");
+        properties.put("xcron.require-full-signature", "true");
+        properties.put("xcron.callback-url", "https://shop.test/api");
+        serve(Options.class);
+        properties.put("xcron.callback-url", "http://127.0.0.1:" + port + "/shop");
+        XCronTestCall call = callOf("{}");
+
+        Map<String, String> signed = call.getHeaders(Nodes.SECRET, "https://shop.test/api/xcron/jobs/pay/old");
+
+        assertEquals("200 ", send("pay/old", signed, call.getBody()));
+        assertTrue(send("pay/a", signed, call.getBody()).startsWith("401"));
+    }
+
+    @Test
+    public void theOutboxJoinsTheTransactionAndNeedsOne() throws Exception {
+        properties.put("xcron.outbox", "true");
+        properties.put("xcron.enabled", "false");
+        AnnotationConfigApplicationContext context = start(Enabled.class, Host.Database.class);
+        XCronJobs jobs = context.getBean(XCronJobs.class);
+        JdbcTemplate db = context.getBean(JdbcTemplate.class);
+        db.execute(PageFixture.blocksOf(PageFixture.DOCS + "guides/orders.md", "sql").get(3).split(";")[0]);
+
+        for (String name : Arrays.asList("kept", "undone")) {
+            new TransactionTemplate(context.getBean(PlatformTransactionManager.class)).execute(transaction -> {
+                jobs.scheduleInTransaction(jobs.after(name, Duration.ZERO, "other/job").build());
+                jobs.deleteInTransaction(name);
+                if ("undone".equals(name)) {
+                    transaction.setRollbackOnly();
+                }
+                return null;
+            });
+        }
+
+        assertEquals(Arrays.asList("kept", "kept"), db.queryForList("SELECT name FROM xcron_outbox", String.class));
+        assertRefused("within @Transactional", () -> jobs.deleteInTransaction("a"));
     }
 
     @Test
@@ -309,7 +374,8 @@ public class SpringTest {
 
     @Test
     public void aLazyBeanBehindAnInterfaceHasItsJobAndADashSwitchesAJobOff() throws Exception {
-        Map<String, XCronTask> tasks = declared(start(Enabled.class, Fake.class, LazyFactory.class)).getTasks();
+        Map<String, XCronTask> tasks =
+            declared(start(Enabled.class, Fake.class, Factory.class, AllLazy.class, LazyFactory.class)).getTasks();
 
         assertEquals(Optional.of("@manual"), tasks.get("off").getSchedule());
         assertFalse(tasks.get("off").getOptions().has("done_within"));
@@ -684,12 +750,26 @@ public class SpringTest {
         }
     }
 
-    /** Its beans are lazy without an annotation of their own, as under Spring Boot's lazy initialization. */
-    @Lazy
-    static class LazyFactory {
+    static class Factory {
         @Bean
         Runnable hidden() {
             return new SwitchedOff();
+        }
+    }
+
+    /** Like Spring Boot's lazy initialization. */
+    static class AllLazy implements BeanFactoryPostProcessor {
+        @Override
+        public void postProcessBeanFactory(ConfigurableListableBeanFactory beans) {
+            beans.getBeanDefinition("hidden").setLazyInit(true);
+        }
+    }
+
+    @Lazy
+    static class LazyFactory {
+        @Bean
+        Runnable neverNeeded() {
+            throw new IllegalStateException("a lazy bean was created");
         }
     }
 

@@ -1,0 +1,198 @@
+package xcron.client;
+
+import static org.junit.Assert.assertEquals;
+import static org.junit.Assert.assertTrue;
+
+import java.math.BigDecimal;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Collections;
+import java.util.List;
+import java.util.stream.Collectors;
+import javax.sql.DataSource;
+import org.junit.After;
+import org.junit.Before;
+import org.junit.Rule;
+import org.junit.Test;
+import org.junit.rules.TemporaryFolder;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+
+/** The outbox with the table of the orders guide on SQLite, beside a real server. */
+public class OutboxTest {
+    private static final Duration HOUR = Duration.ofHours(1);
+
+    @Rule
+    public final TemporaryFolder folder = new TemporaryFolder();
+
+    private final List<XCronOutbox> outboxes = new ArrayList<>();
+    private Nodes nodes;
+    private XCronClient xcron;
+    private DataSource database;
+    private JdbcTemplate db;
+
+    @Before
+    public void start() throws Exception {
+        nodes = new Nodes("XCRON_TEST_SERVER", folder.newFolder(), 1);
+        xcron = XCronClient.create(nodes.options().build());
+        database = startDatabase();
+        db = new JdbcTemplate(database);
+        String table = PageFixture.blocksOf(PageFixture.DOCS + "guides/orders.md", "sql").get(tableInGuide());
+        Arrays.stream(table.trim().split(";")).forEach(db::execute);
+    }
+
+    @After
+    public void stop() throws Exception {
+        outboxes.forEach(XCronOutbox::close);
+        if (nodes != null) {
+            nodes.close();
+        }
+    }
+
+    @Test
+    public void aCommitMakesTheTaskWithTheTimeOfItsInsertAndARollbackMakesNone() throws Exception {
+        XCronOutbox outbox = outboxOf(nodes.options());
+        Instant before = Instant.now();
+        schedule(outbox, XCronTask.at("late", before.minus(HOUR), "/a"),
+            task("kept").body(Collections.singletonMap("订单🧾", new BigDecimal("1.50"))));
+        Instant after = Instant.now();
+        try (Connection transaction = begin()) {
+            outbox.schedule(transaction, task("undone").build());
+            transaction.rollback();
+        }
+
+        outbox.start();
+        awaitRows();
+
+        assertEquals(Arrays.asList("kept", "late"), names());
+        Instant inserted = xcron.query("kept").get().getNextRunTime().get().minus(HOUR);
+        assertTrue(inserted.toString(), !inserted.isBefore(before) && inserted.isBefore(after.plusSeconds(1)));
+        assertEquals("1.50", xcron.query("kept").get().getJson().at("/callback/body/订单🧾").toString());
+    }
+
+    @Test
+    public void theRowsOfANameKeepTheirOrderWithTwoInstances() throws Exception {
+        XCronOutbox outbox = outboxOf(nodes.options());
+        try (Connection transaction = begin()) {
+            for (int number = 0; number < 300; number++) {
+                String name = "line/" + number;
+                outbox.schedule(transaction, task(name).build());
+                outbox.delete(transaction, name);
+                outbox.schedule(transaction, XCronTask.after(name, HOUR, "/second").build());
+                if (number % 2 == 0) {
+                    outbox.delete(transaction, name);
+                } else {
+                    outbox.schedule(transaction, XCronTask.after(name, HOUR, "/last").replace(true).build());
+                }
+            }
+            transaction.commit();
+        }
+
+        outbox.start();
+        outboxOf(nodes.options()).start();
+        awaitRows();
+
+        assertEquals(Collections.nCopies(150, "http://127.0.0.1:9/last"),
+            xcron.list(XCronTaskFilter.builder().build()).map(XCronStoredTask::getUrl).collect(Collectors.toList()));
+    }
+
+    @Test
+    public void aRefusedRowStaysWithItsErrorAndHoldsBackOnlyItsName() throws Exception {
+        XCronOutbox outbox = outboxOf(nodes.options());
+        schedule(outbox, task("queue").queue("later"), XCronTask.after("job", HOUR, "nobody/has"),
+            task("room").text(String.join("", Collections.nCopies(300_000, "x"))));
+        db.update("INSERT INTO xcron_outbox (name, task, created) VALUES ('json', '[]', 0)");
+        schedule(outbox, XCronTask.after("queue", HOUR, "/b").replace(true), task("fine"));
+
+        outbox.start();
+        Await.until("the problem", () -> outbox.getProblem().orElse("").contains("refused 4, such as row 1, queue"));
+        awaitRows("queue", "job", "room", "json", "queue");
+        assertEquals(Arrays.asList("fine"), names());
+
+        xcron.setQueue(XCronQueue.named("later").build());
+        db.update("UPDATE xcron_outbox SET next_try = 0");
+        awaitRows("job", "room", "json");
+        assertTrue(xcron.query("queue").get().getUrl().endsWith("/b"));
+    }
+
+    @Test
+    public void rowsWaitThroughAnOutageAndOneThatIsSentTwiceMakesOneTask() throws Exception {
+        XCronOutbox cutOff =
+            outboxOf(XCronOptions.servers("http://127.0.0.1:" + Nodes.freePort()).timeout(Duration.ofSeconds(1)));
+        schedule(cutOff, task("once").replace(true));
+        cutOff.start();
+        Await.until("the problem", () -> cutOff.getProblem().orElse("").contains("cannot be sent"));
+        cutOff.close();
+        assertEquals(1, cutOff.getRows());
+        db.update("INSERT INTO xcron_outbox (name, task, created) SELECT name, task, created FROM xcron_outbox");
+        db.update("UPDATE xcron_outbox SET next_try = 0");
+
+        outboxOf(nodes.options()).start();
+        awaitRows();
+
+        assertEquals(Arrays.asList("once"), names());
+    }
+
+    @Test
+    public void theRowOfAnotherPassIsLeftToItUntilItsLeaseHasEnded() throws Exception {
+        schedule(outboxOf(nodes.options()), task("held"), task("held"));
+        try (Connection connection = database.getConnection()) {
+            OutboxTable dead = new OutboxTable(connection);
+            long id = dead.claim(false).get(0).id;
+
+            assertEquals(0, new OutboxTable(connection).claim(false).size());
+            db.update("UPDATE xcron_outbox SET next_try = next_try - 30000");
+            assertEquals(id, new OutboxTable(connection).claim(false).get(0).id);
+            dead.remove(Collections.singletonList(id));
+        }
+
+        awaitRows("held", "held");
+    }
+
+    DataSource startDatabase() throws Exception {
+        return new DriverManagerDataSource(
+            "jdbc:sqlite:" + folder.getRoot() + "/db?journal_mode=WAL&busy_timeout=60000");
+    }
+
+    int tableInGuide() {
+        return 3;
+    }
+
+    private static XCronTask.Builder task(String name) {
+        return XCronTask.after(name, HOUR, "/a");
+    }
+
+    private XCronOutbox outboxOf(XCronOptions.Builder options) {
+        outboxes.add(0, new XCronOutbox(options.callbackUrl("http://127.0.0.1:9").build(), database));
+        return outboxes.get(0);
+    }
+
+    private Connection begin() throws SQLException {
+        Connection connection = database.getConnection();
+        connection.setAutoCommit(false);
+        return connection;
+    }
+
+    private void schedule(XCronOutbox outbox, XCronTask.Builder... tasks) throws SQLException {
+        try (Connection transaction = begin()) {
+            for (XCronTask.Builder task : tasks) {
+                outbox.schedule(transaction, task.build());
+            }
+            transaction.commit();
+        }
+    }
+
+    private List<String> names() {
+        return xcron.list(XCronTaskFilter.builder().build()).map(XCronStoredTask::getName).sorted()
+            .collect(Collectors.toList());
+    }
+
+    private void awaitRows(String... names) throws Exception {
+        Await.until("the rows " + Arrays.asList(names), () ->
+            db.queryForList("SELECT name FROM xcron_outbox ORDER BY id", String.class).equals(Arrays.asList(names)));
+    }
+}

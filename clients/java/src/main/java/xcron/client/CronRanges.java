@@ -1,0 +1,48 @@
+package xcron.client;
+
+import java.util.Arrays;
+import java.util.Optional;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/**
+ * Finds the commonest mistakes in a cron line for the fake: a wrong number of fields, and a number that its field
+ * cannot have. It refuses nothing that a server accepts. Macros and other dialects pass unchecked.
+ */
+final class CronRanges {
+    private static final String[] NAMES = {"second", "minute", "hour", "day of month", "month", "day of week", "year"};
+    private static final int[] MIN = {0, 0, 0, 1, 1, 0, 1970};
+    private static final int[] MAX = {59, 59, 23, 31, 12, 7, 2199};
+
+    /** A value or an end of a range, but not a step or the distance after an L. */
+    private static final Pattern NUMBER = Pattern.compile("(?<=^|,|\\d-)\\d{1,9}(?!\\d)");
+
+    private CronRanges() {
+    }
+
+    static Optional<String> findFault(String schedule) {
+        return schedule.contains("@") || schedule.contains("(")
+            ? Optional.empty()
+            : Arrays.stream(schedule.replaceFirst("(?i)^\\s*(CRON_)?TZ=\\S+", "").split(";")).map(CronRanges::faultOf)
+                .filter(Optional::isPresent).map(Optional::get).findFirst();
+    }
+
+    private static Optional<String> faultOf(String line) {
+        String[] texts = line.trim().split("(?U)\\s+");
+        if (texts.length < 5 || texts.length > NAMES.length) {
+            return Optional.of("format has " + texts.length + " fields; must have 5, 6 or 7");
+        }
+        int field = texts.length == 5 ? 1 : 0;
+        for (String text : texts) {
+            for (Matcher number = NUMBER.matcher(text); number.find();) {
+                int value = Integer.parseInt(number.group());
+                if (value < MIN[field] || value > MAX[field]) {
+                    return Optional.of("format: " + NAMES[field] + " field has '" + value + "'; must be " + MIN[field]
+                        + " to " + MAX[field]);
+                }
+            }
+            field++;
+        }
+        return Optional.empty();
+    }
+}

@@ -1,0 +1,192 @@
+package xcron.client;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.LinkedBlockingQueue;
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.ThreadPoolExecutor;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicLong;
+import javax.sql.DataSource;
+import xcron.client.OutboxTable.Row;
+import xcron.client.OutboxTable.Survey;
+
+/** Sends the rows of the outbox, and deletes them afterwards. Each instance has one. Thread-safe. */
+final class OutboxRelay {
+    /** JDBC does not tell of a commit. So the relay looks this often for a while after an insert. */
+    private static final Duration QUICK_POLL = Duration.ofMillis(20);
+
+    private static final Duration QUICK_FOR = Duration.ofSeconds(5);
+    private static final Duration SLOW_POLL = Duration.ofSeconds(1);
+    private static final Duration SURVEY_PAUSE = Duration.ofSeconds(5);
+
+    /** No call begins later, and none takes longer. The rest of the lease allows for clocks that differ. */
+    private static final Duration SEND_LIMIT = OutboxTable.LEASE.dividedBy(3);
+
+    private static final Duration FAILURE_WAIT = Duration.ofSeconds(5);
+    private static final Duration REFUSAL_WAIT = Duration.ofMinutes(1);
+    private static final Duration MAX_AGE = Duration.ofMinutes(1);
+    private static final Duration MAX_CLOSE = Duration.ofSeconds(3);
+    private static final int DELETES_AT_ONCE = 16;
+
+    private final Servers servers;
+    private final DataSource database;
+    private final Thread thread = Threads.daemon("xcron-outbox", this::runLoop);
+    private final AtomicBoolean started = new AtomicBoolean();
+    private final CountDownLatch closed = new CountDownLatch(1);
+    private final CountDownLatch ended = new CountDownLatch(1);
+    private final Semaphore woken = new Semaphore(0);
+    private final AtomicLong wokenNanos = new AtomicLong(System.nanoTime());
+
+    // A pass has at most 500 rows, and waits for all of them.
+    private final ThreadPoolExecutor deletes = new ThreadPoolExecutor(
+        DELETES_AT_ONCE, DELETES_AT_ONCE, 1, TimeUnit.MINUTES, new LinkedBlockingQueue<>(),
+        work -> Threads.daemon("xcron-outbox-delete", work));
+
+    // The thread writes these, and health checks read them.
+    private volatile Survey survey = new Survey(0, 0, 0, "");
+    private volatile String failure;
+
+    // Only the thread uses these.
+    private boolean owesSurvey = true;
+    private boolean xcronFails;
+    private boolean isTurnOfRefused;
+
+    OutboxRelay(XCronOptions options, DataSource database) {
+        servers = new Servers(options, options.timeout.compareTo(SEND_LIMIT) < 0 ? options.timeout : SEND_LIMIT);
+        this.database = database;
+        deletes.allowCoreThreadTimeOut(true);
+    }
+
+    void start() {
+        if (!started.getAndSet(true)) {
+            survey = new Survey(0, 0, 0, "");
+            thread.start();
+        }
+    }
+
+    /** Says that a row may soon be committed. */
+    void wake() {
+        long now = System.nanoTime();
+        if (now - wokenNanos.getAndSet(now) > QUICK_FOR.toNanos() && started.get()) {
+            woken.release();
+        }
+    }
+
+    /** An interrupt would close the connection of some drivers, and the rows would wait for the end of the lease. */
+    void close() {
+        closed.countDown();
+        woken.release();
+        if (started.get()) {
+            Threads.pause(ended, MAX_CLOSE);
+        }
+    }
+
+    Survey survey() {
+        return survey;
+    }
+
+    Optional<String> findProblem() {
+        Survey last = survey;
+        String why = failure;
+        why = why == null && started.get() && last.isOlderThan(MAX_AGE) ? "the database does not respond" : why;
+        String text = "Rows in the outbox: " + last.rows + "."
+            + (last.rows == 0 ? "" : " The oldest is " + last.age().getSeconds() + " s old.")
+            + (last.refused == 0 ? "" : " xcron has refused " + last.refused + ", such as " + last.firstError + ".")
+            + (why == null ? "" : " It cannot be sent: " + why);
+        return last.refused > 0 || last.age().compareTo(MAX_AGE) > 0 || why != null
+            ? Optional.of(text)
+            : Optional.empty();
+    }
+
+    private void runLoop() {
+        while (closed.getCount() > 0) {
+            try {
+                if (!pass()) {
+                    boolean isQuick = System.nanoTime() - wokenNanos.get() <= QUICK_FOR.toNanos();
+                    woken.tryAcquire((isQuick ? QUICK_POLL : SLOW_POLL).toMillis(), TimeUnit.MILLISECONDS);
+                }
+            } catch (Exception | Error thrown) {
+                String why = thrown instanceof XCronException ? thrown.getMessage() : new Causes(thrown).summary();
+                if (failure == null && closed.getCount() > 0) {
+                    Servers.LOG.warning("The outbox cannot be sent, and keeps its rows: " + why);
+                }
+                failure = why;
+                Threads.pause(closed, SLOW_POLL);
+            }
+        }
+        deletes.shutdown();
+        ended.countDown();
+    }
+
+    /** Returns whether it has found rows. */
+    private boolean pass() throws SQLException {
+        try (Connection connection = database.getConnection()) {
+            // A pool sets this back.
+            connection.setAutoCommit(true);
+            OutboxTable table = new OutboxTable(connection);
+            if (owesSurvey || survey.isOlderThan(SURVEY_PAUSE)) {
+                survey = table.survey();
+                owesSurvey = false;
+            }
+            long untilNanos = System.nanoTime() + SEND_LIMIT.toNanos();
+
+            // Refused rows get every second pass at most, so that many of them hold back no new ones.
+            isTurnOfRefused = !isTurnOfRefused && survey.refused > 0;
+            List<Row> rows = table.claim(isTurnOfRefused);
+            if (!rows.isEmpty()) {
+                send(table, rows, untilNanos);
+            }
+
+            // While the rows wait after a failure of xcron, a pass without any proves nothing.
+            if (failure != null && (!xcronFails || survey.rows == 0)) {
+                Servers.LOG.info("The outbox is sent again.");
+                failure = null;
+                xcronFails = false;
+            }
+            return !rows.isEmpty();
+        }
+    }
+
+    private void send(OutboxTable table, List<Row> rows, long untilNanos) throws SQLException {
+        OutboxBatch batch = new OutboxBatch(servers, () -> {
+            if (System.nanoTime() - untilNanos > 0 || closed.getCount() == 0) {
+                throw new XCronException(
+                    "no server has taken the rows within " + SEND_LIMIT.getSeconds() + " s", 0, null);
+            }
+        });
+        xcronFails = true;
+        try {
+            batch.send(rows, deletes);
+            xcronFails = false;
+        } finally {
+            owesSurvey |= xcronFails;
+            record(table, rows, batch);
+        }
+    }
+
+    private void record(OutboxTable table, List<Row> rows, OutboxBatch batch) throws SQLException {
+        List<Long> taken = new ArrayList<>();
+        List<Long> open = new ArrayList<>();
+        for (Row row : rows) {
+            Optional<String> error = batch.errors.get(row.id);
+            if (error == null || !error.isPresent()) {
+                (error == null ? open : taken).add(row.id);
+                continue;
+            }
+            if (!error.get().equals(row.error)) {
+                Servers.LOG.warning("xcron refused task " + row.name + ": " + error.get());
+            }
+            table.refuse(row.id, error.get(), REFUSAL_WAIT);
+            owesSurvey |= row.error == null;
+        }
+        table.remove(taken);
+        table.putBack(open, closed.getCount() == 0 ? Duration.ZERO : FAILURE_WAIT);
+    }
+}
