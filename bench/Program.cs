@@ -22,6 +22,8 @@ switch (args)
         return await OutageProfile.RunAsync(options);
     case ["history", .. var options]:
         return await HistoryProfile.RunAsync(options);
+    case ["outbox", .. var options]:
+        return await OutboxProfile.RunAsync(options);
     case ["layers", .. var options]:
         return await LayersProfile.RunAsync(options);
     case ["bystanders", .. var options]:
