@@ -54,7 +54,12 @@ internal sealed partial class HostingTests
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(((int)refused.StatusCode, await response.Content.ReadAsStringAsync()), Is.EqualTo((401, "pay 7")));
-        Assert.That(await application.Services.GetRequiredService<IXCronClient>().QueryAsync("pay"), Is.Not.Null);
+        var xcron = application.Services.GetRequiredService<IXCronClient>();
+        await xcron.ScheduleAfterAsync("pay/1", TimeSpan.Zero, "pay");
+        Assert.That(log.Warnings.Last(), Does.EndWith("createTask pay/1 is not sent."));
+        Assert.That(await xcron.ScheduleManyAsync([XCronTask.Manual("a", "/a")]), Has.Count.EqualTo(1));
+        Assert.That(await xcron.QueryAsync("pay/1"), Is.Null);
+        Assert.That(await xcron.ListAsync().ToListAsync(), Is.Empty);
         var remote = new DefaultHttpContext { Connection = { RemoteIpAddress = new([192, 0, 2, 1]) } };
         remote.Request.Headers[command.Groups["name"].Value] = command.Groups["key"].Value;
         Assert.That(

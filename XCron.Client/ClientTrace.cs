@@ -57,4 +57,7 @@ internal static partial class ClientTrace
 
     [LoggerMessage(15, LogLevel.Information, "The outbox is sent again.")]
     public static partial void OutboxRecovered(this ILogger logger);
+
+    [LoggerMessage(16, LogLevel.Warning, "XCron:Enabled is false, so {Call} is not sent.")]
+    public static partial void NotSent(this ILogger logger, string call);
 }

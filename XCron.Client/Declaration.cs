@@ -63,7 +63,12 @@ internal sealed class Declaration(
         var server = services.GetService<IServer>();
         var addresses = server?.Features.Get<IServerAddressesFeature>()?.Addresses ?? [];
         if (!options.Value.Enabled)
+        {
             services.GetRequiredService<LocalCalls>().Announce(addresses);
+            _state = new State(HealthStatus.Healthy, "xcron is switched off.");
+            return Task.CompletedTask;
+        }
+
         if (ReadSet() is not { } set)
             return Task.CompletedTask;
 
@@ -146,8 +151,7 @@ internal sealed class Declaration(
         XCronTask[] tasks = [.. jobs.Tasks, .. own?.Tasks.Select(jobs.Resolve) ?? []];
         if (own is null && settings.Set is null && tasks.Length == 0)
             return null;
-        if (settings is { Enabled: true, CallbackUrl: null }
-            && Array.Find(tasks, static task => task.Path.StartsWith('/')) is { } local)
+        if (settings.CallbackUrl is null && Array.Find(tasks, static task => task.Path.StartsWith('/')) is { } local)
         {
             throw new InvalidOperationException(
                 $"{local.Name} calls this application and XCron:CallbackUrl is not set; must be the URL at which xcron "

@@ -140,7 +140,7 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
         string call, byte[]? body, bool isRepeatable, CancellationToken cancellationToken)
     {
         if (!options.Enabled)
-            throw new XCronException("XCron:Enabled is false, so no server is called");
+            return SwitchedOff.Answer(call, body, log);
         var start = time.GetTimestamp();
 
         // After an attempt that may have had an effect, no later one can say that nothing was written.

@@ -6,8 +6,8 @@ public sealed class XCronOptions
     internal const string Section = "XCron";
 
     /// <summary>
-    /// False switches xcron off, for example on a laptop. No other setting is needed then, no server is called, and
-    /// <see cref="IXCronClient"/> keeps tasks in memory. The log has a command that calls a job from this machine.
+    /// False switches xcron off, for example on a laptop. No other setting is needed then, and no server is called:
+    /// a change is only logged, and a read finds nothing. The log has a command that calls a job from this machine.
     /// </summary>
     public bool Enabled { get; set; } = true;
 

@@ -1,6 +1,5 @@
 using System.Data.Common;
 using System.Text;
-using XCron.Client.Testing;
 
 namespace XCron.Client;
 
@@ -10,15 +9,15 @@ namespace XCron.Client;
 /// background, and those of one name in their order. Register it with <see cref="XCronServices.AddXCronOutbox"/>.
 /// Thread-safe.
 /// </summary>
-/// <remarks>After <see cref="XCronTestServices.AddFakeXCron"/>, a call goes to the fake at once.</remarks>
+/// <remarks>After <c>AddFakeXCron</c>, a call goes to the fake at once.</remarks>
 public sealed class XCronOutbox
 {
     private readonly TaskFields _fields;
     private readonly OutboxRelay _relay;
     private readonly TimeProvider _time;
-    private readonly FakeXCronClient? _fake;
+    private readonly IXCronClient? _fake;
 
-    internal XCronOutbox(TaskFields fields, OutboxRelay relay, TimeProvider time, FakeXCronClient? fake) =>
+    internal XCronOutbox(TaskFields fields, OutboxRelay relay, TimeProvider time, IXCronClient? fake) =>
         (_fields, _relay, _time, _fake) = (fields, relay, time, fake);
 
     /// <summary>
@@ -57,4 +56,7 @@ public sealed class XCronOutbox
         await OutboxTable.InsertAsync(transaction, name, task, _time.GetUtcNow(), cancellationToken);
         _relay.Wake();
     }
+
+    /// <summary>A test registers it. Its client then gets the calls, and the table is not used.</summary>
+    internal sealed record StandIn(IXCronClient Client);
 }

@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Text.Json;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http.Json;
 using Microsoft.Extensions.Configuration;
@@ -8,7 +7,6 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Http;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
-using XCron.Client.Testing;
 
 namespace XCron.Client;
 
@@ -39,13 +37,11 @@ public static class XCronServices
             provider.GetRequiredService<ILogger<XCronClient>>()));
         services.TryAddSingleton(static provider => new TaskFields(
             OptionsOf(provider).CallbackUrl ?? (OptionsOf(provider).Enabled ? null : ""),
-            JsonOf(provider),
+            provider.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions,
             provider.GetRequiredService<JobCatalog>()));
         services.TryAddSingleton(static provider =>
             new XCronClient(provider.GetRequiredService<Servers>(), provider.GetRequiredService<TaskFields>()));
-        services.TryAddSingleton<IXCronClient>(static provider => OptionsOf(provider).Enabled
-            ? provider.GetRequiredService<XCronClient>()
-            : new FakeXCronClient(JsonOf(provider), provider.GetRequiredService<JobCatalog>()));
+        services.TryAddSingleton<IXCronClient>(static provider => provider.GetRequiredService<XCronClient>());
         services.TryAddSingleton<LocalCalls>();
         services.TryAddSingleton<IReportTarget>(static provider => provider.GetRequiredService<Servers>());
         services.TryAddSingleton<LongJobs>();
@@ -94,7 +90,7 @@ public static class XCronServices
         if (services.Any(static service => service.ServiceType == typeof(XCronOutbox)))
             throw new InvalidOperationException("This application has an outbox already; it can have only one.");
         services.AddSingleton(provider => new OutboxRelay(
-            OptionsOf(provider).Enabled && provider.GetService<FakeXCronClient>() is null
+            OptionsOf(provider).Enabled && provider.GetService<XCronOutbox.StandIn>() is null
                 ? () => connect(provider)
                 : null,
             provider.GetRequiredService<Servers>(),
@@ -105,7 +101,7 @@ public static class XCronServices
                 provider.GetRequiredService<TaskFields>(),
                 provider.GetRequiredService<OutboxRelay>(),
                 provider.GetRequiredService<TimeProvider>(),
-                provider.GetService<FakeXCronClient>()));
+                provider.GetService<XCronOutbox.StandIn>()?.Client));
     }
 
     /// <summary>
@@ -121,9 +117,6 @@ public static class XCronServices
 
     private static XCronOptions OptionsOf(IServiceProvider provider) =>
         provider.GetRequiredService<IOptions<XCronOptions>>().Value;
-
-    private static JsonSerializerOptions JsonOf(IServiceProvider provider) =>
-        provider.GetRequiredService<IOptions<JsonOptions>>().Value.SerializerOptions;
 
     /// <summary>It goes by the names of the types, because this package does not depend on theirs.</summary>
     private static void RemoveResilience(HttpMessageHandlerBuilder builder)

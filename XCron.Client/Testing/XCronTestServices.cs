@@ -34,6 +34,8 @@ public static class XCronTestServices
             runId => provider.GetRequiredService<LongJobs>().Forget(runId)));
         services.Replace(ServiceDescriptor.Singleton<IXCronClient>(
             static provider => provider.GetRequiredService<FakeXCronClient>()));
+        services.TryAddSingleton(
+            static provider => new XCronOutbox.StandIn(provider.GetRequiredService<FakeXCronClient>()));
         services.Replace(ServiceDescriptor.Singleton<IReportTarget>(
             static provider => provider.GetRequiredService<XCronCaller>()));
         return services.Replace(ServiceDescriptor.Singleton<XCronClient>(static _ =>
