@@ -119,6 +119,19 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
     }
 
     [Test]
+    public async Task A_new_node_has_its_notice_before_its_files_show_the_gap([Values] bool hasOpenedFiles)
+    {
+        var node = Start();
+        node.Peers.Add(null);
+        if (hasOpenedFiles)
+            await node.TurnAsync();
+
+        node.Restore(100);
+
+        Assert.That(node.Trouble, Is.EqualTo(FindingKinds.HistoryCopying));
+    }
+
+    [Test]
     public async Task A_new_node_has_a_notice_until_it_has_what_any_other_node_has()
     {
         var (node, late, first) = (Start(0), Start(1), Start(2));

@@ -22,8 +22,13 @@ internal sealed class HistoryCopier(
     private volatile HashSet<Gap> _hopeless = [];
     private int _turns;
 
-    /// <summary>Whether another node may have rows that this one lacks.</summary>
-    public bool IsCopying => station.Wanted.Any(gap => !_hopeless.Contains(gap)) && others().Any();
+    /// <summary>
+    /// Whether another node may have rows that this one lacks. The files show the gap that a snapshot has left only
+    /// after their next write.
+    /// </summary>
+    public bool IsCopying => others().Any()
+        && (station.Coverage.Until < station.Recorder.RestoredAt
+            || station.Wanted.Any(gap => !_hopeless.Contains(gap)));
 
     /// <summary>Copies until no node gives more. Call this from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)

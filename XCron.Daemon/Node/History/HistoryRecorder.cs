@@ -42,6 +42,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     private long _importedMs;
     private long _waitingBytes;
     private Position _droppedUntil;
+    private Position _restoredAt;
     private bool _isCurrent;
     private TaskCompletionSource _filled = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
@@ -62,6 +63,16 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         {
             lock (_gate)
                 return _droppedUntil;
+        }
+    }
+
+    /// <summary>The end of the latest snapshot that was restored. No rows were made for what it has skipped.</summary>
+    public Position RestoredAt
+    {
+        get
+        {
+            lock (_gate)
+                return _restoredAt;
         }
     }
 
@@ -122,7 +133,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         lock (_gate)
         {
             ClosePiece();
-            _after = _until = Position.EndOf(term, index);
+            _after = _until = _restoredAt = Position.EndOf(term, index);
         }
     }
 
