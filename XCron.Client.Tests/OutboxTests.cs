@@ -167,7 +167,7 @@ internal sealed class OutboxTests(string kind)
     public async Task A_checkout_that_has_not_ended_holds_back_no_other()
     {
         if (kind == "sqlite")
-            Assert.Pass("SQLite has one writer at a time.");
+            Assert.Ignore("SQLite has one writer at a time.");
         await using var shop = NewShop(set: null);
         await _db.InTransactionAsync(async open =>
         {

@@ -13,7 +13,7 @@ namespace XCron.Client;
 /// </summary>
 /// <remarks>
 /// The body has the fingerprint of the sender's declaration. The answer is the name of the set, and "same" or "other".
-/// Older packages send no fingerprint, and both expect and give only the name.
+/// Older packages send no fingerprint, and their answer is only the name.
 /// </remarks>
 internal sealed class CallbackCheck
 {
@@ -193,7 +193,7 @@ internal sealed class CallbackCheck
     /// <summary>Who has answered a test callback.</summary>
     /// <param name="IsOwn">This instance, or one with the same declaration.</param>
     /// <param name="IsOfSet">Any version of this application.</param>
-    /// <param name="Status">That of HTTP, or 0 without a response.</param>
-    /// <param name="Text">For people, if it is not the own declaration.</param>
+    /// <param name="Status">The HTTP status, or 0 without a response.</param>
+    /// <param name="Text">Tells people what happened, unless the answer is our own.</param>
     public sealed record Answer(bool IsOwn, bool IsOfSet, long Status, string Text);
 }

@@ -51,7 +51,14 @@ internal sealed class Declaration(
 
     public string? Fingerprint => _check?.Fingerprint;
 
-    public HealthCheckResult Health => _state is var (status, text, _) ? new(status, text) : default;
+    public HealthCheckResult Health
+    {
+        get
+        {
+            var (status, text, _) = _state;
+            return new HealthCheckResult(status, text);
+        }
+    }
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -72,7 +79,7 @@ internal sealed class Declaration(
         if (ReadSet() is not { } set)
             return Task.CompletedTask;
 
-        // Such a test must pass without a cluster, and stay healthy.
+        // A test with an in-memory server must pass without a cluster, and stay healthy.
         var client = services.GetRequiredService<IXCronClient>();
         if (client is XCronClient && server?.GetType().FullName == TestServer)
         {
@@ -307,7 +314,8 @@ internal sealed class Declaration(
                 $"{change.Name} ({(change.Action == "create" ? "missing" : string.Join(", ", change.Fields))})");
             notes.Add(
                 $"Since then, a person, a restore or another version has changed {ApiValues.ListOf(items, ", ")}. "
-                + "The change of another version is undone when that version is gone. Otherwise, restart an instance.");
+                + "If another version did that, this instance undoes it when that version is gone. To undo the change "
+                + "of a person, restart an instance.");
         }
         else if (_owesPrune)
         {

@@ -74,7 +74,7 @@ internal sealed class OutboxBatch(Servers servers, List<OutboxRow> rows)
             }
         }
 
-        // The request is too large, or one of its rows has had it refused as a whole.
+        // The request is too large, or xcron has refused all of it because of one row.
         await CreateAsync(creates[..(creates.Count / 2)], limit);
         await CreateAsync(creates[(creates.Count / 2)..], limit);
     }

@@ -24,7 +24,7 @@ import java.util.stream.Collectors;
  * the application. Thread-safe.
  *
  * <p>The body has the fingerprint of the sender's declaration. The answer is the name of the set, and "same" or
- * "other". Older libraries send no fingerprint, and both expect and give only the name.
+ * "other". Older libraries send no fingerprint, and their answer is only the name.
  */
 final class CallbackCheck {
     private static final int TIMEOUT_SECONDS = 4;

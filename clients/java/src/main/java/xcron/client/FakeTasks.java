@@ -127,7 +127,7 @@ final class FakeTasks {
     }
 
     private static Optional<XCronException> findFault(XCronTask task) {
-        if (!task.getName().matches("[A-Za-z0-9._:/-]{1,128}")) {
+        if (!XCronTask.isName(task.getName())) {
             String message = "name is '" + task.getName() + "'; must be 1 to 128 of A-Za-z0-9._:/-";
             return Optional.of(new XCronException(message, XCronException.BAD_REQUEST, "invalid_request"));
         }

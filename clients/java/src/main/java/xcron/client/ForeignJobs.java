@@ -26,7 +26,7 @@ final class ForeignJobs {
     ObjectNode resolve(ObjectNode create) {
         ObjectNode callback = (ObjectNode) create.get("callback");
         String name = callback.get("url").asText();
-        if (name.contains("://") || !name.matches("[A-Za-z0-9._:/-]{1,128}")) {
+        if (name.contains("://") || !XCronTask.isName(name)) {
             return create;
         }
         ObjectNode job = find(name).<ObjectNode>deepCopy().retain("callback", "async", "retry", "queue", "deadline");

@@ -100,7 +100,7 @@ final class OutboxBatch {
             }
         }
 
-        // The request is too large, or one of its rows has had it refused as a whole.
+        // The request is too large, or xcron has refused all of it because of one row.
         create(rows.subList(0, rows.size() / 2));
         create(rows.subList(rows.size() / 2, rows.size()));
     }

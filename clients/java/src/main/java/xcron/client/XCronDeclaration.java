@@ -195,8 +195,8 @@ public final class XCronDeclaration implements AutoCloseable {
         if (!changes.isEmpty()) {
             List<String> changed = changes.stream().map(XCronChange::getName).collect(Collectors.toList());
             problems.add("Since this application declared them, these were changed or deleted: " + listOf(changed, ", ")
-                + ". The change of another version is undone when that version is gone. Otherwise, restart an"
-                + " instance.");
+                + ". If another version did that, this instance undoes it when that version is gone. To undo the change"
+                + " of a person, restart an instance.");
         } else if (declared == null || owesPrune || !declared.equals(set.tasks)) {
             declareAndPrune(problems);
         }

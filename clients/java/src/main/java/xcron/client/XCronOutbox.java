@@ -90,7 +90,7 @@ public final class XCronOutbox implements AutoCloseable {
     }
 
     private void insert(Connection transaction, String name, String task) throws SQLException {
-        if (!name.matches("[A-Za-z0-9._:/-]{1,128}")) {
+        if (!XCronTask.isName(name)) {
             throw new IllegalArgumentException("name is '" + name + "'; must be 1 to 128 of A-Za-z0-9._:/-");
         }
         OutboxTable.insert(transaction, name, task);

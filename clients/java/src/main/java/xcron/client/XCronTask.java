@@ -11,12 +11,14 @@ import java.util.Iterator;
 import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 
 /** A task to schedule: its name, its time, its callback and its options. Immutable, if its body is. */
 public final class XCronTask {
     private static final int PERIODIC = 1;
     private static final int ONE_TIME = 2;
     private static final int JOB_ATTEMPTS = 30;
+    private static final Pattern NAME = Pattern.compile("[A-Za-z0-9._:/-]{1,128}");
 
     /** What an update resets if the task does not have it. A task stays in its set, and keeps its pause. */
     private static final String[] OPTIONS = {
@@ -165,6 +167,10 @@ public final class XCronTask {
     @Override
     public String toString() {
         return getName() + " (" + fields.get("format").asText() + ")";
+    }
+
+    static boolean isName(String text) {
+        return NAME.matcher(text).matches();
     }
 
     boolean replaces() {
