@@ -24,8 +24,11 @@ internal sealed class HttpCaller(HttpContext context, ApiKeys keys) : ICaller
     public bool HasSentQuery => QueryParameters.ReadNone(context.Request.QueryString) is not null;
 
     /// <summary>The first supported language in the order of the request, or English.</summary>
-    private static Language LanguageOf(HttpRequest request)
+    public static Language LanguageOf(HttpRequest request)
     {
+        if (request.Headers.AcceptLanguage.Count == 0)
+            return Language.English;
+
         var asked = request.GetTypedHeaders().AcceptLanguage;
         foreach (var language in asked.OrderByDescending(static language => language.Quality ?? 1))
         {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Api.Http;
@@ -110,7 +111,13 @@ internal static class ResponseWriter
         // A POST has already made its change. If its response were refused, the client would make the change again.
         using var buffer = new ResponseBuffer(envelope.Data is not null && HttpMethods.IsGet(context.Request.Method));
         using (var json = new Utf8JsonWriter(buffer, ResponseJson.WriterOptions))
-            ResponseJson.Write(json, envelope);
+        {
+            if (HttpCaller.LanguageOf(context.Request) == Language.Chinese)
+                ChineseJson.Write(json, envelope);
+            else
+                ResponseJson.Write(json, envelope);
+        }
+
         await WriteAsync(context, envelope.Uuid, httpStatus, buffer.Written);
     }
 

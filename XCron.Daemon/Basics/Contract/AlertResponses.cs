@@ -40,6 +40,9 @@ internal sealed record IncidentResponse
     [Description("The error, the outstanding times with their causes, or a number.")]
     public required string? Detail { get; init; }
 
+    [Description("The detail in Chinese, if Accept-Language asks for it and the text differs.")]
+    public string? DetailText { get; init; }
+
     [Description("The task's id.")]
     public string? TaskId { get; init; }
 

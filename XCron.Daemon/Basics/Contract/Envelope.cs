@@ -43,6 +43,8 @@ internal static class ResponseTexts
     public const string ExistingState = "With existing: the state of that task, as in queryTask.";
     public const string Replaced = "True if if_exists has changed or replaced a task with this name.";
     public const string Reason = "The error as a stable word for programs.";
+    public const string ErrorKind = "The error as a stable word without its values, such as http_500 or timeout.";
+    public const string ErrorText = "The error in Chinese, if Accept-Language asks for it and the text differs.";
     public const string Leader = "The leader's address; null while there is none.";
     public const string Term = "The newest term of Raft that this node knows.";
 }

@@ -32,6 +32,9 @@ internal sealed record FamilyResponse
     [Description("The commonest error of the failing tasks.")]
     public string? Error { get; init; }
 
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
+
     [Description("If only one task matches: its id.")]
     public string? TaskId { get; init; }
 

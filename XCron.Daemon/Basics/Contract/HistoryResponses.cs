@@ -55,6 +55,12 @@ internal sealed record PastRunResponse
     [Description("Why the last attempt failed, or why the run was skipped.")]
     public required string? Error { get; init; }
 
+    [Description(ResponseTexts.ErrorKind)]
+    public string? ErrorKind { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
+
     [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
     public string? Work { get; init; }
 

@@ -38,6 +38,10 @@ internal static class ResponseJson
     public static void Write(Utf8JsonWriter json, object response) =>
         JsonSerializer.Serialize(json, response, ContractOf(response.GetType()));
 
+    /// <summary>Options that write as <see cref="Write"/> does, with one more change to each record.</summary>
+    public static JsonSerializerOptions WritingWith(Action<JsonTypeInfo> modifier) =>
+        OptionsWith(WriteNulls + modifier);
+
     /// <summary>The generated code names each property, so NativeAOT keeps its attributes.</summary>
     public static TAttribute? Find<TAttribute>(JsonPropertyInfo property)
         where TAttribute : Attribute =>

@@ -72,6 +72,12 @@ internal record RunResponse
     [WrittenWith("attempt")]
     public string? Error { get; init; }
 
+    [Description(ResponseTexts.ErrorKind)]
+    public string? ErrorKind { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
+
     [Description("The IP address that the last failed attempt went to. Missing behind a proxy.")]
     public string? Address { get; init; }
 
@@ -192,6 +198,9 @@ internal sealed record TaskTime
 
     [Description("Why the last attempt failed, or why the run was skipped.")]
     public string? Error { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
 
     [Description("The host that the failed attempt has called.")]
     public string? Host { get; init; }
@@ -343,6 +352,9 @@ internal record CallbackTestResponse
 
     [Description("Why it failed.")]
     public required string? Error { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
 
     [Description("The duration in seconds.")]
     public required double Duration { get; init; }

@@ -60,7 +60,7 @@ internal sealed class TaskAlert
 
     /// <summary>The outstanding runs with their causes, or else the error.</summary>
     public string Detail => IsOutstanding && _account is { OutstandingCount: > 0 }
-        ? DebtCauses.Describe(_account.Task, _tasks!.Order.CauseOf, _zone)
+        ? DebtCauses.Describe(_account.Task, _tasks!.Order.CauseOf, _zone).English
         : Own.Error ?? "";
 
     private TaskId Id => new((long)_incident.Subject);

@@ -1,6 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Network;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
@@ -105,7 +106,7 @@ internal sealed class CallbackConnector(
         try
         {
             if (await connection.ReadAsync(new byte[1], moment.Token) == 0)
-                throw new CallbackRefusedException("the connection was closed at once");
+                throw new CallbackRefusedException(RunErrors.ClosedAtOnce.English);
         }
         catch (OperationCanceledException)
         {
@@ -130,7 +131,7 @@ internal sealed class CallbackConnector(
         // The proxy may choose any of the addresses.
         var addresses = await FindBehindProxyAsync(target.IdnHost, cancellationToken);
         if (Array.Find(addresses, address => !rules.Allows(address)) is { } denied)
-            throw new CallbackRefusedException($"address {denied} is not allowed");
+            throw new CallbackRefusedException(RunErrors.AddressDenied.With(denied));
 
         Stream? connection = null;
         try
@@ -145,7 +146,7 @@ internal sealed class CallbackConnector(
             if (connection is not null)
                 await connection.DisposeAsync();
             if (failure.GetBaseException() is SocketException socket && ShortageException.Behind(failure) is null)
-                throw new CallbackRefusedException($"proxy: {FailureText.OfSocket(socket)}");
+                throw new CallbackRefusedException(RunErrors.Proxy.With(FailureText.OfSocket(socket)));
             throw;
         }
     }
@@ -176,8 +177,8 @@ internal sealed class CallbackConnector(
         var allowed = Array.FindAll(addresses, allows);
         if (allowed.Length == 0)
             throw new CallbackRefusedException(addresses.Length == 0
-                ? $"host {endPoint.Host} has no address"
-                : $"address {addresses[0]} is not allowed");
+                ? RunErrors.NoAddress.With(endPoint.Host)
+                : RunErrors.AddressDenied.With(addresses[0]));
 
         // If all addresses stay silent, the attempt names the first one.
         attempt?.Route?.NoteDialed((attempt.Preference?.Order(allowed) ?? allowed)[0]);
@@ -207,7 +208,7 @@ internal sealed class CallbackConnector(
         catch (SocketException none)
             when (none.SocketErrorCode == SocketError.AddressNotAvailable && IsWithinReach(address))
         {
-            throw new ShortageException("this node has no local port left to connect from", none);
+            throw new ShortageException(RunErrors.NoPort.English, none);
         }
         catch (Exception failure)
         {

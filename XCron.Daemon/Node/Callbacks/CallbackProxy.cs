@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Net;
 using System.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Node.Callbacks;
 
@@ -54,7 +55,7 @@ internal sealed class CallbackProxy(Uri url, Func<string, bool> serves) : IWebPr
             || !Utf8Parser.TryParse(head.AsSpan(StatusAt), out int status, out _))
             throw new CallbackRefusedException("proxy: the response is not HTTP");
         if (status is < 200 or > 299)
-            throw new CallbackRefusedException($"proxy: no tunnel to {authority}: {FailureText.OfStatus(status)}");
+            throw new CallbackRefusedException(RunErrors.NoTunnel.With(authority, FailureText.OfStatus(status)));
     }
 
     private static string AuthorityOf(Uri target) => string.Create(

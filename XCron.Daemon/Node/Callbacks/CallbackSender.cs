@@ -1,5 +1,6 @@
 using System.Net;
 using System.Runtime.CompilerServices;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
@@ -188,7 +189,7 @@ internal sealed class CallbackSender(
         }
         catch (OperationCanceledException) when (!stopping.IsCancellationRequested)
         {
-            var error = TokenRequest.ErrorOf(account.Credentials.Client!, "no response within the callback's timeout");
+            var error = TokenRequest.ErrorOf(account.Credentials.Client!, RunErrors.NoResponse.English);
             return new TokenReply { Error = error };
         }
 

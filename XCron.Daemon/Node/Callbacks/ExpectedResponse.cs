@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
@@ -38,7 +39,7 @@ internal static class ExpectedResponse
                 return InDoubt(answer, ResponseBody.Compressed);
             return body.MayBeCut && IsBeginningOfJson(json)
                 ? InDoubt(answer, "is cut off")
-                : answer with { IsOk = false, Error = "the response is not JSON; expected the fields of expect" };
+                : answer with { IsOk = false, Error = RunErrors.NotJson.English };
         }
         catch (Exception unreadable) when (unreadable is InvalidOperationException or ArgumentOutOfRangeException)
         {
@@ -75,14 +76,15 @@ internal static class ExpectedResponse
             if (JsonElement.DeepEquals(found, expected))
                 return null;
             var value = Shown(FailureText.WithoutSecrets(found.GetRawText(), definition));
-            return $"{(path.Length == 0 ? "the response" : path)} is {value}; expected {Shown(expected.GetRawText())}";
+            return RunErrors.FieldDiffers.With(
+                path.Length == 0 ? "the response" : path, value, Shown(expected.GetRawText()));
         }
 
         foreach (var field in expected.EnumerateObject())
         {
             var inner = path.Length == 0 ? field.Name : $"{path}.{field.Name}";
             if (!found.TryGetProperty(field.Name, out var value))
-                return $"{inner} is missing; expected {Shown(field.Value.GetRawText())}";
+                return RunErrors.FieldMissing.With(inner, Shown(field.Value.GetRawText()));
             if (Difference(value, field.Value, inner, definition) is { } difference)
                 return difference;
         }

@@ -1,10 +1,10 @@
-using System.Globalization;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Callbacks;
@@ -15,10 +15,9 @@ internal static class FailureText
     /// <summary>The highest length of a recorded error.</summary>
     public const int MaxCharacters = 256;
 
-    public static string OfTimeout(long timeoutMs) =>
-        string.Create(CultureInfo.InvariantCulture, $"timed out after {timeoutMs / 1000.0:0.###} s");
+    public static string OfTimeout(long timeoutMs) => RunErrors.Timeout.With(timeoutMs / 1000.0);
 
-    public static string OfStatus(int status) => string.Create(CultureInfo.InvariantCulture, $"HTTP {status}");
+    public static string OfStatus(int status) => RunErrors.HttpStatus.With(status);
 
     /// <summary>
     /// Names the Location. Errors reach logs and alerts, so whatever it repeats of the request's query and headers is
@@ -84,14 +83,15 @@ internal static class FailureText
 
     public static string OfSocket(SocketException exception) => exception.SocketErrorCode switch
     {
-        SocketError.ConnectionRefused => "connection refused",
-        SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown => "connection reset",
-        SocketError.HostNotFound or SocketError.NoData => "host not found",
-        SocketError.TryAgain => "host name could not be resolved",
-        SocketError.TimedOut => "connecting timed out",
-        SocketError.NetworkUnreachable => "network unreachable",
-        SocketError.HostUnreachable => "host unreachable",
-        SocketError.AccessDenied => "this machine does not allow the connection",
+        SocketError.ConnectionRefused => RunErrors.ConnectionRefused.English,
+        SocketError.ConnectionReset or SocketError.ConnectionAborted or SocketError.Shutdown =>
+            RunErrors.ConnectionReset.English,
+        SocketError.HostNotFound or SocketError.NoData => RunErrors.HostNotFound.English,
+        SocketError.TryAgain => RunErrors.HostNotResolved.English,
+        SocketError.TimedOut => RunErrors.ConnectTimeout.English,
+        SocketError.NetworkUnreachable => RunErrors.NetworkUnreachable.English,
+        SocketError.HostUnreachable => RunErrors.HostUnreachable.English,
+        SocketError.AccessDenied => RunErrors.ConnectionDenied.English,
         _ => exception.Message,
     };
 
@@ -103,15 +103,14 @@ internal static class FailureText
     private static string? OfCause(Exception cause, TimeSpan connectTimeout) => cause switch
     {
         CallbackRefusedException refused => refused.Message,
-        AuthenticationException { InnerException: null } refused => $"TLS: {refused.Message}",
-        CryptographicException failure => $"TLS: {OfOpenSsl(failure.Message)}",
-        OperationCanceledException => string.Create(
-            CultureInfo.InvariantCulture, $"connecting timed out after {connectTimeout.TotalSeconds:0.###} s"),
+        AuthenticationException { InnerException: null } refused => RunErrors.Tls.With(refused.Message),
+        CryptographicException failure => RunErrors.Tls.With(OfOpenSsl(failure.Message)),
+        OperationCanceledException => RunErrors.ConnectTimeoutAfter.With(connectTimeout.TotalSeconds),
         SocketException socket => OfSocket(socket),
-        HttpIOException { HttpRequestError: HttpRequestError.ResponseEnded } => "connection closed before the response",
-        HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse } => "the response is not HTTP",
+        HttpIOException { HttpRequestError: HttpRequestError.ResponseEnded } => RunErrors.ConnectionClosed.English,
+        HttpRequestException { HttpRequestError: HttpRequestError.InvalidResponse } => RunErrors.NotHttp.English,
         HttpRequestException { HttpRequestError: HttpRequestError.ConfigurationLimitExceeded } =>
-            "the response headers are too long",
+            RunErrors.HeadersTooLong.English,
         _ => null,
     };
 
@@ -128,7 +127,7 @@ internal static class FailureText
             _ when reason.EndsWith("handshake failure", StringComparison.Ordinal) =>
                 "the target rejected the handshake: there is no common version or cipher, or it requires a client "
                 + "certificate",
-            _ => $"the handshake failed: {reason}",
+            _ => RunErrors.HandshakeFailed.With(reason),
         };
     }
 

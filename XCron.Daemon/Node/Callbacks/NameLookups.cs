@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Node.Callbacks;
@@ -107,7 +108,7 @@ internal sealed class NameLookups
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && places == _places)
         {
-            throw new ShortageException($"this node is already waiting for {MostAtOnce} DNS lookups");
+            throw new ShortageException(RunErrors.TooManyLookups.With(MostAtOnce));
         }
     }
 
@@ -153,7 +154,7 @@ internal sealed class NameLookups
         catch (Exception none) when (none is OutOfMemoryException or ThreadStartException)
         {
             End(name, places);
-            answer.SetException(new ShortageException("this node cannot start a thread for a DNS lookup", none));
+            answer.SetException(new ShortageException(RunErrors.NoLookupThread.English, none));
         }
 
         return answer.Task;

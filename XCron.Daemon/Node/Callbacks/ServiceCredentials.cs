@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Messages.Errors;
+
 namespace XCron.Daemon.Node.Callbacks;
 
 /// <summary>One [[callback.credentials]] of the configuration: a token, a client certificate, or both.</summary>
@@ -48,10 +50,10 @@ internal sealed record OAuthClient(Uri TokenUrl, string Id)
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new IOException($"client_secret_file cannot be read: {failure.Message}");
+            throw new IOException(RunErrors.UnreadableSecret.With(failure.Message));
         }
 
-        throw new IOException($"client_secret_file must have one line of at most {MaxSecretCharacters} characters");
+        throw new IOException(RunErrors.BadSecret.With(MaxSecretCharacters));
     }
 
     public override string ToString() => $"{Id} at {TokenUrl.Authority}";

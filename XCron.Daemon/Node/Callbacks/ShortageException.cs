@@ -1,5 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Node.Callbacks;
 
@@ -9,7 +10,7 @@ namespace XCron.Daemon.Node.Callbacks;
 /// </summary>
 internal sealed class ShortageException(string what, Exception? cause = null) : IOException(what, cause)
 {
-    private const string NoDescriptor = "this node has no file descriptor left (see ulimit -n)";
+    private static readonly string NoDescriptor = RunErrors.NoDescriptor.English;
 
     /// <summary>The resource that this machine lacks, if this caused the failure before the request was sent.</summary>
     public static ShortageException? Behind(Exception failure) => failure switch
@@ -18,7 +19,7 @@ internal sealed class ShortageException(string what, Exception? cause = null) : 
         SocketException socket => socket.SocketErrorCode switch
         {
             SocketError.TooManyOpenSockets => new ShortageException(NoDescriptor, failure),
-            SocketError.NoBufferSpaceAvailable => new ShortageException("this node has no memory for sockets", failure),
+            SocketError.NoBufferSpaceAvailable => new ShortageException(RunErrors.NoSocketMemory.English, failure),
 
             // A DNS lookup opens files and sockets. If it cannot, it reports that the host does not exist.
             SocketError.HostNotFound or SocketError.TryAgain or SocketError.NoData or SocketError.NoRecovery

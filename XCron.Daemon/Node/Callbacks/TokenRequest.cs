@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Rules;
 
 namespace XCron.Daemon.Node.Callbacks;
@@ -50,7 +51,7 @@ internal sealed class TokenRequest(OAuthClient client)
 
     /// <summary>The error of an attempt that was not sent for this reason.</summary>
     public static string ErrorOf(OAuthClient client, string why) =>
-        RunEnding.Cut($"no token from {client.TokenUrl.Authority}: {why}", FailureText.MaxCharacters);
+        RunEnding.Cut(RunErrors.NoToken.With(client.TokenUrl.Authority, why), FailureText.MaxCharacters);
 
     private TokenReply Failed(string why) => new() { Error = ErrorOf(client, why) };
 
@@ -99,9 +100,9 @@ internal sealed class TokenRequest(OAuthClient client)
     private TokenReply Granted(string token, Dictionary<string, string> fields)
     {
         if (!fields.GetValueOrDefault("token_type", "Bearer").Equals("Bearer", StringComparison.OrdinalIgnoreCase))
-            return Failed("its token_type is not Bearer");
+            return Failed(RunErrors.NotBearer.English);
         if (token.Length is 0 or > MaxTokenCharacters || token.AsSpan().ContainsAnyExceptInRange('!', '~'))
-            return Failed("its access_token cannot stand in a header");
+            return Failed(RunErrors.BadToken.English);
 
         // Some servers write the number as a text. A token without any life serves only those who wait for it.
         var hasLife = double.TryParse(

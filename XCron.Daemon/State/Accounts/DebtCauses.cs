@@ -1,9 +1,10 @@
+using System.Globalization;
+using System.Text.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
-using System.Globalization;
-using System.Text.Json;
 
 namespace XCron.Daemon.State.Accounts;
 
@@ -56,16 +57,17 @@ internal static class DebtCauses
     /// <summary>
     /// The outstanding times of a task with their causes, for the field detail. Empty if it has none.
     /// </summary>
-    public static string Describe(TaskRecord task, Func<TaskRecord, Debt, DebtCause> causeOf, Zone zone)
+    public static Wording Describe(TaskRecord task, Func<TaskRecord, Debt, DebtCause> causeOf, Zone zone)
     {
         if (task.Ledger is not { } ledger)
             return "";
         Debt[] debts = [.. ledger.Outstanding];
         Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
-        var text = string.Join("; ", named.GroupBy(debt => causeOf(task, debt)).Select(same =>
-            $"{string.Join(", ", same.Select(debt => Format(debt.ScheduledMs, zone)))} ({InEnglish(same.Key)})"));
+        var text = Wording.Join("; ", "；", named.GroupBy(debt => causeOf(task, debt)).Select(same => new Wording(
+            "{0} ({1})", "{0}（{1}）",
+            string.Join(", ", same.Select(debt => Format(debt.ScheduledMs, zone))), InWords(same.Key))));
         var more = ledger.CountOutstanding().Count - named.Length;
-        return more <= 0 ? text : $"{text}; and {more} more";
+        return more <= 0 ? text : new("{0}; and {1} more", "{0}；另有 {1} 次", text, more);
     }
 
     public static string Format(long unixMs, Zone zone) =>
@@ -81,18 +83,18 @@ internal static class DebtCauses
             : DebtCause.Late;
     }
 
-    private static string InEnglish(DebtCause cause) => cause switch
+    private static Wording InWords(DebtCause cause) => cause switch
     {
-        DebtCause.Paused => "the task is paused",
-        DebtCause.Queue => "waiting for its queue",
-        DebtCause.EarlierRun => "waiting for an earlier run",
-        DebtCause.Needs => "waiting for a task that it needs",
-        DebtCause.Running => "still running",
-        DebtCause.Retrying => "still retrying",
-        DebtCause.Failed => "failed",
-        DebtCause.Skipped => "skipped",
-        DebtCause.Cancelled => "cancelled",
-        DebtCause.Late => "no node has started it yet",
+        DebtCause.Paused => new("the task is paused", "任务已暂停"),
+        DebtCause.Queue => new("waiting for its queue", "等待队列"),
+        DebtCause.EarlierRun => new("waiting for an earlier run", "等待之前的执行"),
+        DebtCause.Needs => new("waiting for a task that it needs", "等待所依赖的任务"),
+        DebtCause.Running => new("still running", "执行中"),
+        DebtCause.Retrying => new("still retrying", "重试中"),
+        DebtCause.Failed => new("failed", "失败"),
+        DebtCause.Skipped => new("skipped", "已跳过"),
+        DebtCause.Cancelled => new("cancelled", "已取消"),
+        DebtCause.Late => new("no node has started it yet", "尚无节点开始执行"),
     };
 }
 

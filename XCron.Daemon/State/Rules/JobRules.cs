@@ -1,5 +1,5 @@
-using System.Globalization;
 using Google.Protobuf;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
@@ -70,11 +70,8 @@ internal static class JobRules
         var isSilent = job.HeartbeatMs != 0 && job.SilentSinceMs + job.HeartbeatMs < job.AcceptedMs + job.TimeoutMs;
         var since = DateTimeOffset.FromUnixTimeMilliseconds(job.SilentSinceMs).UtcDateTime;
         var error = isSilent
-            ? string.Create(
-                CultureInfo.InvariantCulture,
-                $"silent since {since:s}Z; a report was due within {job.HeartbeatMs / 1000.0} s (async.heartbeat)")
-            : string.Create(
-                CultureInfo.InvariantCulture, $"no final report within {job.TimeoutMs / 1000.0} s (async.timeout)");
+            ? RunErrors.JobSilent.With($"{since:s}Z", job.HeartbeatMs / 1000.0)
+            : RunErrors.JobTimeout.With(job.TimeoutMs / 1000.0);
         return Fail(record, run, error, Work.InDoubt, MayRetry(record, run, version), nowMs, expireAtMs);
     }
 

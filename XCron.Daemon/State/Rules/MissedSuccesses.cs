@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
@@ -12,7 +13,7 @@ namespace XCron.Daemon.State.Rules;
 /// </summary>
 internal static class MissedSuccesses
 {
-    private const string Why = "its predecessor ran between the backup and the restore";
+    private static readonly string Why = RunErrors.BeforeRestore.English;
 
     /// <param name="follower">A follower of successes.</param>
     /// <param name="steps">Its predecessor in the cluster, which is watched, and the steps before that.</param>

@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -62,7 +63,7 @@ internal static class ReportRules
         if (report.Status == ReportStatus.Running)
             return (run.State == RunState.Stopping ? ResultCode.Stop : ResultCode.Ok, record.WithRun(run));
 
-        var error = string.IsNullOrEmpty(message) ? "the job failed" : $"the job failed: {message}";
+        var error = string.IsNullOrEmpty(message) ? RunErrors.JobFailed.English : RunErrors.JobFailedWith.With(message);
         var mayRetry = !report.NoRetry && JobRules.MayRetry(record, run, version);
         var after = JobRules.Fail(record, run, error, Work.Failed, mayRetry, report.NowMs, report.ExpireAtMs);
         return (ResultCode.Ok, after);

@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -13,7 +14,7 @@ internal static class RetryWindow
     /// <summary>Each response that must_report refuses may have done the work, so only this many are risked.</summary>
     public const int MaxUnreported = 5;
 
-    public const string NeverSent = "its service could not take it before its deadline";
+    public static readonly string NeverSent = RunErrors.NeverSent.English;
 
     /// <summary>The last time at which an attempt of the run may begin. The maximum if there is none.</summary>
     /// <param name="task">A task with retry.for.</param>

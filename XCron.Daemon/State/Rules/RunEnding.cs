@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -196,15 +197,15 @@ internal static class RunEnding
     {
         var why = reason switch
         {
-            SkipReason.Misfire => "no node could run it in time (misfire skip)",
-            SkipReason.Overlap => "the previous run had not ended (overlap)",
-            SkipReason.Deadline => "it could not start before its deadline",
-            SkipReason.End => "it could not start before end_at",
-            SkipReason.Calendar => "the calendar moved it to before a run that has already started",
-            SkipReason.Superseded => "a later time was due before it could start (misfire)",
-            SkipReason.Pause => "the task was paused",
-            SkipReason.Dismissed => "it was dismissed",
-            SkipReason.NewSchedule => "the schedule was changed before it could start",
+            SkipReason.Misfire => RunErrors.Misfire.English,
+            SkipReason.Overlap => RunErrors.Overlap.English,
+            SkipReason.Deadline => RunErrors.Deadline.English,
+            SkipReason.End => RunErrors.EndAt.English,
+            SkipReason.Calendar => RunErrors.Calendar.English,
+            SkipReason.Superseded => RunErrors.Superseded.English,
+            SkipReason.Pause => RunErrors.Paused.English,
+            SkipReason.Dismissed => RunErrors.Dismissed.English,
+            SkipReason.NewSchedule => RunErrors.NewSchedule.English,
             _ => "",
         };
         return count > 1 && why.Length > 0

@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 
@@ -10,7 +11,7 @@ namespace XCron.Daemon.State.Rules;
 /// </summary>
 internal static class WorkRules
 {
-    private const string Lost = "its node was lost before the outcome was recorded";
+    private static readonly string Lost = RunErrors.NodeLost.English;
 
     /// <summary>A new run gets the id of its scheduled time, which a run that is now forgotten may have had.</summary>
     public static OpenRun Begin(TaskAccount account, OpenRun run)

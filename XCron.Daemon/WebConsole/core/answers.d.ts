@@ -8,8 +8,8 @@ interface NextStep {
 interface TaskTime {
   task_id?: string; name?: string; scheduled_time: string; repair?: string; cause?: string; waiting?: number;
   needs_person?: boolean; blocks?: boolean; outstanding?: boolean; run_id?: string; timezone?: string;
-  failures?: number; error?: string; host?: string; work?: string; work_detail?: string; answer?: string;
-  own_body?: boolean; former_body?: boolean; queue?: string; retry_time?: string; heard_time?: string;
+  failures?: number; error?: string; error_text?: string; host?: string; work?: string; work_detail?: string;
+  answer?: string; own_body?: boolean; former_body?: boolean; queue?: string; retry_time?: string; heard_time?: string;
   give_up_time?: string; message?: string; next?: NextStep;
 }
 
@@ -42,9 +42,9 @@ interface TaskLastRun {
   status: string; next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean;
   in_doubt?: boolean; work?: string; work_detail?: string; missed?: number; missed_until?: string;
   outstanding_since?: string; cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null;
-  address?: string; answer?: string; warning?: string; node?: string | null; accept_time?: string;
-  heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string; log_url?: string;
-  own_body?: boolean; after_run_id?: string;
+  error_kind?: string; error_text?: string; address?: string; answer?: string; warning?: string; node?: string | null;
+  accept_time?: string; heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string;
+  log_url?: string; own_body?: boolean; after_run_id?: string;
 }
 
 interface TaskSlowdown {
@@ -70,17 +70,18 @@ interface Run {
   scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number; status: string;
   next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean; in_doubt?: boolean;
   work?: string; work_detail?: string; missed?: number; missed_until?: string; outstanding_since?: string;
-  cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null; address?: string;
-  answer?: string; warning?: string; node?: string | null; accept_time?: string; heartbeat_time?: string;
-  progress?: number; message?: string; worker?: string; log?: string; log_url?: string; own_body?: boolean;
-  after_run_id?: string; earlier_attempts?: TaskLastRun[];
+  cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null; error_kind?: string;
+  error_text?: string; address?: string; answer?: string; warning?: string; node?: string | null; accept_time?: string;
+  heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string; log_url?: string;
+  own_body?: boolean; after_run_id?: string; earlier_attempts?: TaskLastRun[];
 }
 
 interface PastRun {
   task_id: string; name?: string; type: number; run_id: string | null; status: string; scheduled_time: string;
   start_time: string | null; end_time: string | null; attempt: number; http_status: number | null; error: string | null;
-  work?: string; message?: string; worker?: string; url: string; queue?: string; node?: string; missed?: number;
-  missed_until?: string; dismissed_until?: string; by?: string; user?: string; note?: string;
+  error_kind?: string; error_text?: string; work?: string; message?: string; worker?: string; url: string;
+  queue?: string; node?: string; missed?: number; missed_until?: string; dismissed_until?: string; by?: string;
+  user?: string; note?: string;
 }
 
 interface MemberMachine {
@@ -226,7 +227,7 @@ interface ListTasksAnswer {
 
 interface ListFamiliesAnswerFamilies {
   family: string; tasks: number; states: Record<string, number>; failing: number; next_run_time: string | null;
-  error?: string; task_id?: string; name?: string;
+  error?: string; error_text?: string; task_id?: string; name?: string;
 }
 
 interface ListFamiliesAnswer {
@@ -354,18 +355,18 @@ interface TargetsAnswer {
 }
 
 interface TestCallbackAnswerNodes {
-  host: string; status: string; http_status: number | null; error: string | null; duration: number;
+  host: string; status: string; http_status: number | null; error: string | null; error_text?: string; duration: number;
   answer: string | null; warning?: string;
 }
 
 interface TestCallbackAnswer {
-  nodes?: TestCallbackAnswerNodes[]; status: string; http_status: number | null; error: string | null; duration: number;
-  answer: string | null; warning?: string;
+  nodes?: TestCallbackAnswerNodes[]; status: string; http_status: number | null; error: string | null;
+  error_text?: string; duration: number; answer: string | null; warning?: string;
 }
 
 interface ListAlertsAnswerIncidents {
-  kind: string; name: string | null; title?: string; since: string; detail: string | null; task_id?: string;
-  run_id?: string; failed_runs?: number; outstanding?: number;
+  kind: string; name: string | null; title?: string; since: string; detail: string | null; detail_text?: string;
+  task_id?: string; run_id?: string; failed_runs?: number; outstanding?: number;
 }
 
 interface ListAlertsAnswerHeldBack {
@@ -382,8 +383,8 @@ interface ListAlertsAnswer {
 }
 
 interface TestAlertAnswerResults {
-  address: string; status: string; http_status: number | null; error: string | null; duration: number;
-  answer: string | null; warning?: string;
+  address: string; status: string; http_status: number | null; error: string | null; error_text?: string;
+  duration: number; answer: string | null; warning?: string;
 }
 
 interface TestAlertAnswer {

@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
@@ -29,10 +30,10 @@ internal sealed class ListAlertsOperation(
     {
         if (await request.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
-        return ResponseOf(state.Tasks.Alerts);
+        return ResponseOf(state.Tasks.Alerts, caller.Audience.Language);
     }
 
-    private AlertListResponse ResponseOf(AlertState alerts)
+    private AlertListResponse ResponseOf(AlertState alerts, Language language)
     {
         var open = alerts.Incidents.Where(static incident => incident.Closed == 0).Reverse().ToArray();
         var targets = sender.AlertTargets();
@@ -42,28 +43,32 @@ internal sealed class ListAlertsOperation(
 
             // A flood of failed orders must not hide a settlement that is not done, or a node that is gone.
             Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MostIncidents)
-                .OrderByDescending(static incident => incident.Opened).Select(IncidentOf),
+                .OrderByDescending(static incident => incident.Opened).Select(one => IncidentOf(one, language)),
             More = Math.Max(0, open.Length - MostIncidents),
             HeldBack = FindHeldBack(state, settings, recentRuns),
             Messages = alerts.Messages.Reverse().Select(message => MessageOf(message, targets)),
         };
     }
 
-    private IncidentResponse IncidentOf(Incident incident)
+    private IncidentResponse IncidentOf(Incident incident, Language language)
     {
         var (task, isOfTask) = (new TaskId((long)incident.Subject), incident.IsOfTask());
         var record = isOfTask ? state.Tasks.Find(task) : null;
         var found = incident.ToFinding();
+        var debts = incident.Kind == IncidentKind.RunsOutstanding && record is not null
+            ? DebtCauses.Describe(record, state.Tasks.Order.CauseOf, state.Tasks.ZoneOf(record) ?? Zone.Utc)
+            : null;
+        var detail = debts?.English ?? found.Detail ?? "";
+        var text = language == Language.English ? null
+            : debts?.Write(isChinese: true) ?? StoredErrors.InChinese(detail);
         return new IncidentResponse
         {
             Kind = found.Kind,
             Name = found.Name,
             Title = ResponseValue.OrNull(new EncodedDefinition(record?.DefinitionBytes).Title),
             Since = new Moment(incident.BeganMs),
-            Detail = ResponseValue.OrNull(incident.Kind == IncidentKind.RunsOutstanding && record is not null
-                ? DebtCauses.Describe(
-                    record, state.Tasks.Order.CauseOf, state.Tasks.ZoneOf(record) ?? Zone.Utc)
-                : found.Detail ?? ""),
+            Detail = ResponseValue.OrNull(detail),
+            DetailText = text == detail ? null : text,
             TaskId = isOfTask ? task.ToString() : null,
             RunId = incident.Kind == IncidentKind.TaskFailing ? RunId.Format(task, incident.RunSequence) : null,
             FailedRuns = incident.Count,

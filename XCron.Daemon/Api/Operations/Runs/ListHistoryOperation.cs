@@ -1,6 +1,7 @@
 using System.Globalization;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
@@ -153,6 +154,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         Attempt = row.Attempts,
         HttpStatus = ResponseValue.OrNull(row.HttpStatus),
         Error = ResponseValue.OrNull(row.Error),
+        ErrorKind = StoredErrors.KindOf(row.Error),
         Work = row switch
         {
             { Status: HistoryStatus.Ok } => "done",

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -66,6 +67,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
         UrlChanged = run.IsUrlChanged,
         HttpStatus = ResponseValue.OrNull(run.HttpStatus),
         Error = ResponseValue.OrNull(run.Error),
+        ErrorKind = StoredErrors.KindOf(run.Error),
         Address = ResponseValue.OrNull(run.Address),
         Answer = ResponseValue.OrNull(run.Answer),
         Warning = run.HasHungUp ? HungUp : null,
@@ -112,6 +114,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
             UrlChanged = run.IsUrlChanged,
             HttpStatus = ResponseValue.OrNull(last?.HttpStatus ?? 0),
             Error = ResponseValue.OrNull(last?.Error ?? ""),
+            ErrorKind = StoredErrors.KindOf(last?.Error),
             Address = ResponseValue.OrNull(last?.Address ?? ""),
             Answer = ResponseValue.OrNull(last?.Answer ?? ""),
             Node = NameOf(new NodeId(isWaiting ? last?.NodeId ?? 0 : run.Job?.NodeId ?? run.ClaimedBy.Node.Value)),

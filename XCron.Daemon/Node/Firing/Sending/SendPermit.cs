@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
@@ -102,7 +103,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
         catch (InvalidDataException exception)
         {
             Definition = new TaskDefinition();
-            var error = $"the task's definition cannot be read: {exception.Message}";
+            var error = RunErrors.UnreadableTask.With(exception.Message);
             var failure = new CallbackAnswer { IsOk = false, IsFinal = true, Error = error };
             return new SendOutcome.Made(failure, time.GetUtcNow().ToUnixTimeMilliseconds(), TimeSpan.Zero);
         }

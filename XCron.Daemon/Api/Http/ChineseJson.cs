@@ -1,0 +1,33 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>
+/// Writes a response for a reader of Chinese. A field whose name ends in error_text gets the translation of the stored
+/// error beside it, so no operation has to know the language for that.
+/// </summary>
+internal static class ChineseJson
+{
+    private static readonly JsonSerializerOptions Options = ResponseJson.WritingWith(Translate);
+
+    public static void Write(Utf8JsonWriter json, object response) =>
+        JsonSerializer.Serialize(json, response, Options.GetTypeInfo(response.GetType()));
+
+    private static void Translate(JsonTypeInfo type)
+    {
+        foreach (var property in type.Properties)
+        {
+            if (property.Name.EndsWith("error_text", StringComparison.Ordinal))
+            {
+                var stored = type.Properties.Single(other => $"{other.Name}_text" == property.Name).Get!;
+                property.Get = response =>
+                    stored(response) is string error && StoredErrors.InChinese(error) is var text && text != error
+                        ? text
+                        : null;
+            }
+        }
+    }
+}

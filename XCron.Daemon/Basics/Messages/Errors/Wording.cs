@@ -1,0 +1,80 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Globalization;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.RegularExpressions;
+
+namespace XCron.Daemon.Basics.Messages.Errors;
+
+/// <summary>
+/// An entry of the catalogues in this folder, with its values. It becomes a text only when the reader is known.
+/// In a template, «callback.url» is the path of a request's field, and a form leaves out ⟦what only programs need⟧.
+/// </summary>
+/// <param name="english">The template, with values by position, such as {0}.</param>
+/// <param name="chinese">The same in Chinese.</param>
+/// <param name="values">A value that is a wording is written for the same reader.</param>
+[JsonConverter(typeof(WordingConverter))]
+internal sealed partial class Wording(string english, string chinese, params object?[] values) : IEquatable<Wording>
+{
+    public string English => Write(isChinese: false);
+
+    /// <summary>The path of the first field that the text names, or null.</summary>
+    public string? Field => Write(isChinese: false, isForForm: true).Split('«', '»') is [_, var path, ..] ? path : null;
+
+    /// <summary>
+    /// A text that is not in a catalogue is the same for all readers. To list such texts, mark this [Obsolete].
+    /// </summary>
+    [return: NotNullIfNotNull(nameof(text))]
+    public static implicit operator Wording?(string? text) => text is null ? null : new("{0}", "{0}", text);
+
+    public static Wording Concat(params Wording[] parts) => Join("", "", parts);
+
+    public static Wording Sentences(IEnumerable<Wording> parts) => Join(" ", "", parts);
+
+    public static Wording Join(string englishSeparator, string chineseSeparator, IEnumerable<Wording> parts)
+    {
+        object[] all = [.. parts];
+        string[] positions = [.. all.Select(static (_, index) => $"{{{index}}}")];
+        return new(string.Join(englishSeparator, positions), string.Join(chineseSeparator, positions), all);
+    }
+
+    /// <summary>For a form, paths keep their marks, so that the form can put its labels there.</summary>
+    public string Write(bool isChinese, bool isForForm = false)
+    {
+        var template = (isForForm ? OnlyForPrograms() : Marks()).Replace(isChinese ? chinese : english, "");
+        return string.Format(CultureInfo.InvariantCulture, template, Array.ConvertAll(values, value => value switch
+        {
+            Wording part => part.Write(isChinese, isForForm),
+
+            // What a user wrote must not look like a path.
+            string text when isForForm => text.Replace('«', '‹').Replace('»', '›'),
+            _ => value,
+        }));
+    }
+
+    public bool Equals(Wording? other) => English == other?.English;
+
+    public override bool Equals(object? obj) => Equals(obj as Wording);
+
+    public override int GetHashCode() => English.GetHashCode(StringComparison.Ordinal);
+
+    public override string ToString() => English;
+
+    [GeneratedRegex("[«»⟦⟧]")]
+    private static partial Regex Marks();
+
+    [GeneratedRegex("⟦[^⟧]*⟧")]
+    private static partial Regex OnlyForPrograms();
+}
+
+/// <summary>In JSON, a wording is a string in one language.</summary>
+internal sealed class WordingConverter : JsonConverter<Wording>
+{
+    public bool IsChinese { get; init; }
+
+    public override Wording? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+        reader.GetString();
+
+    public override void Write(Utf8JsonWriter writer, Wording value, JsonSerializerOptions options) =>
+        writer.WriteStringValue(value.Write(IsChinese));
+}
