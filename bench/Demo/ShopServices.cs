@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Microsoft.AspNetCore.Server.Kestrel.Core;
 
 namespace bench.Demo;
 
@@ -12,30 +13,39 @@ internal sealed class ShopServices : IAsyncDisposable
     private static readonly Random Chance = new(1);
 
     private readonly WebApplication _app;
+    private readonly ListenOptions[] _ports = new ListenOptions[Enum.GetValues<ShopService>().Length];
 
-    private ShopServices(WebApplication app) => _app = app;
-
-    public static string UrlOf(ShopService service, int firstPort) => $"http://127.0.0.1:{firstPort + (int)service}";
-
-    public static async Task<ShopServices> StartAsync(int firstPort, NightSettlement night)
+    private ShopServices(int firstPort)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.ConfigureKestrel(kestrel =>
         {
-            for (var service = ShopService.Payments; service < ShopService.Search; service++)
-                kestrel.Listen(IPAddress.Loopback, firstPort + (int)service);
+            foreach (var place in Enumerable.Range(0, _ports.Length))
+                kestrel.Listen(IPAddress.Loopback, firstPort == 0 ? 0 : firstPort + place, own => _ports[place] = own);
         });
-        var services = new ShopServices(builder.Build());
+        _app = builder.Build();
+    }
+
+    /// <summary>While it is, some orders cannot be cancelled.</summary>
+    public bool IsStockLocked { get; set; } = true;
+
+    /// <param name="firstPort">0 for any free ports.</param>
+    /// <param name="night">Gets the callbacks of its steps.</param>
+    public static async Task<ShopServices> StartAsync(int firstPort, NightSettlement night)
+    {
+        var services = new ShopServices(firstPort);
         services._app.Map(NightSettlement.Path, steps => steps.Run(night.AcceptAsync));
-        services._app.Run(AnswerAsync);
+        services._app.Run(services.AnswerAsync);
         await services._app.StartAsync();
         return services;
     }
 
+    public string UrlOf(ShopService service) => $"http://{_ports[(int)service].IPEndPoint}";
+
     public ValueTask DisposeAsync() => _app.DisposeAsync();
 
-    private static async Task AnswerAsync(HttpContext context)
+    private async Task AnswerAsync(HttpContext context)
     {
         var chance = Draw();
         var (leastMs, mostMs, status, answer) = context.Request.Path.Value switch
@@ -51,9 +61,9 @@ internal sealed class ShopServices : IAsyncDisposable
             "/prices/competitors" => (900, 4200, 200, """{"checked":412,"changed":9}"""),
             "/campaigns/abandoned-carts" when chance < 0.35 => (10, 30, 429, """{"error":"daily quota reached"}"""),
             "/captures" when chance < 0.03 => (10, 40, 409, """{"error":"authorization 88-20417 has expired"}"""),
-            { } path when path.StartsWith(Cancel, StringComparison.Ordinal)
+            { } path when IsStockLocked && path.StartsWith(Cancel, StringComparison.Ordinal)
                 && int.Parse(path[Cancel.Length..], CultureInfo.InvariantCulture) % OneTimeTasks.FailsEvery == 0 =>
-                (10, 40, 500, """{"error":"the stock of this order is locked"}"""),
+                (10, 40, 500, $$"""{"error":"the stock of order {{path[Cancel.Length..]}} is locked"}"""),
             "/sync/hangzhou" => (150, 600, 200, """{"moved":37}"""),
             _ => (8, 90, 200, """{"ok":true}"""),
         };

@@ -17,6 +17,8 @@ internal sealed record ShopTask(
 
     public bool IsPaused { get; init; }
 
+    public bool IsInOrder { get; init; }
+
     public int? DoneWithinSeconds { get; init; }
 
     public bool IsOnce => Schedule[0] == '+';
@@ -39,8 +41,6 @@ internal enum ShopService
     Warehouse,
     Reports,
     Mail,
-
-    /// <summary>This service is down: nothing listens on its port.</summary>
     Search,
 }
 
@@ -54,8 +54,7 @@ internal static class ShopTasks
     private static readonly string[] Cities =
     [
         "amsterdam", "beijing", "berlin", "chengdu", "chongqing", "dalian", "fuzhou", "guangzhou", "hamburg",
-        "hangzhou", "harbin", "hefei", "jinan", "kunming", "lisbon", "london", "lyon", "madrid", "milan", "nanjing",
-        "ningbo", "paris", "qingdao", "shanghai", "shenzhen", "suzhou", "tianjin", "vienna", "wuhan", "xiamen", "xian",
+        "hangzhou", "london", "madrid", "milan", "paris", "shanghai", "shenzhen",
     ];
 
     public static readonly ShopTask[] All =
@@ -65,14 +64,18 @@ internal static class ShopTasks
         new("payments/retry-refunds", "* * * * *", "payments", ShopService.Payments, "/refunds/retry",
             """{"older_than_minutes":5}""") { PastSeconds = 60 },
         new("settlement/alipay", "30 2 * * *", "payments", ShopService.Payments, "/settlements/alipay",
-            """{"currency":"CNY","account":"2088-1021"}"""),
+            """{"currency":"CNY","account":"2088-1021"}""") { DoneWithinSeconds = 18_000, IsInOrder = true },
+        new("settlement/statements", "@after settlement/alipay", "payments", ShopService.Reports, "/statements")
+        {
+            IsInOrder = true,
+        },
         new("settlement/stripe", "0 3 * * *", "payments", ShopService.Payments, "/settlements/stripe",
             """{"currency":"EUR"}"""),
         new("settlement/paypal", "*/2 * * * *", "payments", ShopService.Payments, "/settlements/paypal",
             """{"currency":"USD","mode":"incremental"}""") { PastSeconds = 120, DoneWithinSeconds = 10 },
         new("orders/release-unpaid-stock", "@every 15s", "orders", ShopService.Orders, "/reservations/release",
             """{"unpaid_for_minutes":30}""") { PastSeconds = 30 },
-        new("orders/close-delivered", "*/5 * * * *", "orders", ShopService.Orders, "/close-delivered",
+        new("orders/close-delivered", "* * * * *", "orders", ShopService.Orders, "/close-delivered",
             """{"delivered_for_days":14}""") { PastSeconds = 300 },
         new("orders/archive", "15 4 1 * *", "orders", ShopService.Orders, "/archive", """{"older_than_months":24}"""),
         new("prices/follow-competitors", "* * * * *", "catalog", ShopService.Catalog, "/prices/competitors",
