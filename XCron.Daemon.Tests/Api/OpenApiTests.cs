@@ -102,6 +102,12 @@ internal sealed class OpenApiTests
                 + "consistency",
             [1020, 1050]),
         (
+            "listUpcoming",
+            "get",
+            "from! to! step! state type tag name_prefix url_prefix q last_run queue calendar set paused_by family "
+                + "limit",
+            [1020]),
+        (
             "runFailed",
             "post",
             "since until ended_since url_prefix queue error run_ids set family same_id note",

@@ -129,10 +129,10 @@ internal sealed class TimelineEndpointTests
 
         var answer = await Host.GetAsync("/xcron/targets");
 
-        Assert.That(answer.Data.GetRawText(), Is.EqualTo("""
-            {"targets":[{"target":"http://pay:9001","runs":1,"failed":0,"p50":1.5,"p99":1.5,"last_error":null,
+        Assert.That(answer.Data.GetProperty("targets").GetRawText(), Is.EqualTo("""
+            [{"target":"http://pay:9001","runs":1,"failed":0,"p50":1.5,"p99":1.5,"last_error":null,
             "failing_since":null},{"target":"http://stock:9002","runs":3,"failed":2,"p50":0.03,"p99":0.04,
-            "last_error":"HTTP 500","failing_since":"1800003600.031"}]}
+            "last_error":"HTTP 500","failing_since":"1800003600.031"}]
             """.ReplaceLineEndings("")));
     }
 

@@ -289,6 +289,15 @@ internal static class ApiCalls
             Codes = [ApiCode.BadType, ApiCode.NoLeader],
         });
 
+    public static readonly ApiCall ListUpcoming = Declare(
+        new("/xcron/listUpcoming", ApiRole.Read, "Counts the coming runs of each periodic task and each family.")
+        {
+            Binding = Pipeline.Get(
+                ListUpcomingOperation.Parameters, static scope => new ListUpcomingOperation(scope.State)),
+            ServesPrefix = true,
+            Codes = [ApiCode.BadType],
+        });
+
     public static readonly ApiCall ListRuns = Declare(
         new("/xcron/listRuns", ApiRole.Read, "Lists the runs of one task, or the latest runs of all tasks.")
         {
@@ -457,7 +466,8 @@ internal static class ApiCalls
     public static readonly ApiCall Targets = Declare(
         new("/xcron/targets", ApiRole.Read, "Shows how the recently called services respond, slowest first.")
         {
-            Binding = Pipeline.Get(FieldTable.Empty, static scope => new TargetsOperation(scope.Parts.Runs)),
+            Binding = Pipeline.Get(
+                FieldTable.Empty, static scope => new TargetsOperation(scope.State, scope.Parts.Runs)),
         });
 
     public static readonly ApiCall TestCallback = Declare(

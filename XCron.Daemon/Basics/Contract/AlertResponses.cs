@@ -34,6 +34,9 @@ internal sealed record IncidentResponse
     [Description("The title of the task.")]
     public string? Title { get; init; }
 
+    [Description("The family of a one-time task.")]
+    public string? Family { get; init; }
+
     [Description("When it began.")]
     public required Moment Since { get; init; }
 

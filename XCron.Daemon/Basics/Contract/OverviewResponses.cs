@@ -176,6 +176,9 @@ internal sealed record TargetListResponse
 {
     [Description("The services that were called recently, slowest first.")]
     public required IEnumerable<TargetResponse> Targets { get; init; }
+
+    [Description("Up to 200 endpoints. Those in trouble come first, and then the busiest.")]
+    public required IEnumerable<EndpointResponse> Endpoints { get; init; }
 }
 
 internal sealed record TargetResponse
@@ -200,4 +203,52 @@ internal sealed record TargetResponse
 
     [Description("Since when all runs have failed.")]
     public required Moment? FailingSince { get; init; }
+}
+
+internal sealed record EndpointResponse
+{
+    [Description("The URL without its query, and with * in place of each id.")]
+    public required string Endpoint { get; init; }
+
+    [Description("healthy, failing (its last request failed), backing_off or catching_up.")]
+    public required string State { get; init; }
+
+    [Description("Requests per second in the last minute.")]
+    public required double Rate { get; init; }
+
+    [Description("The requests of the last hour, or of the shorter time that this node remembers.")]
+    public required int Requests { get; init; }
+
+    [Description("How many of them failed.")]
+    public required int Failed { get; init; }
+
+    [Description("Their median duration, in seconds. A long job counts until its last report.")]
+    public required double? P50 { get; init; }
+
+    [Description("The 99th percentile of their duration, in seconds.")]
+    public required double? P99 { get; init; }
+
+    [Description("When the last request ended.")]
+    public required Moment? LastTime { get; init; }
+
+    [Description("The latest error.")]
+    public string? Error { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
+
+    [Description("How many runs of one-time tasks are retrying, or wait for their first attempt.")]
+    public required long Waiting { get; init; }
+
+    [Description("Since when the oldest of them has waited.")]
+    public Moment? WaitingSince { get; init; }
+}
+
+/// <summary>The values of <see cref="EndpointResponse.State"/>.</summary>
+internal static class EndpointStates
+{
+    public const string Healthy = "healthy";
+    public const string Failing = "failing";
+    public const string BackingOff = "backing_off";
+    public const string CatchingUp = "catching_up";
 }

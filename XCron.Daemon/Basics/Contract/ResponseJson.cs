@@ -117,6 +117,7 @@ internal static class ResponseJson
 [JsonSerializable(typeof(StatusResponse))]
 [JsonSerializable(typeof(AcceptLossResponse))]
 [JsonSerializable(typeof(FamilyListResponse))]
+[JsonSerializable(typeof(UpcomingResponse))]
 [JsonSerializable(typeof(TargetListResponse))]
 [JsonSerializable(typeof(TaskEvent))]
 [JsonSerializable(typeof(TaskListResponse))]

@@ -142,6 +142,9 @@ internal sealed record TaskRunResponse : RunResponse
     [Description("The task's title.")]
     public string? Title { get; init; }
 
+    [Description("For a run of a one-time task that has an error: its family, such as order/*/cancel.")]
+    public string? Family { get; init; }
+
     [Description("The task's type, 1 or 2.")]
     public required int Type { get; init; }
 

@@ -174,6 +174,15 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
         LastMs = moment;
     }
 
+    /// <summary>Skips the times after the current one up to the given one, and returns how many will run.</summary>
+    public long CountTo(long moment)
+    {
+        var count = _schedule?.Count(LastMs, key.EndAtMs == 0 ? moment : Math.Min(moment, key.EndAtMs)) ?? 0;
+        count = Math.Max(0, Math.Min(count, _runsLeft - 1));
+        SkipTo(moment);
+        return count;
+    }
+
     /// <summary>Moves to the next time. Returns false if there is none.</summary>
     public bool MoveOn()
     {

@@ -19,6 +19,8 @@ internal interface IRecentRuns
 
     Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting);
 
+    Finding[] FindWaitingByEndpoint();
+
     long ForgottenUntilMs(bool onlyFailed);
 
     List<TaskRun> Read();
@@ -26,6 +28,8 @@ internal interface IRecentRuns
     List<TaskRun> ReadOpen();
 
     ILookup<long, FinishedRun> ReadAttempts(TaskId task);
+
+    ((TaskId Task, FinishedRun Attempt)[] Kept, long ForgottenUntilMs) ReadAllAttempts();
 
     void AddOutcomes(long fromMs, long stepMs, Span<Outcomes> steps);
 }

@@ -164,13 +164,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         return _early.Find(latestMs);
     }
 
-    /// <inheritdoc cref="RetryingRuns.Find"/>
-    public Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting)
-    {
-        lock (_lock)
-            _retrying ??= new(tasks, Time);
-        return _retrying.Find(lateAfter, team, onlyAlerting);
-    }
+    /// <summary>Returns the problems runs_retrying. <see cref="RetryingRuns.Query"/> has the parameters.</summary>
+    public Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting) =>
+        Find(new(lateAfter, team, onlyAlerting, IsByEndpoint: false));
+
+    /// <summary>Counts such runs from their first moment on, and by their endpoint.</summary>
+    public Finding[] FindWaitingByEndpoint() => Find(new(TimeSpan.Zero, null, OnlyAlerting: false, IsByEndpoint: true));
 
     /// <summary>Whether all open runs are kept.</summary>
     public bool HasAllOpen
@@ -245,6 +244,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         }
     }
 
+    /// <summary>Returns the kept attempts of all tasks, and the latest end that any other can have.</summary>
+    public ((TaskId Task, FinishedRun Attempt)[] Kept, long ForgottenUntilMs) ReadAllAttempts()
+    {
+        lock (_lock)
+            return ([.. _attempts], _attempts.Count < AttemptsKept ? 0 : _attempts.Peek().Attempt.EndMs);
+    }
+
     /// <summary>Adds the outcomes of the runs whose scheduled times are in each of the steps.</summary>
     public void AddOutcomes(long fromMs, long stepMs, Span<Outcomes> steps)
     {
@@ -265,6 +271,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Only these runs can end a second time.</summary>
     private static (TaskId, long)? IdOf(TaskRun run) =>
         run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
+
+    private Finding[] Find(RetryingRuns.Query query)
+    {
+        lock (_lock)
+            _retrying ??= new(tasks, Time);
+        return _retrying.Find(query);
+    }
 
     private void NoteScheduled(TaskRecord record)
     {

@@ -29,12 +29,9 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
     private static readonly TimeSpan Quick = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<(string?, bool), (Finding[] Found, long Began, TimeSpan Took)> _results = [];
+    private readonly Dictionary<(string?, bool, bool), (Finding[] Found, long Began, TimeSpan Took)> _results = [];
 
-    /// <param name="lateAfter">How long a run must have failed or waited.</param>
-    /// <param name="team">Null for all tasks.</param>
-    /// <param name="onlyAlerting">Whether to leave out the tasks with "alert": false.</param>
-    public Finding[] Find(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting)
+    public Finding[] Find(Query query)
     {
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var endpoints = tasks.TargetWaits.EndpointsAt(nowMs);
@@ -44,11 +41,11 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
         // Callers wait for each other, so that many requests cost one search.
         lock (_lock)
         {
-            var key = (team?.Text, onlyAlerting);
+            var key = (query.Team?.Text, query.OnlyAlerting, query.IsByEndpoint);
             if (_results.TryGetValue(key, out var last) && time.GetElapsedTime(last.Began) < ReuseFactor * last.Took)
                 return last.Found;
             var began = time.GetTimestamp();
-            var found = Search(nowMs - (long)lateAfter.TotalMilliseconds, endpoints, team, onlyAlerting);
+            var found = Search(nowMs - (long)query.LateAfter.TotalMilliseconds, endpoints, query);
             if (_results.Count == MaxResults)
                 _results.Clear();
             if (time.GetElapsedTime(began) is var took && took > Quick)
@@ -81,8 +78,9 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
         return (WaitsForEndpoint(task.Definition, endpoints) ? dueMs : long.MaxValue, null);
     }
 
-    private Finding[] Search(long lateByMs, HashSet<uint> endpoints, NamePrefix? team, bool onlyAlerting)
+    private Finding[] Search(long lateByMs, HashSet<uint> endpoints, Query query)
     {
+        var (_, team, onlyAlerting, isByEndpoint) = query;
         var (families, others) = (new Dictionary<string, Tally>(StringComparer.Ordinal), new Tally());
         var byName = families.GetAlternateLookup<ReadOnlySpan<char>>();
         Span<byte> bytes = stackalloc byte[Family.MaxBytes];
@@ -99,7 +97,9 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
             var (sinceMs, failed) = Judge(task, endpoints);
             if (sinceMs > lateByMs)
                 continue;
-            var family = letters[..Encoding.UTF8.GetChars(task.Definition.WriteFamily(bytes), letters)];
+            var name =
+                isByEndpoint ? EndpointUrl.Write(task.Definition.Utf8Url, bytes) : task.Definition.WriteFamily(bytes);
+            var family = letters[..Encoding.UTF8.GetChars(name, letters)];
             if (!byName.TryGetValue(family, out var tally))
                 tally = families.Count < MaxCounted ? byName[family] = new Tally() : others;
             tally.Add(task, sinceMs, failed);
@@ -107,14 +107,21 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
 
         var oldestFirst = families.OrderBy(static one => one.Value.SinceMs)
             .ThenBy(static one => one.Key, StringComparer.Ordinal).ToList();
-        foreach (var (_, tally) in oldestFirst.Skip(MaxFamilies))
+        var named = isByEndpoint ? MaxCounted : MaxFamilies;
+        foreach (var (_, tally) in oldestFirst.Skip(named))
             others.Add(tally);
         return
         [
-            .. oldestFirst.Take(MaxFamilies).Select(static one => one.Value.ToFinding(one.Key)),
+            .. oldestFirst.Take(named).Select(static one => one.Value.ToFinding(one.Key)),
             .. others.Count == 0 ? [] : (Finding[])[others.ToFinding(family: null)],
         ];
     }
+
+    /// <param name="LateAfter">How long a run must have failed or waited.</param>
+    /// <param name="Team">Null for all tasks.</param>
+    /// <param name="OnlyAlerting">Whether to leave out the tasks with "alert": false.</param>
+    /// <param name="IsByEndpoint">Whether the endpoint of a task takes the place of its family.</param>
+    internal sealed record Query(TimeSpan LateAfter, NamePrefix? Team, bool OnlyAlerting, bool IsByEndpoint);
 
     private sealed class Tally
     {

@@ -93,9 +93,12 @@ internal sealed record TaskRun
         _ => RunPlace.OfDue(DueMs, Task),
     };
 
+    /// <summary>Null for a periodic task.</summary>
+    public string? FamilyName => Type == TaskType.OneShot ? Family.Of(Name, Url) : null;
+
     /// <summary>Whether its task has this type and this family. Null means any.</summary>
     public bool IsOf(TaskType? type, string? family) =>
-        (type ?? Type) == Type && (family is null || (Type == TaskType.OneShot && Family.Of(Name, Url) == family));
+        (type ?? Type) == Type && (family is null || FamilyName == family);
 
     public static TaskRun Of(TaskRecord record, OpenRun run) => new(record, run.IsUrlChanged) { Open = run };
 

@@ -65,15 +65,24 @@ interface Task {
   followers?: string[]; recent: string[]; slowdown?: TaskSlowdown; owner: string | null;
 }
 
+interface UpcomingRowSteps {
+  time: string; runs: number;
+}
+
+interface UpcomingRow {
+  task_id?: string; name?: string; title?: string; family?: string; description?: string; predecessor?: string;
+  paused?: boolean; paused_until?: string; frequent?: boolean; steps: UpcomingRowSteps[];
+}
+
 interface Run {
-  task_id: string; name?: string; title?: string; type: number; url: string; queue?: string; run_id: string | null;
-  scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number; status: string;
-  next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean; in_doubt?: boolean;
-  work?: string; work_detail?: string; missed?: number; missed_until?: string; outstanding_since?: string;
-  cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null; error_kind?: string;
-  error_text?: string; address?: string; answer?: string; warning?: string; node?: string | null; accept_time?: string;
-  heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string; log_url?: string;
-  own_body?: boolean; after_run_id?: string; earlier_attempts?: TaskLastRun[];
+  task_id: string; name?: string; title?: string; family?: string; type: number; url: string; queue?: string;
+  run_id: string | null; scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number;
+  status: string; next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean;
+  in_doubt?: boolean; work?: string; work_detail?: string; missed?: number; missed_until?: string;
+  outstanding_since?: string; cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null;
+  error_kind?: string; error_text?: string; address?: string; answer?: string; warning?: string; node?: string | null;
+  accept_time?: string; heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string;
+  log_url?: string; own_body?: boolean; after_run_id?: string; earlier_attempts?: TaskLastRun[];
 }
 
 interface PastRun {
@@ -234,6 +243,10 @@ interface ListFamiliesAnswer {
   families: ListFamiliesAnswerFamilies[]; other_tasks: number;
 }
 
+interface ListUpcomingAnswer {
+  tasks: UpcomingRow[]; families: UpcomingRow[]; more: boolean;
+}
+
 interface ListRunsAnswer {
   runs: Run[]; complete: boolean; next_cursor: string | null;
 }
@@ -350,8 +363,14 @@ interface TargetsAnswerTargets {
   failing_since: string | null;
 }
 
+interface TargetsAnswerEndpoints {
+  endpoint: string; state: string; rate: number; requests: number; failed: number; p50: number | null;
+  p99: number | null; last_time: string | null; error?: string; error_text?: string; waiting: number;
+  waiting_since?: string;
+}
+
 interface TargetsAnswer {
-  targets: TargetsAnswerTargets[];
+  targets: TargetsAnswerTargets[]; endpoints: TargetsAnswerEndpoints[];
 }
 
 interface TestCallbackAnswerNodes {
@@ -365,8 +384,8 @@ interface TestCallbackAnswer {
 }
 
 interface ListAlertsAnswerIncidents {
-  kind: string; name: string | null; title?: string; since: string; detail: string | null; detail_text?: string;
-  task_id?: string; run_id?: string; failed_runs?: number; outstanding?: number;
+  kind: string; name: string | null; title?: string; family?: string; since: string; detail: string | null;
+  detail_text?: string; task_id?: string; run_id?: string; failed_runs?: number; outstanding?: number;
 }
 
 interface ListAlertsAnswerHeldBack {
@@ -402,10 +421,10 @@ interface Answers {
   dismissRun: DismissRunAnswer; backfill: BackfillAnswer; runFailed: RunFailedAnswer; reportRun: ReportRunAnswer;
   cancelRun: UpdateTaskAnswer; setQueue: Queue; deleteQueue: DeleteQueueAnswer; listQueues: ListQueuesAnswer;
   setCalendar: SetCalendarAnswer; deleteCalendar: DeleteQueueAnswer; listCalendars: ListCalendarsAnswer;
-  queryTask: Task; listTasks: ListTasksAnswer; listFamilies: ListFamiliesAnswer; listRuns: ListRunsAnswer;
-  listHistory: ListHistoryAnswer; listChanges: ListChangesAnswer; previewSchedule: PreviewScheduleAnswer;
-  import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer; removePeer: AddPeerAnswer;
-  drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer; stats: StatsAnswer;
-  status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer; testCallback: TestCallbackAnswer;
-  listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
+  queryTask: Task; listTasks: ListTasksAnswer; listFamilies: ListFamiliesAnswer; listUpcoming: ListUpcomingAnswer;
+  listRuns: ListRunsAnswer; listHistory: ListHistoryAnswer; listChanges: ListChangesAnswer;
+  previewSchedule: PreviewScheduleAnswer; import: ImportAnswer; cluster: ClusterAnswer; addPeer: AddPeerAnswer;
+  removePeer: AddPeerAnswer; drainPeer: AddPeerAnswer; acceptLoss: AcceptLossAnswer; transferLeader: AddPeerAnswer;
+  stats: StatsAnswer; status: StatusAnswer; timeline: TimelineAnswer; targets: TargetsAnswer;
+  testCallback: TestCallbackAnswer; listAlerts: ListAlertsAnswer; testAlert: TestAlertAnswer; whoami: WhoamiAnswer;
 }

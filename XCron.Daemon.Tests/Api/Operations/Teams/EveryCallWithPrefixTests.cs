@@ -114,6 +114,7 @@ internal sealed class EveryCallWithPrefixTests
         [ApiCalls.DeleteQueue] = ["""{"name":"pay/empty"}""", """{"name":"shop/q"}""", """{"name":"pay/q"}"""],
         [ApiCalls.ListQueues] = [""],
         [ApiCalls.ListFamilies] = ["", "last_run=failed", "name_prefix=shop/"],
+        [ApiCalls.ListUpcoming] = ["from=%2B0s&to=%2B400d&step=604800"],
         [ApiCalls.ListCalendars] = [""],
         [ApiCalls.QueryTask] = ["name=pay/report", .. ByQuery],
         [ApiCalls.ListTasks] =

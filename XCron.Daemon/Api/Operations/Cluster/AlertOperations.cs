@@ -66,6 +66,7 @@ internal sealed class ListAlertsOperation(
             Kind = found.Kind,
             Name = found.Name,
             Title = ResponseValue.OrNull(new EncodedDefinition(record?.DefinitionBytes).Title),
+            Family = record is null ? null : TaskRun.Due(record, 0).FamilyName,
             Since = new Moment(incident.BeganMs),
             Detail = ResponseValue.OrNull(detail),
             DetailText = text == detail ? null : text,

@@ -1,0 +1,99 @@
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.Api.Operations.Overview;
+
+/// <summary>
+/// Says how each endpoint responds, and whether runs wait for it. The pace is each node's own, so this judges by what
+/// the log has: the results of attempts, and the notes of waiting. Any node can then answer for the whole cluster.
+/// </summary>
+internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
+{
+    private const int MaxListed = 200;
+    private const long SpanMs = 3_600_000;
+    private const long RateSpanMs = 60_000;
+    private const long ShortestSpanMs = 1000;
+
+    /// <summary>An endpoint that catches up refuses a request now and then. It is down if this many fail.</summary>
+    private const int FailuresInARow = 10;
+
+    /// <summary>A note outlasts its backlog. Runs that have waited for less than this are no new one.</summary>
+    private const long OnTimeMs = 2000;
+
+    private readonly long _nowMs = state.NowMs;
+
+    /// <summary>Those in trouble come first, and then the busiest.</summary>
+    public IEnumerable<EndpointResponse> Of(List<TaskRun> runs)
+    {
+        var (retried, forgottenUntilMs) = recentRuns.ReadAllAttempts();
+        var attempts = AttemptsOf(runs, retried);
+        var waiting = recentRuns.FindWaitingByEndpoint().Where(static one => one.Name is not null)
+            .ToDictionary(static one => one.Name!, StringComparer.Ordinal);
+        var noted = state.Tasks.TargetWaits.EndpointsAt(_nowMs);
+
+        // Failures are kept for longer than successes, so only the time for which both are known is counted.
+        forgottenUntilMs = Math.Max(forgottenUntilMs, recentRuns.ForgottenUntilMs(onlyFailed: false));
+        var spanMs = Math.Clamp(_nowMs - forgottenUntilMs, ShortestSpanMs, SpanMs);
+        return attempts.Select(static one => one.Key).Union(waiting.Keys)
+            .Select(name => ResponseOf(name, attempts[name], waiting.GetValueOrDefault(name), IsNoted(name), spanMs))
+            .OrderByDescending(static one => (one.Waiting, one.State != EndpointStates.Healthy, one.Requests))
+            .ThenBy(static one => one.Endpoint, StringComparer.Ordinal).Take(MaxListed);
+
+        bool IsNoted(string endpoint) =>
+            noted.Count > 0 && EndpointUrl.HashesOf(Encoding.UTF8.GetBytes(endpoint)).Any(noted.Contains);
+    }
+
+    private static ILookup<string, FinishedRun> AttemptsOf(
+        List<TaskRun> runs, (TaskId Task, FinishedRun Attempt)[] retried)
+    {
+        var earlier = retried.ToLookup(static one => (one.Task, one.Attempt.Sequence), static one => one.Attempt);
+        var all =
+            from run in runs
+            where run.Url.Length > 0
+            let endpoint = EndpointUrl.Of(Encoding.UTF8.GetBytes(run.Url))
+            let last = run.Ended ?? run.Open!.LastAttempt
+            from attempt in earlier[(run.Task, run.Place.Sequence)].Where(one => one.Attempt != last?.Attempt)
+                .Append(last)
+            where attempt is { StartMs: > 0, Status: RunStatus.Ok or RunStatus.Failed }
+            select (Endpoint: endpoint, Attempt: attempt);
+        return all.ToLookup(static one => one.Endpoint, static one => one.Attempt!, StringComparer.Ordinal);
+    }
+
+    private static bool HasFailed(FinishedRun attempt) => attempt.Status == RunStatus.Failed;
+
+    private EndpointResponse ResponseOf(
+        string endpoint, IEnumerable<FinishedRun> attempts, Finding? waiting, bool isNoted, long spanMs)
+    {
+        var latestFirst = attempts.OrderByDescending(static one => one.EndMs).ToList();
+        var counted = latestFirst.FindAll(one => one.EndMs > _nowMs - spanMs);
+        long[] durationsMs = [.. counted.Select(static one => Math.Max(0, one.EndMs - one.StartMs)).Order()];
+        var rateSpanMs = Math.Min(spanMs, RateSpanMs);
+        return new EndpointResponse
+        {
+            Endpoint = endpoint,
+            State = (isNoted && _nowMs - waiting?.Since?.UnixMs > OnTimeMs, latestFirst) switch
+            {
+                (true, _) when latestFirst.Take(FailuresInARow).All(HasFailed) => EndpointStates.BackingOff,
+                (true, _) => EndpointStates.CatchingUp,
+                (false, [{ Status: RunStatus.Ok }, ..]) => EndpointStates.Healthy,
+                _ => EndpointStates.Failing,
+            },
+            Rate = Math.Round(1000.0 * counted.Count(one => one.EndMs > _nowMs - rateSpanMs) / rateSpanMs, 3),
+            Requests = counted.Count,
+            Failed = counted.Count(HasFailed),
+            P50 = Percentile(50),
+            P99 = Percentile(99),
+            LastTime = Moment.OrNull(latestFirst.FirstOrDefault()?.EndMs ?? 0),
+            Error = latestFirst.Take(Math.Max(1, counted.Count)).FirstOrDefault(HasFailed)?.Error ?? waiting?.Detail,
+            Waiting = waiting?.Count ?? 0,
+            WaitingSince = waiting?.Since,
+        };
+
+        double? Percentile(int percent) => durationsMs is []
+            ? null
+            : ResponseValue.Seconds(durationsMs[(((durationsMs.Length * percent) + 99) / 100) - 1]);
+    }
+}

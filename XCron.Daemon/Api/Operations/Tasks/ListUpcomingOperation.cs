@@ -1,0 +1,200 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// GET /xcron/listUpcoming: one row for each periodic task and each family, with its runs in each step of time. Runs
+/// are counted and not listed, so a task that runs each second costs no more than one that runs once in each step.
+/// </summary>
+internal sealed class ListUpcomingOperation(StateAccess state)
+    : IQueryOperation<ListUpcomingOperation.Query, UpcomingResponse>
+{
+    private const int MaxStepsOfAllRows = 100_000;
+
+    public static readonly FieldTable Parameters = new(
+        "",
+        [
+            .. TimeSteps.Fields,
+            .. TaskFilter.Fields,
+            PageLimit.Field with { Doc = $"For each list. It is at most {MaxStepsOfAllRows} divided by the steps." },
+        ]);
+
+    public ApiError? Read(QueryValues query, out Query? request)
+    {
+        var (steps, limit) = (default(TimeSteps), 0);
+        var error = TaskFilter.Read(query, state.Time, out var filter)
+            ?? TimeSteps.Read(query, state.NowMs, out steps) ?? PageLimit.Read(query, out limit);
+        request = error is null ? new Query(filter!, steps, Math.Min(limit, MaxStepsOfAllRows / steps.Count)) : null;
+        return error;
+    }
+
+    public ValueTask<ApiResult<UpcomingResponse>> RunAsync(Query request, ICaller caller)
+    {
+        // A run that was due before now is late, and not upcoming.
+        var sinceMs = Math.Max(request.Steps.FromMs, state.NowMs);
+        var (periodic, families) = (new PeriodicRows(state, request, sinceMs), new FamilyRows(request, sinceMs));
+
+        // A scan by due time would pass over paused tasks.
+        var mayHavePaused = state.Guard is not null || state.Tasks.Counters.Paused > 0;
+        using var scan = new TaskScan(state.Tasks) { DueByMs = mayHavePaused ? long.MaxValue : request.Steps.ToMs };
+        while (scan.MoveNext())
+        {
+            caller.Aborted.ThrowIfCancellationRequested();
+            var task = new TaskFrame(scan.Frame);
+            if (task.NextDueMs == 0 || task.NextDueMs >= request.Steps.ToMs || !request.Filter.Matches(task))
+                continue;
+            if (task.Definition.Type == TaskType.Periodic)
+                periodic.Add(task);
+            else
+                families.Add(task);
+        }
+
+        UpcomingRow[] tasks = [.. periodic.ToRows(caller.Audience.Language).Take(request.Limit + 1)];
+        return new(new UpcomingResponse
+        {
+            Tasks = tasks.Take(request.Limit),
+            Families = families.ToRows().Take(request.Limit),
+            More = Math.Max(tasks.Length, families.Count) > request.Limit,
+        });
+    }
+
+    private static UpcomingRow RowOf(TaskId id, EncodedDefinition task) => new()
+    {
+        TaskId = id.ToString(),
+        Name = ResponseValue.OrNull(task.Name),
+        Title = ResponseValue.OrNull(task.Title),
+        Steps = [],
+    };
+
+    internal sealed record Query(TaskFilter Filter, TimeSteps Steps, int Limit);
+
+    private sealed class PeriodicRows(StateAccess state, Query query, long sinceMs)
+    {
+        private const int MaxRareRunsADay = 4;
+        private const int MaxSchedules = 5000;
+
+        private readonly FirstFew<(TaskId, ScheduleKey, long NextMs), (bool IsFrequent, long FirstMs, TaskId)> _first =
+            new(query.Limit + 1);
+
+        // All runs of the span as one step, or null if it has none. Many tasks share a schedule.
+        private readonly Dictionary<ScheduleKey, UpcomingStep?> _totals = [];
+        private readonly byte[] _terms = new byte[ScheduleKey.UsualBytes];
+        private readonly TimeSteps _whole = new(query.Steps.FromMs, query.Steps.ToMs - query.Steps.FromMs, 1);
+
+        public void Add(in TaskFrame task)
+        {
+            if (!_first.Wants((false, task.NextDueMs, task.Id))
+                || ScheduleKey.Of(task, _terms, state.Tasks.Calendars) is not { } key)
+                return;
+            if (_totals.Count == MaxSchedules)
+                _totals.Clear();
+            if (!_totals.TryGetValue(key, out var total))
+                _totals[key.ToKept()] = total = StepsOf(key, task.NextDueMs, _whole).FirstOrDefault();
+            if (total is not null && (IsFrequent(total.Runs), total.Time.UnixMs, task.Id) is var place
+                && _first.Wants(place))
+                _first.Add((task.Id, key.ToKept(), task.NextDueMs), place);
+        }
+
+        public IEnumerable<UpcomingRow> ToRows(Language language)
+        {
+            foreach (var (head, key, nextMs) in _first.Take())
+            {
+                var steps = StepsOf(key, nextMs, query.Steps);
+                var chain = new Stack<(TaskId Id, UpcomingRow? Before)>([(head, null)]);
+                while (steps.Count > 0 && chain.TryPop(out var next))
+                {
+                    if (state.Tasks.Find(next.Id) is not { Definition.After: not { When: AfterWhen.Fails } } task)
+                        continue;
+                    var isPaused = task.Phase == TaskPhase.Paused;
+                    var row = RowOf(task.Id, task.Definition) with
+                    {
+                        Description = ScheduleWords.Of(task, EncodedDefinition.Decode(task.DefinitionBytes), language),
+                        Predecessor = next.Before?.TaskId,
+                        Paused = isPaused || next.Before is { Paused: true },
+                        PausedUntil = isPaused ? Moment.OrNull(task.Pause?.UntilMs ?? 0) : next.Before?.PausedUntil,
+                        Frequent = IsFrequent(steps.Sum(static step => step.Runs)),
+                        Steps = steps,
+                    };
+                    yield return row;
+                    foreach (var follower in task.Followers.OrderDescending())
+                        chain.Push((follower, row));
+                }
+            }
+        }
+
+        private bool IsFrequent(long runs) =>
+            runs > MaxRareRunsADay * Math.Ceiling(TimeSpan.FromMilliseconds(_whole.StepMs).TotalDays);
+
+        private List<UpcomingStep> StepsOf(ScheduleKey key, long nextMs, TimeSteps span)
+        {
+            var (schedule, steps) = (new SharedSchedule(key, nextMs, state.NowMs), new List<UpcomingStep>());
+            schedule.SkipTo(sinceMs - 1);
+            var hasTime = nextMs >= sinceMs || schedule.MoveOn();
+            for (; hasTime && schedule.LastMs < span.ToMs; hasTime = schedule.MoveOn())
+            {
+                var timeMs = schedule.LastMs;
+                steps.Add(new() { Time = new Moment(timeMs), Runs = 1 + schedule.CountTo(span.EndOfStep(timeMs) - 1) });
+            }
+
+            return steps;
+        }
+    }
+
+    private sealed class FamilyRows(Query query, long sinceMs)
+    {
+        /// <summary>More than are listed, so that many small families do not take the place of a large one.</summary>
+        private const int MaxCounted = 10_000;
+
+        // The steps are by their end.
+        private readonly Dictionary<string, (UpcomingRow First, Dictionary<long, (long FirstMs, long Runs)> Steps)>
+            _families = new(StringComparer.Ordinal);
+
+        private readonly byte[] _bytes = new byte[Family.MaxBytes];
+        private readonly char[] _text = new char[Family.MaxBytes];
+
+        public int Count => _families.Count;
+
+        public void Add(in TaskFrame task)
+        {
+            var dueMs = task.NextDueMs;
+            if (dueMs < sinceMs || task.Phase == TaskPhase.Paused)
+                return;
+            var name = _text.AsSpan(0, Encoding.UTF8.GetChars(task.Definition.WriteFamily(_bytes), _text));
+            var byName = _families.GetAlternateLookup<ReadOnlySpan<char>>();
+            if (!byName.TryGetValue(name, out var family))
+            {
+                if (_families.Count == MaxCounted)
+                    return;
+                byName[name] = family = (RowOf(task.Id, task.Definition), []);
+            }
+
+            ref var step =
+                ref CollectionsMarshal.GetValueRefOrAddDefault(family.Steps, query.Steps.EndOfStep(dueMs), out var had);
+            step = (had ? Math.Min(step.FirstMs, dueMs) : dueMs, step.Runs + 1);
+        }
+
+        public IEnumerable<UpcomingRow> ToRows() =>
+            from family in _families
+            let steps = family.Value.Steps.Values
+            let runs = steps.Sum(static step => step.Runs)
+            orderby runs descending, steps.Min().FirstMs, family.Key
+            select (runs == 1 ? family.Value.First : new UpcomingRow { Steps = [] }) with
+            {
+                Family = family.Key,
+                Steps =
+                [
+                    .. from one in steps.Order() select new UpcomingStep { Time = new(one.FirstMs), Runs = one.Runs },
+                ],
+            };
+    }
+}
