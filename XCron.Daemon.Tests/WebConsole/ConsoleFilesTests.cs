@@ -30,13 +30,16 @@ internal sealed partial class ConsoleFilesTests
         ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js", "parts/grid.js", "parts/grid.css", "parts/steps.js", "texts/chain.js", "texts/grid.js"],
         ["parts/backfill.js", "texts/backfill.js"],
-        ["parts/holdups.js", "texts/holdups.js"],
+        ["parts/problems.js", "parts/outages.js", "texts/problems.js"],
+        ["pages/calendar.js", "pages/calendar.css", "texts/upcoming.js"],
+        ["pages/services.js", "texts/services.js"],
+        ["pages/manual.js", "pages/manual.css", "parts/markdown.js"],
         ["parts/repairs.js", "texts/repairs.js"],
         ["pages/run.js", "texts/run.js"],
         ["pages/named.js"],
         ["parts/history.js", "texts/history.js"],
         ["pages/changes.js", "parts/changes.js", "parts/pause-note.js", "texts/changes.js"],
-        ["parts/days.js", "parts/dismissal.js", "parts/outstanding.js", "texts/outstanding.js"],
+        ["parts/days.js", "parts/dismissal.js", "texts/outstanding.js"],
     ];
 
     private readonly ConsoleFiles _files = new();
@@ -119,7 +122,7 @@ internal sealed partial class ConsoleFilesTests
 
     [Test]
     public async Task Other_pages_import_nothing_that_is_loaded_on_demand(
-        [Values("/", "/tasks", "/tasks/1", "/failures", "/calendar", "/alerts", "/cluster")] string path)
+        [Values("/", "/tasks", "/tasks/1", "/failures", "/alerts", "/cluster")] string path)
     {
         var index = BodyOf(await GetAsync(path));
 

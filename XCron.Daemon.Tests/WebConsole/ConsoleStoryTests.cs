@@ -179,10 +179,10 @@ internal sealed class ConsoleStoryTests(int nodes)
         await _page.FillAsync("Send a skipped run", "2025-01-01T08:00");
         await _page.Page.Locator("details button").ClickAsync();
         await _page.ConfirmAsync("1 January 2025 at 08:00");
-        await Expect(_page.Page.Locator("#runs li.failed", new() { HasText = "1 Jan 2025" })).ToBeVisibleAsync();
+        await Expect(_page.Page.Locator("#attention li.failed", new() { HasText = "1 Jan 2025" })).ToBeVisibleAsync();
         target.Answer = static _ => HttpStatusCode.OK;
         await _page.ClickAsync("Failures");
-        await _page.Page.Locator(".group", new() { HasText = "HTTP 504" }).GetByRole(AriaRole.Button).ClickAsync();
+        await _page.Page.Locator(".group", new() { HasText = "HTTP 504" }).GetByText("Retry all").ClickAsync();
         await _page.ConfirmAsync("Retry 2 runs?");
 
         await _page.SeesAsync("2 started, 0 already retried");
@@ -334,7 +334,7 @@ internal sealed class ConsoleStoryTests(int nodes)
             foreach (var path in (string[])
                 [
                     "/", "/tasks", $"/tasks/{id}", $"/tasks/{id}/edit", "/new", "/queues", "/failures", "/calendar",
-                    "/calendars", "/alerts", "/cluster",
+                    "/services", "/calendars", "/alerts", "/cluster",
                 ])
             {
                 await page.GoToAsync(path);

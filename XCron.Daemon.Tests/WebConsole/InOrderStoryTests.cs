@@ -21,7 +21,7 @@ internal sealed class InOrderStoryTests
         var cells = page.Page.Locator("#grid a.cell");
 
         await page.GoToAsync("/");
-        await Expect(page.Page.Locator("#holdups section")).ToContainTextAsync("blocks 3 runs of night");
+        await Expect(page.Page.Locator("#problems li")).ToContainTextAsync("blocks 3 runs of night");
         await page.ClickAndConfirmAsync("Try now", "Retry a run of night?");
         await page.SeesAsync("1 task is failing");
         await page.GoToAsync("/tasks/3/edit");
@@ -32,7 +32,7 @@ internal sealed class InOrderStoryTests
         Assert.That(await page.FindBarriersAsync(), Is.Empty);
 
         await cells.Nth(1).ClickAsync();
-        await Expect(page.Page.Locator("#runs")).ToContainTextAsync("attempts 1–2");
+        await Expect(page.Page.Locator("#attention")).ToContainTextAsync("attempts 1–2");
         await page.Page.Locator(".chosen").GetByText("Dismiss").ClickAsync();
         await page.Page.GetByLabel("In every step").CheckAsync();
         await page.ConfirmAsync("never sent again");

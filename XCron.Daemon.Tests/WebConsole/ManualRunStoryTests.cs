@@ -87,10 +87,10 @@ internal sealed class ManualRunStoryTests
             "/xcron/reportRun",
             $$"""{"token": "{{token}}", "status": "failed", "worker": "pay-2", "log": "<b>boom</b>\n\tat A.b"}""");
 
-        await Expect(page.Page.Locator("#runs")).ToContainTextAsync("Worker pay-2");
+        await Expect(page.Page.Locator("#attention")).ToContainTextAsync("Worker pay-2");
         await Expect(page.Page.Locator(".log pre")).ToBeVisibleAsync();
         await page.SeesAsync("<b>boom</b>");
-        await Expect(page.Page.Locator("#runs .worker a"))
+        await Expect(page.Page.Locator("#attention .worker a"))
             .ToHaveAttributeAsync("href", $"https://logs.example/?q={runId}");
         await Expect(page.Page.GetByText("Send a skipped run")).ToHaveCountAsync(0);
         Assert.That(await page.FindBarriersAsync(), Is.Empty);

@@ -22,7 +22,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.SeesAsync("outstanding");
         await Tab.GoToAsync("/");
         await Expect(Tab.Page.Locator(".headline")).ToContainTextAsync("2 runs are outstanding");
-        await Expect(Tab.Page.Locator("main section").First).ToContainTextAsync("failed: HTTP 504");
+        await Expect(Tab.Page.Locator("#problems li")).ToContainTextAsync("failed: HTTP 504");
         Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
 
         Receiver.Answer = static _ => HttpStatusCode.OK;
@@ -31,7 +31,9 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         Assert.That(Receiver.Callbacks.Last().RunId, Is.EqualTo(first.RunId));
 
         await Tab.GoToAsync($"/tasks/{id}");
-        await Expect(Tab.Page.Locator(".days button span")).ToHaveTextAsync(["succeeded", "outstanding"]);
+        await Expect(Tab.Page.Locator(".days button span")).ToHaveTextAsync(["succeeded", "failed"]);
+        await Expect(Tab.Page.Locator("#attention li")).ToContainTextAsync("outstanding since");
+        await Expect(Tab.Page.GetByText("HTTP 504")).ToHaveCountAsync(1);
         Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
         await Tab.ClickAsync("Dismiss");
         await Tab.FillAsync("Note (optional)", "booked by hand");
@@ -49,10 +51,10 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         Receiver.Answer = static _ => HttpStatusCode.OK;
         var id = await CreateAsync("settle", EverySecond, ""","done_within":1,"paused":true,"max_runs":1""");
         await Tab.GoToAsync($"/tasks/{id}");
-        await Tab.Page.Locator("#outstanding li").Nth(3).WaitForAsync();
+        await Tab.Page.Locator("#attention li").Nth(3).WaitForAsync();
         await Expect(Tab.Button("Retry")).ToHaveCountAsync(0);
 
-        await Tab.Page.Locator("#outstanding").GetByText("Resume").First.ClickAsync();
+        await Tab.Page.Locator("#attention").GetByText("Resume").First.ClickAsync();
         await Expect(Tab.Page.Locator(".notice")).ToContainTextAsync("runs were skipped. One run starts");
         await Receiver.WaitForAsync(1);
 
@@ -121,7 +123,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.SeesAsync("Keep this tab open");
         await Server.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
 
-        await Tab.SeesAsync("18 started, 1 already retried, done or dismissed, 0 refused");
+        await Tab.SeesAsync("18 started, 1 already retried, succeeded or dismissed, 0 refused");
         var sent = (await Receiver.WaitForAsync(times.Length + 18)).Skip(times.Length);
         Assert.That(sent.Select(static call => call.ScheduledSeconds), Is.EqualTo(times[2..^1]));
         await Tab.GoToAsync("/failures");

@@ -59,7 +59,7 @@ internal sealed class PeopleStoryTests
         await Expect(page.Page.Locator("#runs .result").Nth(2)).ToHaveTextAsync(
             $"by ops (claims <i>li</i>) · “<b>v2</b>”callback.url: {_receiver.Url}/v1 → {_receiver.Url}/v2");
 
-        await page.ClickAsync("Pause with a note…");
+        await page.ClickAsync("Pause with an end or note…");
         await page.FillAsync("Why", "<u>the bank is down</u>");
         await page.ConfirmAsync("Pause settle?");
 

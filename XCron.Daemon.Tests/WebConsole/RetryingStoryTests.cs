@@ -30,7 +30,7 @@ internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.Service
 
         await Tab.ClickAsync("Pause");
         await Tab.Button("Resume").WaitForAsync();
-        await Tab.ClickAndConfirmAsync("Retry", "order/1");
+        await Tab.ClickAndConfirmAsync("Try now", "order/1");
         await Tab.ClickAndConfirmAsync("Dismiss", "order/1");
         await Tab.Page.Locator(".status.dismissed").First.WaitForAsync();
     }

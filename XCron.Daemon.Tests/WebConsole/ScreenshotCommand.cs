@@ -13,6 +13,14 @@ internal static class ScreenshotCommand
     /// <summary>The console draws itself from several answers, and numbers move for a moment.</summary>
     private static readonly TimeSpan UntilDrawn = TimeSpan.FromSeconds(5);
 
+    private static readonly (string Name, string Path, string Locale, ColorScheme Scheme)[] Pictures =
+    [
+        ("light", "/", "en-GB", ColorScheme.Light),
+        ("dark", "/", "en-GB", ColorScheme.Dark),
+        ("zh", "/", "zh-CN", ColorScheme.Light),
+        ("upcoming", "/calendar?q=ment", "en-GB", ColorScheme.Light),
+    ];
+
     public static async Task<int> RunAsync(string address, string folder)
     {
         using var playwright = await Playwright.CreateAsync();
@@ -23,15 +31,15 @@ internal static class ScreenshotCommand
             return 1;
         }
 
-        foreach (var (name, scheme) in new[] { ("light", ColorScheme.Light), ("dark", ColorScheme.Dark) })
+        foreach (var (name, pagePath, locale, scheme) in Pictures)
         {
             var page = await browser.NewPageAsync(new BrowserNewPageOptions
             {
                 ColorScheme = scheme,
-                Locale = "en-GB",
+                Locale = locale,
                 ViewportSize = new ViewportSize { Width = 1280, Height = 800 },
             });
-            await page.GotoAsync(address);
+            await page.GotoAsync(address + pagePath);
             await Task.Delay(UntilDrawn, TimeProvider.System);
             var path = Path.Combine(folder, $"console-{name}.png");
             await page.ScreenshotAsync(new PageScreenshotOptions { Path = path });

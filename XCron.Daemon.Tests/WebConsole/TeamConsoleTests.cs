@@ -38,9 +38,9 @@ internal sealed class TeamConsoleTests
         await page.GoToAsync("/");
         await page.SeesAsync("每日结算");
         await Expect(page.Page.Locator(".headline")).ToContainTextAsync("1 run is outstanding");
-        await Expect(page.Page.Locator("#outstanding .name")).ToHaveTextAsync(["每日结算 pay/settle"]);
+        await Expect(page.Page.Locator("#problems .name")).ToHaveTextAsync(["每日结算 pay/settle"]);
         await Expect(page.Page.Locator("nav .links a"))
-            .ToHaveTextAsync(["Now", "Tasks", "Failures", "Changes", "Queues", "Calendars"]);
+            .ToHaveTextAsync(["Now", "Tasks", "Failures", "Upcoming", "Changes", "Queues", "Calendars", "Manual"]);
         (string, string)[] pages = [("Failures", "HTTP 503"), ("Queues", "pay/bank"), ("Tasks", "pay/settle")];
         foreach (var (link, text) in pages)
         {

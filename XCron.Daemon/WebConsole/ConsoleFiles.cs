@@ -15,6 +15,7 @@ namespace XCron.Daemon.WebConsole;
 internal sealed partial class ConsoleFiles
 {
     private const string Folder = "/console/";
+    private const string Manual = "manual/";
     private const string Index = "index.html";
     private const string Gzip = "gzip";
 
@@ -87,6 +88,8 @@ internal sealed partial class ConsoleFiles
         ".js" => "text/javascript; charset=utf-8",
         ".css" => "text/css; charset=utf-8",
         ".svg" => "image/svg+xml",
+        ".png" => "image/png",
+        ".md" => "text/plain; charset=utf-8",
         var other => throw new NotSupportedException($"The console has no content type for {other} ({name})."),
     };
 
@@ -99,7 +102,8 @@ internal sealed partial class ConsoleFiles
         ["", "tasks", _, ..] when !path.Contains("/xcron/", StringComparison.Ordinal) => "task",
         ["", "runs", _] => "run",
         ["", var page and ("tasks" or "queues" or "failures" or "changes" or "calendar" or "calendars" or "alerts"
-            or "cluster")] => page,
+            or "services" or "cluster")] => page,
+        ["", "manual", ..] when !path.Contains("/xcron/", StringComparison.Ordinal) => "manual",
         _ => null,
     };
 
@@ -145,20 +149,27 @@ internal sealed partial class ConsoleFiles
         if (!path.StartsWith(Folder, StringComparison.Ordinal))
             return PageOf(path) is { } page ? (Index, _indexes.GetOrAdd(page, IndexOf)) : null;
         var name = path[(path.IndexOf('/', Folder.Length) + 1)..];
-        return _files.TryGetValue(name, out var content) ? (name, content) : null;
+        if (_files.TryGetValue(name, out var content))
+            return (name, content);
+
+        // The manual is large and seldom read, so it is not kept in memory.
+        var assembly = typeof(ConsoleFiles).Assembly;
+        return name.StartsWith(Manual, StringComparison.Ordinal)
+            && assembly.GetManifestResourceNames().Contains($"/{name}") ? (name, Read(assembly, $"/{name}")) : null;
     }
 
     private async Task AnswerAsync(HttpContext context, string name, byte[] content)
     {
         var headers = context.Response.Headers;
         var prefix = context.Request.PathBase.Value;
-        var coding = AcceptsGzip(context.Request) ? Gzip : null;
+        var isVersioned = _files.ContainsKey(name);
+        var coding = isVersioned && AcceptsGzip(context.Request) ? Gzip : null;
         var entityTag = $"\"{_version}{coding}{prefix}\"";
 
         // During an upgrade, a browser may ask for files of another node's version. Those responses must not be cached.
-        var isKept = context.Request.Path.StartsWithSegments($"{Folder}{_version}");
+        var isKept = isVersioned && context.Request.Path.StartsWithSegments($"{Folder}{_version}");
         headers.CacheControl = isKept ? "public, max-age=31536000, immutable" : "no-cache";
-        headers.ETag = entityTag;
+        headers.ETag = isVersioned ? entityTag : null;
         headers.Vary = "Accept-Encoding";
         headers.ContentSecurityPolicy = OtherOrigin() is { } origin ? $"{SecurityPolicy} {origin}" : SecurityPolicy;
         headers.XContentTypeOptions = "nosniff";

@@ -18,7 +18,9 @@ const Routes = [
   { path: /^\/new$/, load: () => import('./pages/edit.js'), isOnDemand: true },
   { path: /^\/queues$/, load: () => import('./pages/queues.js'), isOnDemand: true },
   { path: /^\/failures$/, load: () => import('./pages/failures.js') },
-  { path: /^\/calendar$/, load: () => import('./pages/calendar.js'), isOfCluster: true },
+  { path: /^\/calendar$/, load: () => import('./pages/calendar.js'), isOnDemand: true },
+  { path: /^\/services$/, load: () => import('./pages/services.js'), isOnDemand: true, isOfCluster: true },
+  { path: /^\/manual\b\/?(.*)$/, load: () => import('./pages/manual.js'), isOnDemand: true },
   { path: /^\/calendars$/, load: () => import('./pages/calendars.js'), isOnDemand: true },
   { path: /^\/alerts$/, load: () => import('./pages/alerts.js'), isOfCluster: true },
   { path: /^\/cluster$/, load: () => import('./pages/cluster.js'), isOfCluster: true },
@@ -26,7 +28,7 @@ const Routes = [
 ];
 
 const Links = /** @type {const} */ ([
-  'now', 'tasks', 'failures', 'calendar', 'changes', 'queues', 'calendars', 'alerts', 'cluster',
+  'now', 'tasks', 'failures', 'calendar', 'services', 'changes', 'queues', 'calendars', 'alerts', 'cluster', 'manual',
 ]);
 
 /** @param {string} path */

@@ -141,3 +141,9 @@ function setProperties(node, before, after) {
 function setLive(node, name, value) {
   if (node[name] !== value) node[name] = value ?? null;
 }
+
+/** Loads the styles of a part that is loaded on demand. @param {URL} address */
+export const loadStyles = ({ href }) => new Promise(resolve => {
+  const link = { rel: 'stylesheet', href, onload: resolve, onerror: resolve };
+  document.head.append(Object.assign(document.createElement('link'), link));
+});

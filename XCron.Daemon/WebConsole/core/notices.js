@@ -82,7 +82,7 @@ export function askFirst(prompt) {
       dialog.remove();
       resolve({
         choice: dialog.returnValue,
-        note: dialog.querySelector('input')?.value.trim() ?? '',
+        note: /** @type {HTMLInputElement | null} */ (dialog.querySelector('[name=note]'))?.value.trim() ?? '',
         isChecked: dialog.querySelector(':checked') !== null,
       });
     }),
@@ -100,7 +100,7 @@ function drawPrompt(prompt, close) {
     prompt.fields,
     warning && h('p', { class: 'warning' }, warning),
     note && h('label', { class: 'field' }, note,
-      h('input', { maxlength: MaxNoteLength, autocomplete: 'off', autofocus: true })),
+      h('input', { name: 'note', maxlength: MaxNoteLength, autocomplete: 'off', autofocus: true })),
     prompt.option && h('label', { class: 'check' }, h('input', { type: 'checkbox' }), prompt.option),
     h('div', { class: 'buttons' },
       other && h('button', { value: 'other', class: 'plain other' }, other),

@@ -3,7 +3,8 @@
 /** A run within a task lacks the fields of its task. */
 type OwnRun = NonNullable<Task['last_run']>;
 type Slot = Answers['timeline']['steps'][number];
-type Target = Answers['targets']['targets'][number];
+type Endpoint = Answers['targets']['endpoints'][number];
+type Family = Answers['listFamilies']['families'][number];
 type Machine = NonNullable<Member['machine']>;
 type Calendar = Answers['listCalendars']['calendars'][number];
 type CalendarEffect = NonNullable<Answers['setCalendar']['effect']>;
@@ -26,11 +27,11 @@ interface Step {
   followers: Step[];
 }
 
-/** One time, and one task of each chain that it holds back. */
-interface Holdup {
-  root: TaskTime;
-  holder: Task | undefined;
-  tasks: FoundTask[];
+/** A periodic task that needs a person. */
+interface Trouble {
+  task: Task;
+  /** Its oldest outstanding run. */
+  late: Run | undefined;
 }
 
 /** A row of the grid. */
@@ -49,6 +50,6 @@ interface GridRow {
 interface Answers {
   chain: { first: Step, time: string | undefined, times: string[], isCut: boolean };
   runAt: { unix: string, run: Run | undefined, isForgotten: boolean };
-  holdups: Holdup[];
+  troubles: { tasks: Trouble[], families: Answers['listFamilies'] | null, hasMore: boolean };
   grid: { rows: GridRow[], unknown: string[], isCut: boolean };
 }

@@ -6,6 +6,7 @@ import { number, text, textOf, time } from '../core/language.js';
 import { redraw } from '../core/router.js';
 import { drawCode } from '../parts/curl.js';
 import { linkTo } from '../parts/runs.js';
+import { words } from '../texts/alerts.js';
 
 /** @typedef {{ status: 'running' | 'ok' | 'failed', error?: string | null }} Test */
 
@@ -13,7 +14,6 @@ const Example = '[alerts]\nto = ["https://ops.example.com/hook"]';
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
-  const words = text.alerts;
   const alerts = new Question('listAlerts');
   /** @type {Record<number, Test>} By place, from 1. */
   const tests = {};
@@ -31,7 +31,7 @@ export function open() {
   };
 
   return {
-    title: () => words.title,
+    title: () => text.alerts.title,
     refresh: () => alerts.refresh(),
     isPolled: true,
     draw() {
@@ -39,11 +39,12 @@ export function open() {
       const { addresses, incidents, more, messages } = alerts.data;
       return [
         h('header', { class: 'title' }, h('div', {},
-          h('h1', {}, words.title),
+          h('h1', {}, text.alerts.title),
           addresses.length > 0 ? h('p', { class: 'quiet' }, words.what) : h('p', { class: 'error' }, words.nobody))),
         drawSection(words.goesOn,
           incidents.length === 0 && h('p', { class: 'quiet' }, words.nothing),
-          h('ul', { class: 'lines' }, incidents.map(drawIncident)),
+          h('ul', { class: 'lines' }, groupsOf(incidents).map(same => same.length > 1 ? drawFamily(same)
+            : drawIncident(same[0]))),
           more > 0 && h('p', { class: 'quiet' }, text.others(number(more)))),
         messages.length > 0 && drawSection(words.messages, h('ul', { class: 'lines' }, messages.map(drawMessage))),
         drawSection(words.addresses,
@@ -60,7 +61,7 @@ const drawSection = (title, ...content) =>
   h('div', { class: 'columns' }, h('section', {}, h('h2', {}, title), content));
 
 /** What became of a message. @param {string} status */
-const drawOutcome = status => h('span', { class: `status ${status}` }, textOf(text.alerts.outcome, status));
+const drawOutcome = status => h('span', { class: `status ${status}` }, textOf(words.outcome, status));
 
 /** @param {string} key @param {string} address @param {Test | undefined} test @param {() => void} send */
 const drawAddress = (key, address, test, send) => h('li', { key },
@@ -68,7 +69,7 @@ const drawAddress = (key, address, test, send) => h('li', { key },
   test?.error && h('span', { class: 'error', title: test.error }, test.error),
   h('span', { class: 'end' },
     h('span', { 'aria-live': 'polite' }, test && drawOutcome(test.status)),
-    may.write && h('button', { disabled: test?.status === 'running', onclick: send }, text.alerts.test)));
+    may.write && h('button', { disabled: test?.status === 'running', onclick: send }, words.test)));
 
 /** @param {Message} message */
 const drawMessage = ({ time: sent, address, title, status, error }) => h('li', { key: `${sent} ${address}` },
@@ -77,16 +78,30 @@ const drawMessage = ({ time: sent, address, title, status, error }) => h('li', {
   h('span', { class: 'end' },
     h('small', { class: 'wide-only' }, address), time(sent), drawOutcome(status)));
 
+/** @param {Incident[]} incidents */
+const groupsOf = incidents => [...Map.groupBy(incidents, incident => incident.family ?? incident).values()];
+
+/** @param {Incident[]} incidents Of one family, newest first. */
+function drawFamily(incidents) {
+  const [{ family, detail, detail_text }] = incidents;
+  return h('li', { key: `family ${family}` },
+    h('a', { class: 'name', href: '/failures' }, family),
+    h('span', { class: 'error' }, text.families.failing(number(incidents.length)), detail_text ?? detail),
+    h('span', { class: 'end' }, h('small', {}, text.alerts.since, time(incidents.at(-1)?.since))));
+}
+
 /** @param {Incident} incident */
-function drawIncident({ kind, name, title, since, detail, task_id: task, failed_runs: runs, outstanding }) {
+function drawIncident(incident) {
+  const { kind, name, title, since, task_id: task, failed_runs: runs, outstanding } = incident;
+  const detail = incident.detail_text ?? incident.detail;
   const subject = name ?? task ?? '';
-  const what = outstanding ? text.outstandingRuns(number(outstanding)) : textOf(text.alerts.kinds, kind);
+  const what = outstanding ? text.outstandingRuns(number(outstanding)) : textOf(words.kinds, kind);
   const href = kind === 'calendar_ending' && `/calendars?name=${encodeURIComponent(subject)}`;
   return h('li', { key: `${kind} ${task ?? name}` },
     task ? linkTo({ task_id: task, name: subject, title }) : h(href ? 'a' : 'span', { class: 'name', href }, subject),
     h('span', { class: 'error', title: detail }, kind === 'task_failing' && detail
-      ? detail : [what, detail && `: ${detail}`]),
+      ? detail : [what, detail && text.colon + detail]),
     h('span', { class: 'end' }, h('small', {},
-      runs !== undefined && h('span', { class: 'wide-only' }, text.alerts.runs(number(runs))),
+      runs !== undefined && h('span', { class: 'wide-only' }, words.runs(number(runs))),
       text.alerts.since, time(since))));
 }

@@ -1,107 +1,154 @@
-// Calendar: how many runs the next week brings, hour by hour: where the peaks are, and where there is room.
+// Upcoming: what runs tonight, or in the next week. Each periodic task and each family is one row on a time axis.
 
 import { Question } from '../core/api.js';
-import { h } from '../core/elements.js';
-import { clock, date, exact, now, number, text } from '../core/language.js';
-import { holdStill, redraw } from '../core/router.js';
-import { areMany, drawFamilies } from '../parts/families.js';
-import { drawRunList } from '../parts/runs.js';
+import { h, loadStyles } from '../core/elements.js';
+import { clock, date, dateAndClock, now, number, text, time, zone } from '../core/language.js';
+import { holdStill, release } from '../core/router.js';
+import { linkTo } from '../parts/runs.js';
+import { words } from '../texts/upcoming.js';
 
 const Hour = 3600;
+const Day = 24 * Hour;
 const Days = 7;
-const Shades = 5;
-const MostRuns = 200;
-const MostFamilies = 20;
-const Repeating = 1;
+const PageSize = 100;
+const MaxRows = 500;
+const TimesNamed = 2;
+const Height = 30;
+
+await loadStyles(new URL('calendar.css', import.meta.url));
+
+/** @typedef {{ from: number, to: number, step: number }} Span */
+
+/** By the local clock, on which a day can have 23 or 25 hours. @param {number} days From today. */
+function midnight(days) {
+  const today = new Date(now() * 1000);
+  return new Date(today.getFullYear(), today.getMonth(), today.getDate() + days).getTime() / 1000;
+}
+
+/** @param {string} choice Empty for the next 24 hours, "week", or a number of days from today. @returns {Span} */
+function spanOf(choice) {
+  const from = new Date(now() * 1000).setMinutes(0, 0, 0) / 1000;
+  if (choice === 'week') return { from, to: from + Days * Day, step: Hour };
+  return choice ? { from: midnight(+choice), to: midnight(+choice + 1), step: Hour / 4 }
+    : { from, to: from + Day + Hour, step: Hour / 4 };
+}
 
 /** @returns {import('../core/router.js').Page} */
 export function open() {
-  const words = text.calendar;
-  const week = new Question('timeline', 1000);
-  const runs = new Question('listRuns');
-  const families = new Question('listFamilies');
-  let chosen = 0;
+  const list = new Question('listUpcoming', 5000);
+  const given = new URLSearchParams(location.search);
+  const wanted = { span: given.get('span')?.match(/^(week|[1-7])$/)?.[0] ?? '', q: given.get('q') ?? '' };
+  let limit = PageSize;
+  const filter = () => ({ ...spanOf(wanted.span), q: wanted.q.trim(), limit });
+  const ask = () => list.ask(filter(), () => release('upcoming'));
+  release('upcoming');
 
-  /** @param {number} hour */
-  const choose = async hour => {
-    chosen = hour;
-    runs.data = families.data = null;
-    redraw();
-    const since = Math.max(hour, Math.floor(now())); // A run that was due before is stuck, not upcoming.
-    const span = { since, until: hour + Hour };
-    await families.ask(span);
-    if (chosen !== hour) return;
-    await runs.ask({ ...span, status: 'due', type: areMany(families.data) ? Repeating : null, limit: MostRuns });
+  /** @param {'span' | 'q'} name @returns {(event: any) => void} */
+  const want = name => event => {
+    wanted[name] = event.target.value;
+    history.replaceState(null, '', `?${new URLSearchParams(wanted)}`);
+    ask();
+  };
+
+  const showMore = () => {
+    limit = MaxRows;
+    ask();
   };
 
   return {
-    title: () => words.title,
-
-    async refresh() {
-      const from = new Date(now() * 1000).setHours(0, 0, 0, 0) / 1000;
-      await week.refresh({ from, to: from + (Days * 24 + 1) * Hour, step: Hour });
-    },
-
+    title: () => text.calendar.title,
+    refresh: () => list.refresh(filter()),
     draw() {
-      const most = Math.max(0, ...(week.data?.steps ?? []).map(step => step.due ?? 0));
-      const coming = holdStill('hour', runs.data?.runs ?? [], run => `${run.task_id} ${run.scheduled_time}`);
+      const { tasks = [], families = [], more } = list.data ?? {};
+      const rows = holdStill('upcoming', [...tasks, ...families], keyOf);
+      const days = Array.from({ length: Days }, (_, day) => [String(day + 1), date(midnight(day + 1))]);
       return [
-        h('header', { class: 'title' }, h('div', {},
-          h('h1', {}, words.title),
-          week.data && h('p', { class: 'quiet' }, most > 0 ? words.peak(number(most)) : words.empty))),
-        week.error && h('p', { class: 'error', role: 'alert' }, week.error),
-        most > 0 && week.data && drawWeek(week.data.steps, chosen, choose),
-        chosen > 0 && h('section', { class: 'chosen-runs' },
-          h('h2', {}, `${date(chosen)} ${clock(chosen)} – ${clock(chosen + Hour)}`),
-          runs.error && h('p', { class: 'error' }, runs.error),
-          runs.data?.runs.length === 0 && !areMany(families.data) && h('p', { class: 'quiet' }, words.free),
-          h('div', { id: 'hour' }, drawRunList(coming)),
-          runs.data?.next_cursor && h('p', { class: 'quiet' }, words.first(number(MostRuns))),
-          runs.data && areMany(families.data)
-            && h('ul', { class: 'lines' }, drawFamilies(families.data, MostFamilies, '&order=next_run'))),
+        h('header', { class: 'title' },
+          h('div', {}, h('h1', {}, text.calendar.title), h('p', { class: 'quiet' }, words.zone(zone()))),
+          h('search', { class: 'toolbar' },
+            h('input', {
+              type: 'search', placeholder: words.search, 'aria-label': words.search, value: wanted.q,
+              oninput: want('q'),
+            }),
+            h('select', { 'aria-label': words.span, onchange: want('span') },
+              [['', words.day], ['week', words.week], ...days]
+                .map(([value, label]) => h('option', { value, selected: value === wanted.span }, label))))),
+        list.error && h('p', { class: 'error', role: 'alert' }, list.error),
+        rows.length > 0 ? drawTable(rows, spanOf(wanted.span)) : list.data && h('p', { class: 'nothing' }, words.empty),
+        more && (limit < MaxRows ? h('button', { class: 'more', onclick: showMore }, text.more)
+          : h('p', { class: 'quiet more' }, words.cut)),
       ];
     },
   };
 }
 
-/**
- * @param {Slot[]} steps An hour each, from midnight on.
- * @param {number} chosen
- * @param {(hour: number) => void} choose
- */
-function drawWeek(steps, chosen, choose) {
-  const most = Math.max(1, ...steps.map(step => step.due ?? 0));
+/** @param {UpcomingRow} row */
+const keyOf = row => row.family ?? row.task_id;
 
-  /** @param {Slot} step @param {string} day */
-  const drawHour = (step, day) => {
-    const from = Number(step.time);
-    const due = step.due ?? 0;
-    return from + Hour > now() && h('button', {
-      class: `shade${Math.ceil(due / most * Shades)}`, onclick: () => choose(from),
-      onpointerover: (/** @type {any} */ event) => { event.target.title = `${exact(from)}: ${number(due)}`; },
-      'aria-label': `${day} ${clock(from)}: ${short(due)}`, 'aria-pressed': String(from === chosen),
-    }, due > 0 && short(due));
-  };
-
-  // By the local clock: a day on which it changes has 23 or 25 hours.
-  const local = (/** @type {Slot} */ step) => new Date(Number(step.time) * 1000);
-  const days = [...Map.groupBy(steps, step => local(step).getDate()).values()].slice(0, Days);
-  const hours = [...Array(24).keys()];
-
-  /** @param {Slot[]} steps */
-  const drawDay = steps => {
-    const day = date(Number(steps[0].time));
-    const byHour = Map.groupBy(steps, step => local(step).getHours());
-    return h('tr', { key: steps[0].time },
-      h('th', { scope: 'row' }, day),
-      hours.map(hour => h('td', {}, byHour.get(hour)?.map(step => drawHour(step, day)))));
-  };
-
-  return h('div', { class: 'scrolled' }, h('table', { class: 'calendar' },
-    h('thead', {}, h('tr', {}, h('td', {}), hours.map(hour => h('th', { scope: 'col' },
-      h('span', { class: hour % 3 > 0 && 'hidden' }, String(hour).padStart(2, '0')))))),
-    h('tbody', {}, days.map(drawDay))));
+/** @param {UpcomingRow[]} rows @param {Span} span */
+function drawTable(rows, span) {
+  const isWeek = span.to - span.from > 2 * Day;
+  const hours = Array.from({ length: (span.to - span.from) / Hour - 1 }, (_, hour) => span.from + (hour + 1) * Hour);
+  const ticks = hours.filter(unix => new Date(unix * 1000).getHours() % (isWeek ? 24 : 3) === 0);
+  const groups = Object.groupBy(rows, row => row.family ? 'once' : row.frequent ? 'frequent' : 'rare');
+  return h('div', { id: 'upcoming' },
+    h('div', { class: 'scale', 'aria-hidden': 'true' }, h('svg', { height: 24 }, ticks.map((unix, place) =>
+      h('text', { x: placeOf(unix, span), y: 16, class: place % 2 > 0 && 'wide-only' },
+        (new Date(unix * 1000).getHours() === 0 ? date : clock)(unix))))),
+    /** @type {const} */ (['rare', 'once', 'frequent']).map(kind => groups[kind] && h('section', { key: kind },
+      h('h2', {}, words[kind]),
+      h('ul', {}, groups[kind].map(row => drawRow(row, span, ticks))))));
 }
 
-/** @param {number} count @returns {string} "940", "1.2k", "31k" */
-const short = count => count < 1000 ? String(count) : `${(count / 1000).toFixed(count < 9950 ? 1 : 0)}k`;
+/** @param {number} unix @param {Span} span */
+const placeOf = (unix, { from, to }) => `${(100 * (unix - from) / (to - from)).toFixed(2)}%`;
+
+/** @param {UpcomingRow} row @param {Span} span @param {number[]} ticks */
+function drawRow(row, span, ticks) {
+  const { family = '', steps, predecessor, paused, paused_until: until } = row;
+  const runs = steps.reduce((sum, step) => sum + step.runs, 0);
+  return h('li', { key: keyOf(row), class: predecessor && 'follower' },
+    row.task_id ? linkTo({ ...row, url: family })
+      : h('a', { class: 'name', href: `/tasks?family=${encodeURIComponent(family)}&order=next_run` }, family),
+    h('span', { class: paused ? 'status late' : 'when', title: row.description },
+      paused ? [text.state.paused, until && [words.until, time(until)]]
+        : predecessor ? words.afterwards
+        : row.frequent ? row.description?.replace(/\.$/, '')
+        : runs === steps.length && runs <= TimesNamed ? steps.map((step, place) => [place > 0 && ', ', time(step.time)])
+        : [time(steps[0].time), ' ', h('small', {}, words.runs(number(runs)))]),
+    h('svg', { height: Height, role: 'img', 'aria-label': words.runs(number(runs)) },
+      ticks.map(unix => h('line', { x1: placeOf(unix, span), x2: placeOf(unix, span), y2: Height })),
+      row.frequent ? drawBands(row, span) : drawMarks(row, span)));
+}
+
+/** @param {UpcomingRow} row @param {number} unix */
+const isPausedAt = ({ paused, paused_until: until }, unix) => paused && !(Number(until) <= unix);
+
+/** @param {number} unix @param {number} runs */
+const drawHint = (unix, runs) => h('title', {}, dateAndClock(unix), ' · ', words.runs(number(runs)));
+
+/** A task has dots. A family has bars, which show its peaks. @param {UpcomingRow} row @param {Span} span */
+function drawMarks(row, span) {
+  const most = Math.max(...row.steps.map(step => step.runs));
+  return row.steps.map(({ time: unix, runs }) => {
+    const [x, height] = [placeOf(+unix, span), Math.max(3, (Height - 8) * runs / most)];
+    return row.task_id
+      ? h('circle', { cx: x, cy: Height / 2, r: 5, class: isPausedAt(row, +unix) && 'paused' }, drawHint(+unix, runs))
+      : h('rect', { x, y: Height - 4 - height, width: 5, height, rx: 1 }, drawHint(+unix, runs));
+  });
+}
+
+/** Steps that follow each other are one band. @param {UpcomingRow} row @param {Span} span */
+function drawBands(row, span) {
+  /** @type {{ from: number, to: number, runs: number }[]} */
+  const bands = [];
+  for (const { time: unix, runs } of row.steps) {
+    const [last, to] = [bands.at(-1), +unix - (+unix - span.from) % span.step + span.step];
+    if (last && to - last.to < 1.5 * span.step) Object.assign(last, { to, runs: last.runs + runs });
+    else bands.push({ from: +unix, to, runs });
+  }
+  return bands.map(({ from, to, runs }) => h('rect', {
+    class: isPausedAt(row, from) ? 'paused' : 'band', x: placeOf(from, span), y: Height / 2 - 4, height: 8, rx: 2,
+    width: placeOf(span.from + Math.max(to - from, span.step / 2), span),
+  }, drawHint(from, runs)));
+}

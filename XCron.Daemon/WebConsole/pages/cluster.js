@@ -6,7 +6,7 @@ import { duration, now, number, text, textOf, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { attempt } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
-import { drawFindings, findingsOf } from '../parts/findings.js';
+import { drawProblems, findingsOf, problemOf } from '../parts/findings.js';
 
 const Gigabyte = 1e9;
 const Unknown = '–';
@@ -39,7 +39,7 @@ export function open() {
           h('li', { key: member.id, class: member.up ? 'card' : 'card silent' },
             drawMember(member, member.id === self, member.shards / Math.max(1, shards), full.includes(member.host)),
             may.admin && members.length > 1 && drawActions(member)))),
-        drawFindings(status.data, findings),
+        drawProblems(findings.map(finding => problemOf(status.data, finding))),
         status.error && h('p', { class: 'error' }, status.error),
         may.admin && h('section', { key: 'adding', class: 'adding' },
           drawCode(words.add, `./xcron_server --peer.join ${known.join(',')}`)),

@@ -1,19 +1,18 @@
-// Failures: the runs that failed in a chosen time, and older ones that still need a repair. They are grouped by target,
-// error and response, so that one cause is one entry.
+// Failures: the runs that failed in a chosen time, and older ones that still need a repair. One cause is one entry.
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
-import { repair } from '../parts/on-demand.js';
-import { drawFamilies } from '../parts/families.js';
-import { holdupsOf } from '../parts/findings.js';
-import { failureOf, linkTo, needsRepair } from '../parts/runs.js';
+import { dismissEach, repair } from '../parts/on-demand.js';
+import { drawProblems, holdupsOf } from '../parts/findings.js';
+import { drawAction, familyProblemOf, holdupOf } from '../parts/remedies.js';
+import { errorOf, failureOf, linkTo, needsRepair } from '../parts/runs.js';
 
 /**
  * @typedef {object} Group
  * @property {string} key
- * @property {string} target The URL up to the end of its host. Empty if the URL of the runs is no longer known.
+ * @property {string} subject A family or a host.
  * @property {Run[]} runs Newest first.
  * @property {Map<string, Run>} latest The last one of each task.
  */
@@ -91,52 +90,40 @@ export function open() {
     askAll();
   };
 
-  const status = new Question('status', 800);
-  /** @type {import('../parts/holdups.js').Holdups | undefined} */
-  let holdups;
-
   // A run in order stays open while it fails, so it is in no group.
-  /** @param {'ask' | 'refresh'} how */
-  const loadHoldups = async how => {
-    await status[how]();
-    if (holdupsOf(status.data).length === 0 && !holdups?.data?.length) return;
-    holdups ??= await import('../parts/holdups.js').then(part => new part.Holdups(), () => undefined);
-    await holdups?.[how]({ status: status.data });
-  };
+  const status = new Question('status', 800);
 
-  /** @param {Run[]} runs */
-  const retry = async runs => {
-    await repair(async part => runs.length > 1 ? part.retryAll(runs)
-      : part.retry(await get('queryTask', { task_id: runs[0].task_id }), runs[0]));
-    await askAll();
-  };
+  /** @type {import('../parts/remedies.js').After} */
+  const after = action => action.then(() => Promise.all([askAll(), status.ask()])).then(() => release('problems'));
+  release('problems');
 
   return {
     title: () => words.title,
-    refresh: () => Promise.all([question.refresh(filter()).then(() => loadOthers('refresh')), loadHoldups('refresh')]),
+    refresh: () => Promise.all([question.refresh(filter()).then(() => loadOthers('refresh')), status.refresh()]),
     draw() {
       const all = [question.data?.runs, recent.data?.runs, older.data?.runs.filter(needsRepair)]
         .flatMap(some => some ?? []);
       const found = groupsOf([...Map.groupBy(all, run => run.run_id).values()].map(([run]) => run));
 
-      // Some of their failures are in no group.
-      const failing = families.data?.families.reduce((sum, family) => sum + family.failing, 0) ?? 0;
-      const hasOlder = question.data && failing > all.filter(run => run.type !== Repeating).length;
+      // A family with failures that are in no group gets a line for all of them.
+      const grouped = Map.groupBy(all.filter(run => !run.dismissed), run => run.family);
+      const problems = holdStill('problems', [
+        ...holdupsOf(status.data).flatMap(({ waits_for: root }) => root ? holdupOf(root, after) : []),
+        ...(families.data?.families ?? []).filter(one => one.failing > (grouped.get(one.family)?.length ?? 0))
+          .map(family => familyProblemOf(family, after)),
+      ].slice(0, GroupsShown), ({ key }) => key, 'main');
       const groups = holdStill('failures', found.slice(0, GroupsShown), ({ key, runs }) => `${key} ${runs.length}`);
       return [
         h('header', { class: 'title' }, h('div', {},
           h('h1', {}, words.title),
-          question.data && h('p', { class: 'quiet' }, groups.length === 0 ? !holdups?.data?.length && words.none
+          question.data && h('p', { class: 'quiet' }, groups.length === 0 ? problems.length === 0 && words.none
             : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.scope)),
         h('select', { class: 'span', 'aria-label': words.span, onchange: chooseSpan },
           Spans.map(span => h('option', { value: span, selected: span === days }, text.time.days(span))))),
         question.error && h('p', { class: 'error', role: 'alert' }, question.error),
-        holdups?.draw(action => action.then(() => loadHoldups('ask'))),
-        h('div', { id: 'failures' }, groups.map(group => drawGroup(group, retry))),
+        drawProblems(problems),
+        h('div', { id: 'failures' }, groups.map(group => drawGroup(group, after))),
         found.length > GroupsShown && h('p', { class: 'quiet' }, text.others(number(found.length - GroupsShown))),
-        hasOlder && h('section', { key: 'older', class: 'group' },
-          h('h2', {}, words.older),
-          h('ul', { class: 'lines' }, drawFamilies(families.data, NamesShown, '&state=last_run_failed'))),
         question.data?.complete === false && h('p', { class: 'quiet' }, text.runs.forgotten),
       ];
     },
@@ -150,11 +137,15 @@ export function open() {
 function groupsOf(runs) {
   /** @type {Map<string, Group>} */
   const groups = new Map();
+  const families = Map.groupBy(runs, run => run.family);
   for (const run of runs) {
-    const target = `${run.url}/`.match(/^.*?\/\/[^/?]*[/?]/)?.[0] ?? '';
-    const key = `${target} ${failureOf(run)}`;
+    // The response for an order has its number, so only the kind of error counts. Tasks whose names have nothing in
+    // common go by their host.
+    const host = run.url.match(/\/\/(?:[^/?]*@)?([^/?#]*)/)?.[1] ?? text.runs.earlierUrl;
+    const subject = run.family && Number(families.get(run.family)?.length) > 1 ? run.family : host;
+    const key = `${subject} ${run.family ? run.error_kind : failureOf(run)}`;
     /** @type {Group} */
-    const group = groups.get(key) ?? { key, target, runs: [], latest: new Map() };
+    const group = groups.get(key) ?? { key, subject, runs: [], latest: new Map() };
     groups.set(key, group);
     group.runs.push(run);
     if (!group.latest.has(run.task_id ?? '')) group.latest.set(run.task_id ?? '', run);
@@ -165,25 +156,27 @@ function groupsOf(runs) {
     || other.latest.size - one.latest.size || one.key.localeCompare(other.key));
 }
 
-/** @param {Group} group @param {(runs: Run[]) => void} retry */
-function drawGroup({ key, target, runs, latest }, retry) {
+/** @param {Group} group @param {import('../parts/remedies.js').After} after */
+function drawGroup({ key, subject, runs, latest }, after) {
   const words = text.failures;
   const last = runs[0];
   const times = runs.map(run => Number(run.end_time));
   const tasks = number(latest.size);
   const open = runs.filter(needsRepair);
+  const isOne = open.length === 1;
   const dismissed = runs.filter(run => run.dismissed).length;
   return h('section', { key, class: 'group' },
     h('header', {},
       h('div', {},
-        h('h2', {}, target ? new URL(target).host : text.runs.earlierUrl, ' ',
-          h('span', { class: dismissed < runs.length ? 'error' : 'quiet' }, last.error)),
+        h('h2', {}, subject, ' ',
+          h('span', { class: dismissed < runs.length ? 'error' : 'quiet' }, errorOf(last))),
         h('p', { class: 'quiet' }, words.extent(number(runs.length), tasks), runs.length > 1
           ? [words.since, time(Math.min(...times)), words.last, time(Math.max(...times))]
           : [words.at, time(last.end_time), words.scheduled, time(last.scheduled_time)],
         dismissed > 0 && ` · ${number(dismissed)} ${text.outcome.dismissed}`)),
-      may.operate && open.length > 0
-        && h('button', { onclick: () => retry(open) }, open.length > 1 ? words.retryAll : text.action.retry)),
+      may.operate && open.length > 0 && h('div', { class: 'buttons' },
+        drawAction(after, isOne ? text.action.retry : words.retryAll, () => repair(part => part.retryRuns(open))),
+        drawAction(after, isOne ? text.action.dismiss : text.action.dismissAll, () => dismissEach(open)))),
     last.answer && h('pre', { tabindex: 0 }, last.answer),
     h('ul', { class: 'names' },
       [...latest.values()].slice(0, NamesShown)

@@ -6,11 +6,10 @@ import { h } from '../core/elements.js';
 import { ahead, duration, now, number, setClock, text, textOf, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { resume } from '../parts/actions.js';
-import { retry } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { areMany, drawFamilies } from '../parts/families.js';
-import { describe, drawFindings, findingsOf, holdupsOf } from '../parts/findings.js';
-import { drawHistory, drawRunList, holderOf, isBehind, isHeld, linkTo, needsRepair } from '../parts/runs.js';
+import { describe, findingsOf, isTotal } from '../parts/findings.js';
+import { addressOf, drawRunList, holderOf, isBehind, isHeld, isWaitedFor, linkTo } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, showsDay, switchZoom, zoom } from '../parts/time-axis.js';
 
 const Rows = 6;
@@ -34,29 +33,21 @@ export function open() {
   const lastHour = new Question('timeline', 5000);
   const axis = new Question('timeline');
   const chosenRuns = new Question('listRuns');
-  const failing = new Question('listTasks', 800);
-  const failingOnce = new Question('listTasks', 800);
-  const failingFamilies = new Question('listFamilies', 800);
   const comingFamilies = new Question('listFamilies', 2000);
   const periodic = new Question('listTasks', 800);
   const next = new Question('listTasks', 800);
   const scheduled = new Question('listTasks', 800);
-  const outstanding = new Question('listRuns', 800);
   const paused = new Question('listTasks', 5000);
   const alerts = new Question('listAlerts', 5000);
   const running = new Question('listRuns', 2000);
-  const targets = new Question('targets', 5000);
+  const targets = new Question('targets', 2000);
   let areProblemsKnown = false;
-
-  /** @type {typeof import('../parts/outstanding.js') | undefined} Loaded when a time is outstanding. */
-  let outstandingPart;
-  release('outstanding');
 
   /** @type {typeof import('../parts/changes.js') | undefined} Loaded when a task is paused. */
   let changesPart;
 
-  /** @type {import('../parts/holdups.js').Holdups | undefined} Loaded when a task in order is behind. */
-  let holdups;
+  /** @type {import('../parts/problems.js').Problems | undefined} Loaded with the first problem. */
+  let problems;
 
   /** @type {import('../parts/time-axis.js').View} */
   const view = {
@@ -79,17 +70,11 @@ export function open() {
   /** @param {'ask' | 'refresh'} how */
   const loadStatus = async how => {
     await status[how]();
-    if (holdupsOf(status.data).length === 0 && !holdups?.data?.length) return;
-    holdups ??= await import('../parts/holdups.js').then(part => new part.Holdups(), () => undefined);
-    await holdups?.[how]({ status: status.data });
+    if (findingsOf(status.data).length > 0 || targets.data?.endpoints.some(isWaitedFor)) {
+      problems ??= await import('../parts/problems.js').then(part => new part.Problems(), () => undefined);
+    }
+    await problems?.[how]({ totals: findingsOf(status.data).filter(isTotal), incidents: alerts.data?.incidents ?? [] });
   };
-
-  /** @param {'ask' | 'refresh'} how */
-  const loadFailing = how => Promise.all([
-    failing[how]({ last_run: 'failed', type: Repeating, order: 'last_failure', limit: 2 * Rows }),
-    failingOnce[how]({ last_run: 'failed', type: Once, order: 'last_failure', limit: Rows }),
-    failingFamilies[how]({ last_run: 'failed' }),
-  ]);
 
   /** Searching costs time, so a list is read only if stats says that it has rows. @param {'ask' | 'refresh'} how */
   const loadProblems = async how => {
@@ -102,18 +87,11 @@ export function open() {
       && counts?.outstanding?.runs === before?.outstanding?.runs;
     await Promise.all([
       loadStatus(isSame ? how : 'ask'),
-      (may.names || counts?.failing.tasks || failing.data?.tasks.length || failingOnce.data?.tasks.length)
-        && loadFailing(how),
       (may.names || counts?.tasks.paused || paused.data?.tasks.length)
         && paused[how]({ state: 'paused', type: Repeating, limit: RowsRead }),
-      (may.names || counts?.outstanding?.runs || outstanding.data?.runs.length)
-        && outstanding[how]({ status: 'outstanding', limit: RowsRead }),
     ]);
-    if (outstanding.data?.runs.length) {
-      outstandingPart ??= await import('../parts/outstanding.js').catch(() => undefined);
-    }
     if (paused.data?.tasks.length) changesPart ??= await import('../parts/changes.js').catch(() => undefined);
-    areProblemsKnown = Boolean(counts ?? outstanding.isAnswered);
+    areProblemsKnown = Boolean(counts ?? paused.isAnswered);
     redraw();
   };
 
@@ -155,7 +133,7 @@ export function open() {
   const after = async action => {
     await action;
     await loadProblems('ask');
-    ['outstanding', 'failing', 'held'].forEach(release);
+    ['problems', 'held'].forEach(release);
   };
 
   return {
@@ -167,25 +145,20 @@ export function open() {
 
     draw() {
       const counts = stats.data;
-      const headline = drawHeadline(newsOf(status, counts, lastHour.data?.steps[0]));
-      const alarm = Boolean(status.data?.problems.length) && headline;
-      if (may.names ? !outstanding.data || !failing.data : !counts) {
-        return [alarm, h('p', { class: 'error' }, stats.error || outstanding.error || failing.error)];
-      }
+      const all = problems?.list(status.data, targets.data?.endpoints ?? [], after) ?? [];
+      const count = all.filter(problem => !problem.isNotice).length;
+      const top = [
+        drawHeadline(newsOf(status, count, Boolean(problems?.data?.hasMore), counts, lastHour.data?.steps[0])),
+        problems?.draw(all),
+      ];
+      const alarm = Boolean(status.data?.problems.length) && top;
+      if (may.names ? !next.data : !counts) return [alarm, h('p', { class: 'error' }, stats.error || next.error)];
       if (counts ? !Object.values(counts.tasks).some(Boolean) : next.data?.tasks.length === 0) {
         return [alarm, drawFirstTask()];
       }
-      const times = outstanding.data?.runs ?? [];
-      const timeCount = counts ? counts.outstanding?.runs ?? 0 : times.reduce((sum, run) => sum + (run.missed ?? 1), 0);
-      const failed = areMany(failingFamilies.data) ? failingFamilies.data : null;
-      const failedLists = (failed ? [failing] : [failing, failingOnce]).map(list => list.data);
       const coming = areMany(comingFamilies.data, Rows) ? comingFamilies.data : null;
       return [
-        headline,
-        drawFindings(status.data, findingsOf(status.data).filter(hasNoOtherPlace).slice(0, Rows)),
-        holdups?.draw(after),
-        outstanding.error && h('p', { class: 'error' }, outstanding.error),
-        outstandingPart?.drawAllOutstanding(times.filter(run => !holdups?.covers(run)), timeCount, after),
+        top,
         counts && h('section', { key: 'axis', 'aria-label': text.axis.label },
           drawTimeAxis(axis.data?.steps ?? [], now() - counts.uptime, view),
           h('button', { key: 'zoom', class: 'plain zoom', onclick: changeZoom },
@@ -193,7 +166,6 @@ export function open() {
           axis.error && h('p', { class: 'error' }, axis.error),
           view.chosen !== null && drawChosen(view.chosen, chosenRuns)),
         areProblemsKnown && h('div', { id: 'columns', class: 'columns' },
-          drawFailing(failedLists, failed, counts?.failing.tasks, after),
           drawHeld(paused.data, alerts.data?.held_back ?? [], next.data?.tasks ?? [], after, changesPart?.drawPause),
           drawJobs(running.data?.runs.filter(run => run.accept_time) ?? []),
           drawNext(coming ? periodic : isCrowded() ? scheduled : next, coming),
@@ -204,22 +176,26 @@ export function open() {
 }
 
 /**
- * The problems in the node's order. Without problems, the numbers of tasks.
- * @param {Question<'status'>} status
+ * The number of problems. Without problems, the numbers of tasks.
+ * @param {Question<'status'>} status @param {number} problems @param {boolean} hasMore
  * @param {Stats | null} stats A team has none.
  * @param {Slot | undefined} hour
  * @returns {Line[]}
  */
-function newsOf({ data, error }, stats, hour) {
+function newsOf({ data, error }, problems, hasMore, stats, hour) {
   if (error || !data) return [[error ? 'late' : 'quiet', error || text.now.title]];
   const words = text.now;
   const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
 
-  const { problems } = data;
-
   /** @type {Line[]} */
-  const lines = problems.slice(0, Rows).map(problem => ['failed', describe(problem)]);
-  if (problems.length > Rows) lines.push(['failed', text.others(number(problems.length - Rows))]);
+  const lines = [];
+  if (problems > 0) lines.push(['failed', words.problems(number(problems) + (hasMore ? '+' : ''))]);
+
+  // Until the list is there, these speak for it.
+  for (const found of data.problems.filter(one => problems === 0 && !one.endpoint || isTotal(one)).slice(0, Rows)) {
+    lines.push(['failed', describe(found)]);
+  }
+  if (lines.length === 0 && !data.ok) lines.push(['late', words.behind]);
   if (hour?.late) lines.push(['late', words.late(number(hour.late), number(ran))]);
   if (lines.length === 0) {
     lines.push(['ok', !stats ? words.teamIsWell : ran > 0 ? words.allOnTime(number(ran)) : words.nothingRan]);
@@ -233,10 +209,6 @@ function newsOf({ data, error }, stats, hour) {
   if (hour?.skipped) lines.push(['late', words.tasks(number(hour.skipped), text.outcome.skipped)]);
   return lines;
 }
-
-/** Runs have their own lists on this page, and most notices are on the page Cluster. @param {Finding} finding */
-const hasNoOtherPlace = ({ kind, next, caused_by: cause }) => next && !cause
-  && !['times_waiting', 'runs_outstanding', 'tasks_failing', 'join_missing'].includes(kind);
 
 /** @param {Line[]} lines */
 const drawHeadline = ([[kind, first], ...others]) => h('header', { class: 'headline' },
@@ -254,33 +226,6 @@ function drawChosen(from, runs) {
 }
 
 /**
- * @param {(Answers['listTasks'] | null)[]} lists The last ones. @param {Answers['listFamilies'] | null} families
- * @param {number | undefined} count Of all, if it is known. @param {After} after
- */
-function drawFailing(lists, families, count, after) {
-  const rows = holdStill('failing', lists.flatMap(list => list?.tasks ?? []), task => task.task_id, 'columns');
-  const hasMore = lists.some(list => list?.next_cursor);
-  return (rows.length > 0 || families) && h('section', { key: 'failing', id: 'failing' },
-    h('h2', {}, text.now.failingTitle,
-      hasMore && h('a', { href: '/tasks?state=last_run_failed' }, count ? text.now.all(number(count)) : text.more)),
-    h('ul', { class: 'lines' }, rows.map(task => h('li', { key: task.task_id },
-      linkTo(task),
-      h('span', { class: 'error' }, task.open_failure?.error),
-      h('span', { class: 'end' },
-        h('span', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
-        h('small', { class: 'wide-only' }, time(task.open_failure?.scheduled_time)),
-        drawRetry(task, after)))),
-    drawFamilies(families, Rows, '&state=last_run_failed')));
-}
-
-/** @param {Task} task @param {After} after */
-function drawRetry(task, after) {
-  const run = task.next_repair;
-  return may.operate && run && !isBehind(task) && needsRepair(run)
-    && h('button', { onclick: () => after(retry(task, { ...run, cause: undefined })) }, text.action.retry);
-}
-
-/**
  * Tasks that do not run, although nothing has failed. No alert tells of them.
  * @param {Answers['listTasks'] | null} paused @param {HeldTask[]} heldBack @param {Task[]} next @param {After} after
  * @param {(task: Task) => Content} [drawPause]
@@ -289,7 +234,7 @@ function drawHeld(paused, heldBack, next, after, drawPause = () => text.state.pa
   /** @type {{ task: Task | HeldTask, why: Content, since?: string | null, isPaused?: true }[]} */
   const all = [
     ...heldBack.map(task => ({ task, why: text.cause.earlier_run, since: task.since })),
-    ...next.filter(task => isHeld(task) && !isBehind(task) && !task.outstanding
+    ...next.filter(task => isHeld(task) && !isBehind(task) && !task.outstanding && (!task.retry.for || task.queue)
       && !heldBack.some(held => held.task_id === task.task_id))
       .map(task => ({ task, why: holderOf(task), since: task.next_run_time })),
   ].slice(0, Rows);
@@ -330,14 +275,14 @@ function drawNext(next, families) {
 
 /** @param {Question<'targets'>} targets */
 function drawTargets(targets) {
+  const slowest = targets.data?.endpoints.filter(one => one.requests > 0)
+    .sort((one, other) => Number(other.p99) - Number(one.p99));
   return h('section', {},
-    h('h2', {}, text.now.targets),
+    h('h2', {}, text.now.targets, h('a', { href: '/services' }, text.now.allServices)),
     targets.error && h('p', { class: 'error' }, targets.error),
-    h('ul', { class: 'lines' }, targets.data?.targets.slice(0, Rows).map(target => h('li', { key: target.target },
-      h('span', { class: 'name' }, target.target.replace(/^https?:\/\//, '')),
-      h('span', { class: 'end' },
-        target.failing_since && h('span', { class: 'status failed' }, text.now.failingTarget),
-        h('span', { title: text.now.slowest(duration(target.p50)) }, duration(target.p99)))))));
+    h('ul', { class: 'lines' }, slowest?.slice(0, Rows).map(one => h('li', { key: one.endpoint },
+      h('span', { class: 'name', title: one.endpoint }, addressOf(one)),
+      h('span', { class: 'end', title: text.now.slowest(duration(one.p50 ?? 0)) }, duration(one.p99 ?? 0))))));
 }
 
 /** @param {Member[]} members */

@@ -9,7 +9,7 @@ import { PastRuns } from '../parts/history.js';
 import { retry, runAgain } from '../parts/on-demand.js';
 import { drawOwnBody, drawWorker } from '../parts/run-list.js';
 import {
-  drawLength, drawNextAttempt, drawProgress, drawStatus, linkTo, nameOf, needsRepair, statusOf,
+  drawLength, drawNextAttempt, drawProgress, drawStatus, errorOf, linkTo, nameOf, needsRepair, statusOf,
 } from '../parts/runs.js';
 import { words } from '../texts/run.js';
 
@@ -79,11 +79,10 @@ export function open(id) {
 /** The log stands before the response, because it has the cause. @param {OwnRun} attempt */
 const drawAttempt = attempt => h('section', { key: `attempt ${attempt.attempt}`, class: 'job' },
   h('header', {},
-    h('h2', {}, words.attempt(attempt.attempt ?? 0), ' ',
-      drawStatus(attempt.next_attempt_time ? 'failed' : attempt.status)),
+    h('h2', {}, words.attempt(attempt.attempt ?? 0)),
     h('small', {}, time(attempt.start_time, dateAndClock), attempt.end_time && [' · ', drawLength(attempt)])),
   drawProgress(attempt),
-  attempt.error ? h('p', { class: 'error' }, attempt.error)
+  attempt.error ? h('p', { class: 'error' }, errorOf(attempt))
     : attempt.http_status && h('p', {}, `HTTP ${attempt.http_status}`),
   attempt.message && attempt.message !== attempt.answer && h('p', {}, attempt.message),
   attempt.warning && h('p', { class: 'error' }, attempt.warning),

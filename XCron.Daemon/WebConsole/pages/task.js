@@ -3,14 +3,17 @@
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, dateAndClock, duration, now, number, text, time, zone } from '../core/language.js';
-import { sayFailure } from '../core/notices.js';
 import { navigate, redraw, release } from '../core/router.js';
 import { cancel, isPausedByRestore, pause, remove, resume, zoneOf } from '../parts/actions.js';
-import { openHistory, pauseWithNote, repair, retry, runAgain, runNow } from '../parts/on-demand.js';
+import { drawRetryAll, openAttention } from '../parts/attention.js';
+import { backfill, openHistory, pauseWithNote, retry, runAgain, runNow } from '../parts/on-demand.js';
 import { curlLine, drawCode } from '../parts/curl.js';
-import { drawJobs, drawRuns, Runs } from '../parts/run-list.js';
+import { drawAdvice } from '../parts/findings.js';
+import { drawAction } from '../parts/remedies.js';
+import { drawDurations, drawJobs, drawRunButton, drawRuns, Runs } from '../parts/run-list.js';
 import {
-  drawNextAttempt, drawSchedule, drawState, holderOf, isBehind, isHeld, isManual, nameOf, needsRepair, uniqueNameOf,
+  drawNextAttempt, drawSchedule, drawState, drawStatus, holderOf, isHeld, isManual, nameOf, needsRepair, statusOf,
+  uniqueNameOf,
 } from '../parts/runs.js';
 import { moment, requestOf, valuesOf } from '../parts/task-request.js';
 
@@ -46,10 +49,12 @@ export function open(id) {
     async after(action) {
       await action;
       await refresh('ask');
-      ['runs', 'changes', 'outstanding'].forEach(release);
+      ['runs', 'changes', 'attention', 'problems'].forEach(release);
       redraw();
     },
   };
+
+  const attention = openAttention(view);
 
   /** @type {ReturnType<typeof import('../parts/chain.js').openChain> | undefined} */
   let chain;
@@ -61,8 +66,6 @@ export function open(id) {
   let changes;
   /** @type {import('../parts/grid.js').Grid | undefined} */
   let grid;
-  /** @type {import('../parts/holdups.js').Holdups | undefined} */
-  let holdups;
   /** @type {import('../parts/on-demand.js').PastRuns} Once the task is gone, or the reader asks for older runs. */
   let past;
   const hasGrid = () => isInChain() || Boolean(question.data?.in_order);
@@ -71,8 +74,7 @@ export function open(id) {
   /** These parts are loaded only for the tasks that have them. @param {'ask' | 'refresh'} how */
   const loadParts = how => Promise.all([
     hasGrid() && import('../parts/grid.js').then(module => (grid ??= new module.Grid())[how]({ id }), () => {}),
-    question.data?.in_order && import('../parts/holdups.js')
-      .then(module => (holdups ??= new module.Holdups())[how]({ only: id }), () => {}),
+    question.data && attention.load(question.data, how),
     isInChain() && import('../parts/chain.js')
       .then(module => (chain ??= module.openChain(id, view)).load(how), () => {}),
     (question.data?.watched || view.chosen) && import('../parts/days.js')
@@ -109,28 +111,15 @@ export function open(id) {
 
   const showMore = () => runs.ask({ task_id: id, limit: limit *= 2 }, () => release('runs'));
 
-  /**
-   * After a failure, the first choice is to retry that run, not to start another one. A chosen time and outstanding
-   * times have their own buttons, and this one could be taken for theirs.
-   * @param {Task} task
-   */
+  const isRetrying = () => Boolean(runs.data?.runs.some(run => statusOf(run) === 'retrying'));
+
+  /** @param {Task} task */
   const drawActions = task => {
-    const next = task.next_repair ? { ...task.next_repair, cause: undefined } : task.open_failure;
-    const retrying = task.retry.for && runs.data?.runs.find(run => run.error && !run.end_time);
-    const failed = retrying || !view.chosen && !task.outstanding && !isBehind(task) && next;
-    const mayHaveSeveral = !task.in_order
-      && (Number(task.outstanding) > 1 || task.next_repair && runs.data?.complete === false)
-      || runs.data?.runs.filter(needsRepair).some((run, place) => place > 0 || Number(run.missed) > 1);
+    const timeZone = zoneOf(task);
     return h('div', { class: 'buttons' },
-      failed && (retrying || needsRepair(failed))
-        && h('button', { key: 'retry', class: 'primary', onclick: act(() => retry(task, failed)) }, text.action.retry),
-      mayHaveSeveral && h('button', { key: 'all', onclick: act(() => repair(part => part.retryTask(task))) },
-        text.failures.retryAll),
-      failed && h('button', {
-        key: 'dismiss',
-        onclick: act(() => import('../parts/dismissal.js').then(part => part.dismiss(task, [failed]), sayFailure)),
-      }, text.action.dismiss),
-      may.write && !retrying && h('button', { onclick: act(() => runNow([task])) }, text.action.run),
+      may.write && !(task.retry.for && isRetrying()) && drawAction(view.after, text.action.run, () => runNow([task])),
+      may.write && timeZone && canBackfill(task) && drawAction(view.after, text.action.runRange,
+        () => backfill(part => part.askAndBackfill(task, timeZone, view.chosen ?? task.last_run?.scheduled_time))),
       task.paused
         ? h('button', { class: 'switch', onclick: act(() => resume([task])) }, text.action.resume)
         : h('button', { class: 'switch', disabled: !mayRunAgain(task), onclick: act(() => pause([task])) },
@@ -168,32 +157,45 @@ export function open(id) {
       const timeZone = task.watched && zoneOf(task) !== zone() ? zoneOf(task) : undefined;
       const format = timeZone ? (/** @type {number} */ unix) => dateAndClock(unix, timeZone) : undefined;
       const actions = {
-        offered: view.chosen ?? (task.outstanding || isBehind(task) ? null : task.next_repair?.scheduled_time),
         retry: act((/** @type {Run} */ run) => retry(task, run)),
         again: act((/** @type {Run} */ run) => runAgain(task, run)),
         cancel: act((/** @type {Run} */ run) => cancel(task, run)),
       };
+      const [owed, urgent] = [attention.owed(task), attention.find(task, known)];
+      const above = new Set(urgent.map(run => `${run.run_id} ${run.scheduled_time}`));
+      const others = known.filter(run => Number(run.missed) > 1 || !above.has(`${run.run_id} ${run.scheduled_time}`));
+      const mayHaveSeveral = !task.in_order && task.next_repair && runs.data?.complete === false
+        || known.filter(needsRepair).some((run, place) => place > 0 || Number(run.missed) > 1);
+
+      /** A time has its buttons in only one place. @param {Run} run @param {boolean} isLast */
+      const drawButton = (run, isLast) => !(needsRepair(run) && run.scheduled_time === view.chosen)
+        && drawRunButton(run, isLast && !urgent.some(one => one.scheduled_time === run.scheduled_time), actions);
       return [
         h('header', { class: 'title' },
           h('div', {},
             h('h1', {}, task.title ?? uniqueNameOf(task)),
             task.title && h('p', { class: 'quiet' }, uniqueNameOf(task)),
             h('p', {}, drawSchedule(task)),
-            task.paused && changesPart ? h('p', { class: 'warning' }, changesPart.drawPause(task)) : drawNext(task),
+            task.paused && changesPart ? h('p', { class: 'warning' }, changesPart.drawPause(task))
+              : drawNext(task, isRetrying()),
             task.set && h('p', { class: 'quiet' }, text.task.managed(task.set))),
           may.operate && drawActions(task)),
-        isBehind(task) && holdups?.draw(view.after),
+        attention.draw(task, urgent, format, timeZone),
+        drawBackfill(task, view),
         hasGrid() && grid?.draw(task, view),
         h('div', { class: 'beside' },
           h('div', {},
-            days?.draw(task, hasGrid() ? null : known, zoneOf(task)),
+            owed && days?.draw(task, hasGrid() ? null : known, owed, zoneOf(task)),
             drawJobs(known, actions, format),
             isInChain() && chain?.draw(timeZone),
-            h('section', { key: 'runs' },
-              h('h2', {}, text.task.runs, timeZone && [' ', h('small', {}, timeZone)]),
+            h('section', { key: 'runs', class: 'past' },
+              h('header', {},
+                h('h2', {}, text.task.runs, timeZone && [' ', h('small', {}, timeZone)]),
+                may.operate && mayHaveSeveral && urgent.length < 2 && drawRetryAll(task, view)),
               runs.error && h('p', { class: 'error' }, runs.error),
               known.length === 0 && h('p', { class: 'quiet' }, text.task.noRuns),
-              drawRuns(known, actions, view.chosen, format, changes?.rows(format)),
+              known.length > 0 && drawDurations(known),
+              drawRuns('runs', others, { drawButton, chosen: view.chosen, format, changes: changes?.rows(format) }),
               runs.data?.next_cursor ? h('button', { class: 'more', onclick: showMore }, text.more)
                 : runs.data?.complete === false && !past && [
                   h('p', { class: 'quiet forgotten' }, text.task.forgotten),
@@ -211,12 +213,26 @@ export function open(id) {
   };
 }
 
-/** @param {Task} task */
-const drawNext = task => isHeld(task)
+/** Only a cron line tells past times. The node decides for a follower. @param {Task} task */
+const canBackfill = ({ type, format, only_latest, backfill: last }) =>
+  type === Repeating && !only_latest && !/^\s*@(every|delay|manual)/i.test(format) && (!last || last.end_time);
+
+/** @param {Task} task @param {View} view */
+const drawBackfill = ({ backfill: own }, { after }) => own && !own.end_time
+  && h('div', { key: 'backfill', id: 'backfill', class: own.stopped_by ? 'job stuck' : 'job' },
+    h('strong', {}, text.task.backfill(number(own.done), number(own.total))),
+    own.message && drawAdvice({ message: own.message }),
+    may.write && h('div', { class: 'buttons' },
+      own.next?.action === 'continue_backfill'
+        && drawAction(after, text.action.goOn, () => backfill(part => part.goOn(own))),
+      drawAction(after, text.action.end, () => backfill(part => part.cancel(own)))));
+
+/** @param {Task} task @param {boolean} isRetrying */
+const drawNext = (task, isRetrying) => isHeld(task)
   ? h('p', { class: 'warning' }, text.task.due, time(task.next_run_time), ' · ', holderOf(task))
   : h('p', { class: 'quiet' }, task.next_run_time
     ? [text.task.next, time(task.next_run_time), ' · ', ahead(task.next_run_time)]
-    : drawState(task), drawNextAttempt(task));
+    : isRetrying ? drawStatus('retrying') : drawState(task), drawNextAttempt(task));
 
 /** Tasks with @after, @delay or retry.for go on although they have no next time. @param {Task} task */
 const mayRunAgain = ({ type, state, next_run_time, retry: { for: seconds } }) =>

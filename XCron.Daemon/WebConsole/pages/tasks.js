@@ -6,10 +6,12 @@ import { ahead, duration, number, text, time } from '../core/language.js';
 import { say, sayFailure } from '../core/notices.js';
 import { holdStill, navigate, redraw, release } from '../core/router.js';
 import { pause, remove, resume } from '../parts/actions.js';
-import { openHistory, pauseWithNote, runNow } from '../parts/on-demand.js';
+import { openHistory, pauseWithNote, repair, runNow } from '../parts/on-demand.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { areMany, drawFamilies } from '../parts/families.js';
-import { drawHistory, drawProgress, drawSchedule, drawState, linkTo, nameOf } from '../parts/runs.js';
+import {
+  drawHistory, drawProgress, drawSchedule, drawState, errorOf, linkTo, nameOf, needsRepair,
+} from '../parts/runs.js';
 
 const PageSize = 50;
 const MostInOneCall = 1000;
@@ -86,7 +88,7 @@ export function open() {
   let lastToggled = '';
 
   const common = () => ({
-    tag: wanted.tag, queue: wanted.queue, calendar: wanted.calendar, set: wanted.set,
+    tag: wanted.tag, queue: wanted.queue, calendar: wanted.calendar, set: wanted.set, paused_by: wanted.paused_by,
     ...wanted.state === LastRunFailed ? { last_run: 'failed' } : { state: wanted.state },
   });
 
@@ -211,7 +213,7 @@ export function open() {
       task.slowdown
         && h('p', { class: 'warning' }, words.slower(duration(task.slowdown.duration), duration(task.slowdown.usual))),
       task.open_failure
-        && h('p', { class: 'error narrow-only' }, words.states[LastRunFailed], ' · ', task.open_failure.error)),
+        && h('p', { class: 'error narrow-only' }, words.states[LastRunFailed], ' · ', errorOf(task.open_failure))),
     h('td', { class: 'wide-only quiet', title: task.description }, drawSchedule(task)),
     h('td', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
     h('td', {}, task.next_run_time && task.state === 'scheduled'
@@ -240,7 +242,7 @@ export function open() {
               if (event.key === 'Enter' && !event.isComposing) openResult();
             },
           }),
-          ['family', 'tag', 'calendar', 'set'].map(name => wanted[name] && h('button', {
+          ['family', 'tag', 'calendar', 'set', 'paused_by'].map(name => wanted[name] && h('button', {
             'aria-label': words.without(wanted[name]), onclick: () => want(name, ''),
           }, wanted[name], ' ×')),
           drawChoice('state', words.states),
@@ -270,6 +272,9 @@ export function open() {
         selected.size > 0 && h('div', { class: 'selection', role: 'toolbar', 'aria-label': words.selection },
           h('span', {}, words.selected(number(selected.size))),
           list.data?.next_cursor && h('button', { class: 'plain', onclick: selectMatching }, words.selectMatching),
+          [...selected.values()].some(task => needsRepair(task.next_repair)) && h('button', {
+            key: 'retry', class: 'primary', onclick: act(all => repair(part => part.retryTasks(all))),
+          }, text.action.retry),
           may.write && h('button', { onclick: act(runNow) }, text.action.run),
           h('button', { onclick: act(pause) }, text.action.pause),
           h('button', { onclick: act(pauseWithNote) }, text.action.pauseWithNote),

@@ -2,7 +2,7 @@
 // and whatever sends a callback says for which task, for which time, and how many.
 
 import { get, post } from '../core/api.js';
-import { dateAndClock, exact, number, text, textOf } from '../core/language.js';
+import { dateAndClock, exact, now, number, text, textOf } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { isManual, nameOf } from './runs.js';
 import { valuesOf } from './task-request.js';
@@ -70,16 +70,16 @@ export async function unedited(tasks) {
  * @param {object} [options]
  * @param {(done: Known[]) => unknown} [options.undo]
  * @param {(answers: any[]) => string} [options.effectOf] What else has happened. Such a notice stays until closed.
- * @param {(task: Known) => string | undefined} [options.noteOf]
+ * @param {(task: Known) => object} [options.fieldsOf] Further fields of the call.
  */
-export async function change(call, tasks, words, { undo, effectOf, noteOf } = {}) {
+export async function change(call, tasks, words, { undo, effectOf, fieldsOf } = {}) {
   /** @type {Known[]} */
   const done = [];
   /** @type {object[]} */
   const answers = [];
   for (const some of chunks(tasks, CallsAtOnce)) {
     await Promise.all(some.map(async task => {
-      const answer = await attempt(call, { task_id: task.task_id, note: noteOf?.(task) || undefined });
+      const answer = await attempt(call, { task_id: task.task_id, ...fieldsOf?.(task) });
       if (!answer) return;
       done.push({ ...task, state: undefined });
       answers.push({ ...answer, task });
@@ -96,16 +96,29 @@ export const isPausedByRestore = task => task.paused_by === 'restore';
 
 /**
  * A pause that was taken over cannot be given back, and a resume in its place would send callbacks.
- * @param {Known[]} tasks @param {(task: Known) => string | undefined} [noteOf] @returns {Promise<boolean>}
+ * @param {Known[]} tasks @param {(task: Known) => { note?: string, until?: string }} [fieldsOf]
+ * @returns {Promise<boolean>}
  */
-export const pause = (tasks, noteOf) => change(
+export const pause = (tasks, fieldsOf) => change(
   'pauseTask', tasks.filter(task => task.state !== 'paused' || isPausedByRestore(task)), text.done.paused,
-  { undo: tasks.some(isPausedByRestore) ? undefined : resume, noteOf });
+  { undo: tasks.some(isPausedByRestore) ? undefined : resume, fieldsOf, effectOf: warningsOf });
 
-/** Its undo gives each task its note again. @param {Known[]} tasks */
+/** Its undo gives each task its note and its end again. @param {Known[]} tasks */
 export const resume = tasks => change('resumeTask', tasks, text.done.resumed, {
-  undo: done => pause(done, task => task.pause_note), effectOf: effectOfResume,
+  undo: done => pause(done, ({ pause_note: note, paused_until: end }) =>
+    ({ note, until: Number(end) > now() ? end : undefined })),
+  effectOf: effectOfResume,
 });
+
+/** @param {string} name */
+export async function resumeQueue(name) {
+  const undo = () => attempt('setQueue', { name, paused: true });
+  if (await attempt('setQueue', { name, paused: false })) say(text.done.resumed(name), { undo });
+}
+
+/** @param {{ warnings?: string[] }[]} answers */
+const warningsOf = answers =>
+  firstOf(answers.flatMap(answer => answer.warnings ?? [])).map(warning => ` · ${warning}`).join('');
 
 /** @param {{ task: Known, missed?: number, runs_now?: string, warnings?: string[] }[]} answers */
 function effectOfResume(answers) {
@@ -115,7 +128,7 @@ function effectOfResume(answers) {
   return (missed > 0 ? words.missed(number(missed)) : '') + (
     starts.length > 1 ? words.manyStart(number(starts.length))
       : starts.length > 0 ? words.starts(starts[0]) : missed > 0 ? words.noneStarts : '')
-    + firstOf(answers.flatMap(answer => answer.warnings ?? [])).map(warning => ` · ${warning}`).join('');
+    + warningsOf(answers);
 }
 
 /** The node lists the tasks as they are before the question, and deletes only those. @param {Known[]} tasks */

@@ -8,8 +8,10 @@ import { words } from '../texts/backfill.js';
 
 const DayMs = 86_400_000;
 
-/** @param {Task} task The first step. @param {string} timeZone That of its chain. @param {string} date Suggested. */
-export async function askAndBackfill(task, timeZone, date) {
+/** @param {Task} task The first step. @param {string} timeZone Of its chain. @param {string} [at] Suggested. */
+export async function askAndBackfill(task, timeZone, at) {
+  // Swedish dates are written as in ISO 8601.
+  const date = at ? new Intl.DateTimeFormat('sv', { timeZone }).format(Number(at) * 1000) : '';
   const range = { from: date, to: date };
 
   /** @param {'from' | 'to'} end */

@@ -6,7 +6,7 @@ import { dateAndClock, number, text } from '../core/language.js';
 import { words } from '../texts/chain.js';
 import { retry } from './on-demand.js';
 import { runAt } from './run-list.js';
-import { drawLength, drawProgress, drawStatus, needsRepair, nameOf, statusOf } from './runs.js';
+import { drawLength, drawProgress, drawStatus, errorOf, needsRepair, nameOf, statusOf } from './runs.js';
 import { stepsAround } from './steps.js';
 
 /** Each step costs two calls with every refresh. */
@@ -56,6 +56,9 @@ export function openChain(id, view) {
     const { task, run, followers } = step;
     const condition = task.format.match(/^\s*@after\s+\S+\s+(fails|ends)/i)?.[1].toLowerCase();
     const isUnneeded = condition === 'fails' && before?.run?.status === 'ok';
+
+    // The page shows the errors and the buttons of its own task elsewhere.
+    const isOther = task.task_id !== id;
     return [
       h('li', { key: task.task_id, class: `step ${run ? statusOf(run) : ''}` },
         h('a', {
@@ -68,10 +71,10 @@ export function openChain(id, view) {
           run ? [drawProgress(run), h('small', { class: 'wide-only' }, drawLength(run)), drawStatus(statusOf(run))]
             : h('span', { class: 'quiet' },
               step.isForgotten ? words.forgotten : isUnneeded ? words.unneeded : words.notStarted),
-          may.operate && run && needsRepair(run) && run.status !== 'skipped'
+          isOther && may.operate && run && needsRepair(run) && run.status !== 'skipped'
             && h('button', { onclick: () => retryStep(task, run) }, text.action.retry)),
-        run?.error && h('p', { class: run.status === 'skipped' ? 'quiet' : 'error' },
-          Number(run.missed) > 1 && text.runs.missed(number(Number(run.missed))), run.error)),
+        isOther && run?.error && h('p', { class: run.status === 'skipped' ? 'quiet' : 'error' },
+          Number(run.missed) > 1 && text.runs.missed(number(Number(run.missed))), errorOf(run))),
       followers.length === 1 ? drawSteps(followers[0], step) : followers.map(follower =>
         h('li', { key: `branch ${follower.task.task_id}`, class: 'branch' }, h('ol', {}, drawSteps(follower, step)))),
     ];

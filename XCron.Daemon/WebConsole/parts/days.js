@@ -1,23 +1,21 @@
-// The scheduled times of one task: the one that the reader has chosen, a strip of days, and those that are outstanding.
+// The scheduled times of one task: the one that the reader has chosen, and a strip of days.
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { clock, clockWithSeconds, date, dateAndClock, now, number, text, time, zone } from '../core/language.js';
-import { holdStill, redraw, release } from '../core/router.js';
+import { holdStill, release } from '../core/router.js';
 import { words } from '../texts/outstanding.js';
 import { workOf } from './actions.js';
-import { retry, runAgain } from './on-demand.js';
-import { countOf, dismiss } from './dismissal.js';
-import { causeOf, drawOutstanding, drawRemedies, keyOf } from './outstanding.js';
-import { covers, drawLog, drawOwnBody, drawWorker, runAt, Runs } from './run-list.js';
-import { drawMissed, drawStatus, isBodyForgotten, isManual, isRetriable, needsRepair, statusOf } from './runs.js';
+import { dismiss, retry, runAgain } from './on-demand.js';
+import { causeOf, drawRemedies } from './remedies.js';
+import { covers, drawLog, drawOwnBody, drawWorker, runAt } from './run-list.js';
+import {
+  drawMissed, drawStatus, errorOf, isBodyForgotten, isManual, isRetriable, needsRepair, statusOf,
+} from './runs.js';
 
-/** A task keeps 1,000 times, and one more row counts the older ones. */
-const MaxOutstanding = 1001;
 const LatestTimes = 16;
-const Rows = 8;
+const OldestTimes = 8;
 
-/** @typedef {import('./outstanding.js').Act} Act */
 /** @typedef {import('../pages/task.js').View} View */
 
 /** @extends {Question<'runAt'>} */
@@ -35,65 +33,32 @@ class RunAt extends Question {
 
 /** @param {View} view */
 export function openDays(view) {
-  const outstanding = new Runs('listRuns', 800);
   const chosen = new RunAt('runAt', 800);
-  let rows = Rows;
-  release('outstanding');
   release('days');
-
-  const showMore = () => {
-    rows *= 4;
-    release('outstanding');
-    redraw();
-  };
-
-  /** @param {Task} task @param {Run[]} all @param {Act} act @param {string} timeZone */
-  const drawList = (task, all, act, timeZone) => {
-    const shown = holdStill('outstanding', all.slice(0, rows), keyOf, 'main');
-    return shown.length > 0 && h('section', { key: 'outstanding', id: 'outstanding' },
-      h('header', {},
-        h('h2', {}, text.outstandingRuns(number(countOf(all)))),
-        may.operate && all.length > 1
-          && h('button', { class: 'plain', onclick: () => view.after(dismiss(task, all)) }, words.dismissAll)),
-      h('ul', { class: 'lines' }, shown.map(run => drawOutstanding(run, act, null, timeZone))),
-      all.length > rows && h('button', { class: 'more', onclick: showMore }, text.more));
-  };
 
   return {
     /** @param {Task} task @param {'ask' | 'refresh'} how */
-    load: ({ task_id: id, outstanding: count, in_order }, how) => Promise.all([
-      (count || outstanding.data?.runs.length)
-        && outstanding[how]({ task_id: id, status: 'outstanding', limit: MaxOutstanding }),
+    load: async ({ task_id: id, in_order }, how) =>
       view.chosen && chosen[how]({ id, unix: view.chosen, isInOrder: in_order ? 1 : 0 }),
-    ]),
 
-    /** @param {Task} task @param {Run[] | null} runs Its history, unless the grid shows that. */
-    draw(task, runs, timeZone = zone()) {
-      const owed = task.outstanding && outstanding.data?.runs || [];
-      /** @type {Act} */
-      const act = action => view.after(action(task));
-
-      // Until the outstanding times are known, they would look like any other failure.
-      const isKnown = !task.outstanding || outstanding.data;
-      return [
-        [outstanding.error, view.chosen && chosen.error].map(error => error && h('p', { class: 'error' }, error)),
-        isKnown && task.watched && runs && drawStrip(timesOf(runs, owed, rows), timeZone, view),
-        isKnown && view.chosen && chosen.data && drawChosen(task, chosen.data, owed, timeZone, view),
-        drawList(task, owed, act, timeZone),
-      ];
-    },
+    /** @param {Task} task @param {Run[] | null} runs Its history, unless the grid shows that. @param {Run[]} owed */
+    draw: (task, runs, owed, timeZone = zone()) => [
+      view.chosen && chosen.error && h('p', { class: 'error' }, chosen.error),
+      task.watched && runs && drawStrip(timesOf(runs, owed), timeZone, view),
+      view.chosen && chosen.data && drawChosen(task, chosen.data, owed, timeZone, view),
+    ],
   };
 }
 
 /**
  * One row for each of the latest scheduled times and of the first outstanding ones, oldest first.
- * @param {Run[]} runs Newest first. @param {Run[]} owed Oldest first. @param {number} rows How many are listed.
+ * @param {Run[]} runs Newest first. @param {Run[]} owed Oldest first.
  */
-function timesOf(runs, owed, rows) {
+function timesOf(runs, owed) {
   // The last row of a time wins: an outstanding one, then the latest run, and only then a skip.
   const { skipped = [], sent = [] } = Object.groupBy(runs, run => run.status === 'skipped' ? 'skipped' : 'sent');
   const byTime = new Map([...skipped, ...sent.toReversed(), ...owed].map(run => [Number(run.scheduled_time), run]));
-  const listed = new Set(owed.slice(0, rows));
+  const listed = new Set(owed.slice(0, OldestTimes));
   const all = [...byTime].sort(([one], [other]) => one - other).map(([, run]) => run);
   const isShown = (/** @type {number} */ place) => place >= all.length - LatestTimes || listed.has(all[place]);
   return all.flatMap((run, place) => isShown(place) ? { ...run, isBeforeGap: !isShown(place + 1) } : []);
@@ -113,7 +78,8 @@ function drawStrip(all, timeZone, view) {
       key: run.scheduled_time, class: run.cause ? 'outstanding' : statusOf(run), 'aria-pressed': String(run === marked),
       title: dateAndClock(unix, timeZone), onclick: () => view.choose(run === marked ? null : run.scheduled_time),
     }, (unix % 60 > 0 ? clockWithSeconds : clock)(unix, timeZone),
-    h('span', {}, run.cause ? words.outstanding : { ...text.state, ...text.outcome }[statusOf(run)],
+    h('span', {}, run.cause && !run.end_time && !run.run_id ? words.outstanding
+      : { ...text.state, ...text.outcome }[statusOf(run)],
       Number(run.missed) > 1 && ` ×${number(Number(run.missed))}`));
   };
 
@@ -140,9 +106,10 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
   const drawButton = (action, label) => h('button', { onclick: () => view.after(action(task, wanted)) }, label);
 
   // A follower gets its run from its predecessor, so a missing run is no reason to start one.
-  const buttons = debt ? drawRemedies(debt, action => view.after(action(task)))
+  const buttons = debt ? drawRemedies(task, debt, view.after)
     : run && isBodyForgotten(run) ? null
     : run?.status === 'ok' ? may.write && drawButton(runAgain, text.action.again)
+    : run && statusOf(run) === 'retrying' && (task.in_order || task.retry.for) ? drawRemedies(task, run, view.after)
     : task.in_order && run?.repair === 'wait' ? drawButton(() => dismiss(task, [wanted]), text.action.dismiss)
     : run ? isRetriable(run) && [
       drawButton(retry, run.dismissed ? text.action.sendAnyway : text.action.retry),
@@ -154,8 +121,9 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
     h('header', {},
       h('h2', {}, there, ' ', h('small', {}, timeZone, there !== here && ` · ${words.yours}${here}`)),
       h('button', { class: 'plain', 'aria-label': text.close, onclick: () => view.choose(null) }, '×')),
-    debt ? h('p', { class: 'error' }, causeOf(debt), ' · ', words.since, time(debt.outstanding_since, format))
-      : run ? h('p', {}, drawStatus(statusOf(run)), run.error && `: ${run.error}`)
+    debt ? h('p', { class: 'error' }, causeOf(debt), ' · ',
+      text.runs.outstandingSince, time(debt.outstanding_since, format))
+      : run ? h('p', {}, drawStatus(statusOf(run)), run.error && [text.colon, errorOf(run)])
       : h('p', { class: 'quiet' }, isComing ? words.coming : isForgotten ? words.forgotten : words.noRun),
     run?.waits_for && h('p', {}, words.waitsFor, run.waits_for.name, ' · ', time(run.waits_for.scheduled_time, format)),
     run && Number(run.missed) > 1

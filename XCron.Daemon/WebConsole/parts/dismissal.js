@@ -1,10 +1,10 @@
 // Dismisses times of a task, or of its whole chain. The node says when that needs "skip"; this module then asks.
 
 import { ApiError, get, post } from '../core/api.js';
-import { number, text } from '../core/language.js';
+import { dateAndClock, number, text } from '../core/language.js';
 import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
 import { words } from '../texts/outstanding.js';
-import { timeOf, workOf } from './actions.js';
+import { CallsAtOnce, chunks, firstOf, timeOf, workOf } from './actions.js';
 import { nameOf } from './runs.js';
 import { lineTo } from './steps.js';
 
@@ -33,6 +33,44 @@ export async function dismiss(task, runs) {
   if (choice !== 'yes') return;
   const request = { [isOne ? 'scheduled_time' : 'until']: unix, note: note || undefined };
   await dismissFrom(task, isChecked, request, isOne ? when : words.upTo(when)).catch(sayFailure);
+}
+
+/** Dismisses exactly these runs, and none that fails meanwhile. @param {Run[]} runs Failed ones, of any tasks. */
+export async function dismissEach(runs) {
+  if (runs.length === 0) return say(words.dismissed('0'));
+  const { choice, note } = await askFirst({
+    title: words.dismissEachTitle(number(runs.length)),
+    loss: words.each,
+    lines: firstOf(runs.map(run => `${nameOf(run)} · ${dateAndClock(Number(run.scheduled_time))}`)),
+    note: words.note,
+    action: text.action.dismiss,
+  });
+  if (choice !== 'yes') return;
+
+  let count = 0;
+  /** @type {Set<string>} */
+  const warnings = new Set();
+
+  /** Calls about one task would refuse each other. @param {Run[]} ofTask */
+  const dismissInTurn = async ofTask => {
+    for (const run of ofTask) {
+      const body = { task_id: run.task_id, scheduled_time: run.scheduled_time, note: note || undefined };
+      const answer = await post('dismissRun', body).catch(failure => {
+        if (!(failure instanceof ApiError)) throw failure;
+        return { dismissed: 0, warnings: [failure.message] };
+      });
+      count += answer.dismissed;
+      for (const warning of answer.warnings ?? []) warnings.add(nameOf(run) + text.colon + warning);
+    }
+  };
+  try {
+    for (const some of chunks([...Map.groupBy(runs, run => run.task_id).values()], CallsAtOnce)) {
+      await Promise.all(some.map(dismissInTurn));
+    }
+  } finally {
+    say(words.dismissed(number(count)));
+    if (warnings.size > 0) say(firstOf([...warnings]).join(' '), { kind: 'warning' });
+  }
 }
 
 /** @param {Known} task @param {boolean} isChain @param {object} request @param {string} when */

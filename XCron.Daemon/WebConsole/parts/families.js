@@ -2,7 +2,7 @@
 
 import { h } from '../core/elements.js';
 import { number, text, time } from '../core/language.js';
-import { linkTo } from './runs.js';
+import { errorOf, linkTo } from './runs.js';
 
 /** @typedef {Answers['listFamilies'] | null} Families */
 
@@ -14,12 +14,13 @@ export function drawFamilies(list, rows, search = '') {
   const families = list?.families ?? [];
   const rest = families.slice(rows).reduce((sum, family) => sum + family.tasks, list?.other_tasks ?? 0);
   return [
-    families.slice(0, rows).map(({ family, tasks, failing, error, next_run_time, task_id, name }) =>
+    families.slice(0, rows).map(({ family, tasks, failing, next_run_time, task_id, name, ...about }) =>
       h('li', { key: family, class: 'family' },
         task_id ? linkTo({ task_id, name, url: family }) : h('a', {
           class: 'name', title: family, href: `/tasks?family=${encodeURIComponent(family)}${search}`,
         }, family),
-        failing > 0 && h('span', { class: 'error' }, failing < tasks && text.families.failing(number(failing)), error),
+        failing > 0 && h('span', { class: 'error' },
+          failing < tasks && text.families.failing(number(failing)), errorOf(about)),
         h('span', { class: 'end' }, time(next_run_time), !task_id && h('small', {}, text.tasks.count(number(tasks)))))),
     rest > 0 && h('li', {},
       h('a', { class: 'quiet', href: `/tasks?type=2${search}` }, text.families.rest(number(rest)))),

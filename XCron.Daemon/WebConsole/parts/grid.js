@@ -1,13 +1,11 @@
 // A chain and the tasks that it needs, as a grid of steps by days.
 
-import { ApiError, get, may, Question } from '../core/api.js';
-import { h } from '../core/elements.js';
-import { clock, clockWithSeconds, dateAndClock, day, now, number, text, zone } from '../core/language.js';
-import { sayFailure } from '../core/notices.js';
+import { ApiError, get, Question } from '../core/api.js';
+import { h, loadStyles } from '../core/elements.js';
+import { clock, clockWithSeconds, dateAndClock, day, now, text, zone } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { words as ofChain } from '../texts/chain.js';
 import { words } from '../texts/grid.js';
-import { drawAdvice } from './findings.js';
 import { covers } from './run-list.js';
 import { isBehind, linkTo, nameOf, statusOf } from './runs.js';
 import { lineTo, stepsAround } from './steps.js';
@@ -31,11 +29,7 @@ const Names = { ...text.state, ...text.outcome, forgotten: ofChain.forgotten, ga
 /** @typedef {{ date: string, unix: string, times: Map<string, string> }} Column `times` is by the head of a chain. */
 /** @typedef {import('../pages/task.js').View} View */
 
-await new Promise(resolve => {
-  const href = new URL('grid.css', import.meta.url).href;
-  const link = { rel: 'stylesheet', href, onload: resolve, onerror: resolve };
-  document.head.append(Object.assign(document.createElement('link'), link));
-});
+await loadStyles(new URL('grid.css', import.meta.url));
 
 /** @type {Grid | undefined} A cell opens a new page, on which its run can be below the screen. */
 let clickedIn;
@@ -89,7 +83,6 @@ export class Grid extends Question {
     const { rows, unknown, isCut } = this.data;
     const timeZone = own.head.timezone ?? zone();
     const all = columnsOf(rows, timeZone);
-    const chosen = all.findLast(({ unix }) => +unix <= (view.chosen ? +view.chosen : now()));
     const columns = holdStill('grid', windowOf(all, task), column => column.unix);
 
     /** @type {Set<State>} */
@@ -110,7 +103,6 @@ export class Grid extends Question {
 
     return h('section', { key: 'grid', id: 'grid' },
       h('h2', {}, words.title, ' ', h('small', {}, timeZone)),
-      drawBackfill(task, view, part => part.askAndBackfill(task, timeZone, chosen?.date ?? '')),
       this.error && h('p', { class: 'error' }, this.error),
       columns.length > 0 && h('div', { class: 'scrolled' }, h('table', {},
         h('thead', {}, h('tr', {}, h('th', {}, words.step), drawHeadings(columns, timeZone))),
@@ -125,25 +117,6 @@ export class Grid extends Question {
         unknown.length > 0 && words.unknown(unknown.join(', ')),
       ].map(line => line && h('small', {}, line)));
   }
-}
-
-/** @typedef {(part: typeof import('./backfill.js')) => Promise<void>} BackfillAction */
-
-/** The progress of a backfill, or the button that starts one. @param {Task} task @param {View} view
- * @param {BackfillAction} start */
-function drawBackfill({ backfill }, view, start) {
-  /** @param {string} label @param {BackfillAction} action */
-  const button = (label, action) => may.write && h('button', {
-    key: label, onclick: () => view.after(import('./backfill.js').then(action).catch(sayFailure)),
-  }, label);
-
-  if (!backfill || backfill.end_time) return h('div', { class: 'buttons' }, button(words.runRange, start));
-  return h('div', { class: backfill.stopped_by ? 'job stuck' : 'job' },
-    h('strong', {}, words.backfill(number(backfill.done), number(backfill.total))),
-    drawAdvice(backfill),
-    h('div', { class: 'buttons' },
-      backfill.next?.action === 'continue_backfill' && button(words.goOn, part => part.goOn(backfill)),
-      button(words.end, part => part.cancel(backfill))));
 }
 
 /** @param {{ task: Task, head: Task }} step @returns {Promise<GridRow>} */
@@ -237,8 +210,7 @@ function stateAt({ task, runs, isComplete, gaps }, unix, rows) {
   const run = runs.find(one => covers(one, unix));
   if (run) {
     const status = /** @type {State | 'due'} */ (statusOf(run));
-    if (status !== 'running' && status !== 'waiting') return status === 'due' ? 'waiting' : status;
-    return run.error && !run.accept_time && !run.waits_for ? 'retrying' : status;
+    return status === 'due' ? 'waiting' : status;
   }
 
   // A watched follower gets each time that its predecessor has yet to do.

@@ -6,7 +6,7 @@ import { dateAndClock, text, time } from '../core/language.js';
 import { words as changeWords } from '../texts/changes.js';
 import { words } from '../texts/history.js';
 import { drawNote, whoOf } from './changes.js';
-import { drawLength, drawMissed, drawStatus, uniqueNameOf } from './runs.js';
+import { drawLength, drawMissed, drawStatus, errorOf, uniqueNameOf } from './runs.js';
 
 const PageSize = 50;
 const MaxInOneCall = 1000;
@@ -93,7 +93,8 @@ function drawRow(run, showsTask, format) {
   const facts = [
     isAct && [words.scheduled, time(run.scheduled_time, format), run.dismissed_until && ` ${words.earlierToo}`],
     drawMissed(run, format),
-    run.error ? h('span', { class: run.status === 'failed' && 'error' }, run.error) : run.message ?? run.http_status,
+    run.error ? h('span', { class: run.status === 'failed' && 'error' }, errorOf(run))
+      : run.message ?? run.http_status,
     (run.by || run.user) && [changeWords.by(whoOf(run.by, run.user)), drawNote(run.note)],
   ].filter(Boolean);
   return h('li', { key: `${run.task_id} ${keyOf(run)}` },

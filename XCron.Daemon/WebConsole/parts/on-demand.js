@@ -23,6 +23,15 @@ export const retry = (task, run) => repair(part => part.retry(task, run));
 /** @param {Known} task @param {Wanted} run */
 export const runAgain = (task, run) => repair(part => part.runAgain(task, run));
 
+/** @param {Known} task @param {Wanted[]} runs */
+export const dismiss = (task, runs) => import('./dismissal.js').then(part => part.dismiss(task, runs), sayFailure);
+
+/** @param {Run[]} runs */
+export const dismissEach = runs => import('./dismissal.js').then(part => part.dismissEach(runs)).catch(sayFailure);
+
+/** @param {(part: typeof import('./backfill.js')) => Promise<void>} action */
+export const backfill = action => import('./backfill.js').then(action).catch(sayFailure);
+
 /** @typedef {import('./history.js').PastRuns | undefined} PastRuns */
 
 /** @returns {Promise<PastRuns>} */

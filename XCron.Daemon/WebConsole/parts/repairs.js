@@ -10,6 +10,8 @@ import { runAt } from './run-list.js';
 import { nameOf, needsRepair } from './runs.js';
 
 const RunsInOneCall = 1000;
+const MaxLines = 200;
+const Once = 2;
 const PauseMs = 500;
 const MaxWaitForRoomMs = 600_000;
 
@@ -82,8 +84,30 @@ async function start(task, call, body) {
 /** @param {Known} task */
 export const retryTask = async task => retryAll(await listAll({ task_id: task.task_id, status: 'unsettled' }), task);
 
+/** The tasks of a family that have failed. @param {string} family @returns {Promise<Task[]>} */
+export const failedOf = family => readPages('listTasks', 'tasks', { family, last_run: 'failed' });
+
+/** The failed run of a one-time task, as listRuns would show it. @param {Task} task @returns {Run[]} */
+export function failureOf({ task_id, name, title, type, callback: { url }, open_failure: run, next_repair: next }) {
+  const in_doubt = next?.next?.action === 'verify';
+  return run ? [{ ...run, task_id, name, title, type, url, repair: next?.repair, in_doubt }] : [];
+}
+
+/** Retries the failed and the outstanding runs of these tasks. @param {Task[]} tasks */
+export async function retryTasks(tasks) {
+  const runs = tasks.filter(task => task.type === Once).flatMap(failureOf);
+  for (const { task_id } of tasks.filter(task => task.type !== Once && task.next_repair)) {
+    runs.push(...(await listAll({ task_id, status: 'unsettled' })).filter(run => run.status === 'failed' || run.cause));
+  }
+  await retryRuns(runs);
+}
+
+/** A single run can be sent although it is in doubt. @param {Run[]} runs */
+export const retryRuns = async runs =>
+  runs.length === 1 ? retry(await get('queryTask', { task_id: runs[0].task_id }), runs[0]) : retryAll(runs);
+
 /** @param {Run[]} rows Failed runs of any tasks, or the unsettled times of one. @param {Known} [task] That one. */
-export async function retryAll(rows, task) {
+async function retryAll(rows, task) {
   const shown = rows.filter(needsRepair).sort((one, other) => +one.scheduled_time - +other.scheduled_time);
   const runs = shown.filter(run => !run.in_doubt);
   const warning = runs.length < shown.length && words.inDoubt(number(shown.length - runs.length));
@@ -110,9 +134,10 @@ function linesOf(runs, task) {
     in_doubt ? words.held : textOf(text.work, work ?? (status === 'skipped' ? 'not_started' : 'unknown')));
   return [...groups].flatMap(([heading, some]) => [
     h('strong', {}, heading),
-    ...some.map(run => [
+    ...some.slice(0, MaxLines).map(run => [
       !task && nameOf(run), dateAndClock(Number(run.scheduled_time), timeZone), task && timeZone, run.work_detail,
     ].filter(Boolean).join(' · ')),
+    ...some.length > MaxLines ? [text.others(number(some.length - MaxLines))] : [],
   ]);
 }
 
@@ -168,6 +193,12 @@ async function repairEach(runs, task) {
 /** Returns nothing if the task has no room. @param {Run} run */
 async function repairOne(run) {
   try {
+    // With "all", the node leaves out a task whose deadline is long past.
+    if (run.type === Once) {
+      const { started, left_out, remaining } = await post('retryRun', { task_id: run.task_id, all: true });
+      if (left_out && !started) throw new Error(words.leftOut(nameOf(run)));
+      return started ? 'started' : remaining ? undefined : 'existing';
+    }
     return (await post('retryRun', { ...requestOf(run), unless_settled: true })).existing ? 'existing' : 'started';
   } catch (failure) {
     const reason = failure instanceof ApiError && failure.reason;
@@ -192,15 +223,16 @@ async function repeatEach(runs) {
   return counts;
 }
 
-/** @param {Record<string, string>} filter */
-async function listAll(filter) {
-  /** @type {Run[]} */
-  const runs = [];
+/** @param {Record<string, string>} filter @returns {Promise<Run[]>} */
+const listAll = filter => readPages('listRuns', 'runs', filter);
+
+/** @param {string} call @param {string} field Has the rows. @param {Record<string, string>} filter */
+async function readPages(call, field, filter) {
+  const rows = [];
   for (let cursor; cursor !== null;) {
-    /** @type {Answers['listRuns']} */
-    const page = await get('listRuns', { ...filter, cursor, limit: RunsInOneCall });
-    runs.push(...page.runs);
+    const page = await get(call, { ...filter, cursor, limit: RunsInOneCall });
+    rows.push(...page[field]);
     cursor = page.next_cursor;
   }
-  return runs;
+  return rows;
 }

@@ -2,10 +2,10 @@
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { duration, exact, now, text, time } from '../core/language.js';
+import { duration, exact, now, text, textOf, time } from '../core/language.js';
 import { holdStill } from '../core/router.js';
 import {
-  drawLength, drawMissed, drawProgress, drawStatus, failureOf, isBodyForgotten, isRetriable, needsRepair, statusOf,
+  drawLength, drawMissed, drawProgress, drawStatus, errorOf, failureOf, isBodyForgotten, isRetriable, statusOf,
 } from './runs.js';
 
 const Columns = 20;
@@ -15,10 +15,7 @@ const MaxInOneCall = 1000;
 /** A periodic task numbers repetitions and runs with their own body above this, and other runs by their time. */
 const FirstRepetition = 1e15;
 
-/**
- * `offered` is the scheduled time whose Retry stands above the list.
- * @typedef {Record<'retry' | 'again' | 'cancel', (run: Run) => void> & { offered?: string | null }} Actions
- */
+/** @typedef {Record<'retry' | 'again' | 'cancel', (run: Run) => void>} Actions */
 /** @typedef {(unix: number) => string} Format Writes times in another zone than the reader's. */
 /** @typedef {Run & { firstAttempt?: number }} Folded Stands for the equal attempts from that one on. */
 
@@ -94,16 +91,32 @@ export const drawJobs = (runs, actions, format) => runs.filter(run => run.accept
     drawWorker(run));
 });
 
+/** Only the last run of a time can be sent again. @param {Run} run @param {boolean} isLast @param {Actions} actions */
+export function drawRunButton(run, isLast, actions) {
+  if (!may.operate || isBodyForgotten(run)) return null;
+  if (run.run_id && !run.end_time) {
+    return !run.accept_time && h('button', { class: 'plain', onclick: () => actions.cancel(run) }, text.job.cancel);
+  }
+  const action = isRetriable(run) ? 'retry' : 'again';
+  const label = text.action[run.dismissed ? 'sendAnyway' : action];
+  return isLast && (may.write || action === 'retry')
+    && h('button', { class: 'plain', onclick: () => actions[action](run) }, label);
+}
+
 /**
  * A response that several attempts in a row got is shown once.
- * @param {Run[]} all @param {Actions} actions @param {string | null} chosen The scheduled time to mark.
- * @param {Format} [format]
- * @param {{ time: number, row: import('../core/elements.js').Content }[]} [changes] Newest first. Each stands below
- * the runs that started after it.
+ * @param {string} id Of the list. @param {Run[]} all
+ * @param {object} options
+ * @param {(run: Run, isLast: boolean) => import('../core/elements.js').Content} options.drawButton
+ * @param {string | null} [options.chosen] The scheduled time to mark.
+ * @param {Format} [options.format]
+ * @param {string} [options.area] The element that a change of the list would move.
+ * @param {{ time: number, row: import('../core/elements.js').Content }[]} [options.changes] Newest first. Each stands
+ * below the runs that started after it.
  */
-export function drawRuns(all, actions, chosen, format, changes = []) {
+export function drawRuns(id, all, { drawButton, chosen, format, area, changes = [] }) {
   // The first bytes of an answer make a run higher: it stands still as it was.
-  const runs = holdStill('runs', all, run => `${keyOf(run)} ${run.status} ${run.attempt}`);
+  const runs = holdStill(id, all, run => `${keyOf(run)} ${run.status} ${run.attempt}`, area);
   const lastOf = new Map(runs.toReversed().map(run => [run.scheduled_time, run.run_id]));
   const isLast = (/** @type {Run} */ run) => lastOf.get(run.scheduled_time) === run.run_id;
   const latestFailure = runs.find(run => run.error && run.log && !run.dismissed);
@@ -120,7 +133,7 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
     },
       isEarlier || !run.run_id ? time(isEarlier ? run.start_time : run.scheduled_time, format)
         : h('a', { class: 'link', href: `/runs/${run.run_id}` }, time(run.scheduled_time, format)),
-      drawStatus(statusOf(run)),
+      isEarlier ? h('span') : drawStatus(statusOf(run)),
       h('span', { class: 'result' },
         !isEarlier && isRepetition(run)
           && h('span', { class: 'mark' }, text.task.repetition, time(run.start_time, format)),
@@ -130,7 +143,9 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
           && h('span', { class: 'mark' }, text.runs.earlierUrl, run.url && `: ${run.url}`),
         run.work_detail && h('span', { class: 'error' }, run.work_detail, ' · '),
         h('span', { class: run.error && run.status !== 'skipped' && !run.dismissed ? 'error' : 'quiet' },
-          run.error ?? (run.end_time ? run.message : null) ?? run.http_status),
+          errorOf(run) ?? (run.end_time ? run.message : null) ?? run.http_status
+            ?? (run.cause && textOf(text.cause, run.cause))),
+        run.cause && h('small', {}, ' · ', text.runs.outstandingSince, time(run.outstanding_since, format)),
         run.address && !run.error?.includes(run.address) && h('span', { class: 'quiet' }, ' · ', run.address),
         range && h('small', { class: 'narrow-only' }, range),
         run.warning && h('span', { class: 'error' }, ' · ', run.warning)),
@@ -143,19 +158,6 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
       drawLog(run, !isEarlier && run.run_id === latestFailure?.run_id));
   };
 
-  /** Only the last run of a scheduled time can be retried or repeated. @param {Run} run */
-  const drawButton = run => {
-    if (!may.operate || isBodyForgotten(run)) return null;
-    if (run.run_id && !run.end_time) {
-      return !run.accept_time && h('button', { class: 'plain', onclick: () => actions.cancel(run) }, text.job.cancel);
-    }
-    if (needsRepair(run) && run.scheduled_time === actions.offered) return null;
-    const action = isRetriable(run) ? 'retry' : 'again';
-    const label = text.action[run.dismissed ? 'sendAnyway' : action];
-    return isLast(run) && (may.write || action === 'retry')
-      && h('button', { class: 'plain', onclick: () => actions[action](run) }, label);
-  };
-
   let drawnChanges = 0;
 
   /** @param {number} unix */
@@ -164,13 +166,10 @@ export function drawRuns(all, actions, chosen, format, changes = []) {
     return row;
   });
 
-  return [
-    runs.length > 0 && drawDurations(runs.slice(0, Columns)),
-    h('ol', { id: 'runs', class: 'runs' }, runs.map(run => [
-      drawChangesAfter(Number(run.missed ? run.scheduled_time : run.start_time ?? run.end_time ?? Infinity)),
-      fold(run).map((line, place) => drawRun(line, place === 0 && drawButton(run), place > 0)),
-    ]), drawChangesAfter(0)),
-  ];
+  return h('ol', { id, class: 'runs' }, runs.map(run => [
+    drawChangesAfter(Number(run.missed ? run.scheduled_time : run.start_time ?? run.end_time ?? Infinity)),
+    fold(run).map((line, place) => drawRun(line, place === 0 && drawButton(run, isLast(run)), place > 0)),
+  ]), drawChangesAfter(0));
 }
 
 /** A run and its earlier attempts. Those in a row that failed alike on one worker are one line. @param {Run} run */
@@ -179,7 +178,10 @@ function fold(run) {
   const lines = [{ ...run }];
   for (const earlier of run.earlier_attempts ?? []) {
     const last = lines[lines.length - 1];
-    const isAlike = failureOf(earlier) === failureOf(last) && (earlier.worker ?? last.worker) === last.worker;
+
+    // A task keeps the response only of its latest run.
+    const isAlike = failureOf(earlier) === failureOf({ answer: earlier.answer, ...last })
+      && (earlier.worker ?? last.worker) === last.worker;
     if (isAlike && earlier.attempt === Number(last.firstAttempt ?? last.attempt) - 1) {
       last.firstAttempt = earlier.attempt;
     } else {
@@ -189,8 +191,9 @@ function fold(run) {
   return lines.slice(0, MaxLinesOfRun);
 }
 
-/** How long each run took, the newest on the right. The line at the top is the longest time. @param {Run[]} runs */
-function drawDurations(runs) {
+/** How long each run took, the newest on the right. The line at the top is the longest time. @param {Run[]} all */
+export function drawDurations(all) {
+  const runs = all.slice(0, Columns);
   const [height, column] = [56, 24];
   const lengths = runs.map(run => run.start_time ? Number(run.end_time ?? now()) - Number(run.start_time) : 0);
   const longest = Math.max(...lengths, .001);

@@ -34,17 +34,30 @@ export const drawStatus = status =>
 /** @param {{ format?: string }} task */
 export const isManual = ({ format = '' }) => /^\s*@manual\s*$/i.test(format);
 
-/** Nothing is scheduled for a task that only people start. @param {Task} task */
-export const drawState = task => drawStatus(task.next_attempt_time && !task.paused ? 'retrying'
-  : task.state === 'scheduled' && isManual(task) ? 'manual' : task.state);
+/** In the reader's language. @param {{ error?: string | null, error_text?: string }} [about] */
+export const errorOf = about => about?.error_text ?? about?.error;
+
+/** A task that runs once has the state of its run. @param {Task} task */
+function stateOf({ type, state, paused, next_attempt_time, last_run, format }) {
+  if (next_attempt_time && !paused) return 'retrying';
+  if (type !== Repeating && last_run && ['completed', 'failed'].includes(state)) return statusOf(last_run);
+  return state === 'scheduled' && isManual({ format }) ? 'manual' : state;
+}
+
+/** @param {Task} task */
+export const drawState = task => drawStatus(stateOf(task));
 
 /** @param {Pick<Run, 'next_attempt_time'>} about A run or a task. */
 export const drawNextAttempt = ({ next_attempt_time: next }) =>
   next && [' · ', text.task.nextAttempt, Number(next) < now() - HeldAfter ? text.task.inTurn : time(next)];
 
-/** An open run goes on although its time is dismissed. @param {Run} run */
+/** A run stays so during its next request. @param {OwnRun} run */
+const isRetrying = run => run.next_attempt_time
+  || ['running', 'waiting'].includes(run.status) && run.error && !run.accept_time && !run.waits_for;
+
+/** An open run goes on although its time is dismissed. @param {OwnRun} run */
 export const statusOf = run => run.dismissed && (isRetriable(run) || !run.run_id) ? 'dismissed'
-  : run.next_attempt_time ? 'retrying' : run.status;
+  : isRetrying(run) ? 'retrying' : run.status;
 
 /** @param {{ repair?: string }} [time] */
 export const needsRepair = time => time?.repair === 'retry' || time?.repair === 'make_up';
@@ -58,7 +71,7 @@ export const drawProgress = run => run?.progress !== undefined && h('span', { cl
 export const drawLength = run =>
   run.start_time && run.end_time && duration(Number(run.end_time) - Number(run.start_time));
 
-/** A cancelled long job is in progress until its worker has stopped. @param {Run} run */
+/** A cancelled long job is in progress until its worker has stopped. @param {OwnRun} run */
 export const isRetriable = run => ['failed', 'cancelled', 'skipped'].includes(run.status) && !run.accept_time;
 
 /** For the last run of a time: whether nothing can repeat it. @param {Run} run */
@@ -112,8 +125,14 @@ export const drawRunList = runs => h('ul', { class: 'lines' }, runs.map(run =>
   h('li', { key: `${run.task_id} ${run.run_id} ${run.scheduled_time}` },
     linkTo(run, run.status === 'due' ? undefined : run.scheduled_time),
     Number(run.missed) > 1 && h('span', { class: 'quiet' }, drawMissed(run)),
-    run.error ? h('span', { class: 'error' }, run.error)
+    run.error ? h('span', { class: 'error' }, errorOf(run))
       : run.message && h('span', { class: 'quiet wide-only' }, run.message),
     h('span', { class: 'end' }, run.status === 'due'
       ? time(run.scheduled_time)
       : [drawProgress(run) || h('small', {}, drawLength(run)), drawStatus(statusOf(run))]))));
+
+/** Whether xcron holds runs back for it. @param {Endpoint} endpoint */
+export const isWaitedFor = ({ state }) => state === 'backing_off' || state === 'catching_up';
+
+/** @param {Endpoint} endpoint */
+export const addressOf = ({ endpoint }) => endpoint.replace(/^https?:\/\//, '');

@@ -46,6 +46,8 @@ const english = {
   pauseTitle: (what = '') => `Pause ${what}?`,
   othersSee: 'Others will see who paused it, when and why.',
   takenOver: ' It stays paused when the other restored tasks are resumed.',
+  resumeAt: (zone = '') => `Resume at (optional, in ${zone})`,
+  hasPassed: 'This time has passed.',
   why: 'Why (optional)',
 };
 
@@ -92,6 +94,8 @@ const chinese = {
   pauseTitle: what => `暂停 ${what}？`,
   othersSee: '其他人会看到暂停的人、时间和原因。',
   takenOver: '其他因恢复备份而暂停的任务继续执行时，它仍保持暂停。',
+  resumeAt: zone => `自动恢复的时间（可不填，按 ${zone}）`,
+  hasPassed: '这个时间已经过去。',
   why: '原因（可不填）',
 };
 

@@ -16,6 +16,7 @@ export const english = {
   cancel: 'Cancel',
   copy: 'Copy',
   more: 'Show more',
+  colon: ': ',
   others: (count = '') => `and ${count} more`,
 
   now: {
@@ -29,15 +30,16 @@ export const english = {
     since: ', since ',
     late: (late = '', all = '') =>
       `${late} of ${all} runs in the last hour were late`,
-    failingTitle: 'Failing',
+    problems: (count = '') => count === '1' ? '1 problem needs attention' : `${count} problems need attention`,
+    behind: 'Some runs are late',
     all: (count = '') => `All ${count}`,
     held: 'Paused or waiting',
     allPaused: 'All paused tasks',
     jobs: 'Long jobs',
     allRunning: 'All running tasks',
     next: 'Next',
-    targets: 'Slowest targets',
-    failingTarget: 'failing',
+    targets: 'Slowest services',
+    allServices: 'All services',
     slowest: (half = '') => `99 % of responses arrived within this time, half of them within ${half}`,
     nodes: 'Nodes',
   },
@@ -83,7 +85,7 @@ export const english = {
     earlier_run: 'waits for an earlier run',
     needs: 'waits for a task that it needs',
     running: 'still running',
-    retrying: 'waits for its next attempt',
+    retrying: 'retrying',
     failed: 'failed',
     skipped: 'skipped',
     cancelled: 'cancelled',
@@ -99,6 +101,8 @@ export const english = {
 
   runs: {
     missed: (count = '') => `${count} runs: `,
+    outstandingSince: 'outstanding since ',
+    tooOld: 'too old to be listed one by one',
     earlierUrl: 'Earlier URL',
     ownBody: 'With its own body',
     bodyForgotten: ', which is forgotten, so it cannot be repeated',
@@ -125,9 +129,16 @@ export const english = {
     retry: 'Retry',
     again: 'Run again',
     dismiss: 'Dismiss',
+    dismissAll: 'Dismiss all',
+    tryNow: 'Try now',
+    open: 'Open the task',
+    resumeQueue: 'Resume the queue',
+    runRange: 'Run a range…',
+    goOn: 'Continue…',
+    end: 'End…',
     sendAnyway: 'Send anyway',
     pause: 'Pause',
-    pauseWithNote: 'Pause with a note…',
+    pauseWithNote: 'Pause with an end or note…',
     keepPaused: 'Keep paused…',
     resume: 'Resume',
     edit: 'Edit',
@@ -209,6 +220,7 @@ export const english = {
       scheduled: 'Scheduled',
       waiting: 'Waiting for their turn',
       running: 'Running',
+      retrying: 'Retrying',
       paused: 'Paused',
       completed: 'Completed',
       failed: 'Failed',
@@ -235,6 +247,8 @@ export const english = {
     next: 'Next ',
     due: 'Due since ',
     runs: 'Runs',
+    attention: (count = '') => count === '1' ? '1 run needs attention' : `${count} runs need attention`,
+    backfill: (done = '', total = '') => `Backfill: ${done} of ${total}`,
     once: 'Once',
     noRuns: 'No runs yet.',
     attempt: (number = 0) => `attempt ${number}`,
@@ -281,6 +295,7 @@ export const english = {
   families: {
     title: 'One-time tasks, by family',
     failing: (count = '') => `${count} failing: `,
+    failed: (count = '') => `${count} ${count === '1' ? 'task has' : 'tasks have'} failed. xcron has stopped retrying.`,
     rest: (count = '') => `${count} tasks in other families`,
   },
 
@@ -295,9 +310,8 @@ export const english = {
 
   failures: {
     title: 'Failures',
-    scope: 'By cause. Older failures of periodic tasks stay until they are repaired or dismissed.',
+    scope: 'By cause. Older failures stay until they are retried or dismissed.',
     span: 'Failed within',
-    older: 'Older failures of one-time tasks',
     latest: (count = '') => `The latest ${count}, by cause`,
     none: 'No failed runs in this time.',
     extent: (runs = '', tasks = '') =>
@@ -311,10 +325,15 @@ export const english = {
 
   calendar: {
     title: 'Upcoming',
-    peak: (count = '') => `Upcoming runs per hour, at most ${count}. Select an hour to list them.`,
-    first: (count = '') => `These are the first ${count}.`,
-    free: 'Nothing is due in this hour.',
-    empty: 'Nothing is due in the next seven days.',
+  },
+
+  services: {
+    title: 'Services',
+  },
+
+  manual: {
+    title: 'Manual',
+    missing: 'The manual has no such page.',
   },
 
   calendars: {
@@ -323,39 +342,7 @@ export const english = {
 
   alerts: {
     title: 'Alerts',
-    what: 'One message when a problem begins, and one when it is over.',
-    addresses: 'Recipients',
-    nobody: 'Nobody is told when something fails: there are no recipients.',
-    setUp: 'Add them to the configuration of every node',
-    test: 'Send a test',
-    goesOn: 'Open problems',
-    nothing: 'None.',
-    messages: 'Latest messages',
-    outcome: { running: 'sending', ok: 'delivered', failed: 'failed' },
     since: 'since ',
-    runs: (runs = '') => (runs === '1' ? '1 run, ' : `${runs} runs, `),
-    kinds: {
-      task_failing: 'is failing',
-      runs_outstanding: 'has outstanding runs',
-      more_failing: 'More tasks are failing',
-      runs_late: 'starts runs late',
-      runs_retrying: 'has runs that are retrying',
-      member_gone: 'is silent',
-      disk_nearly_full: 'disk is nearly full',
-      calendar_ending: 'last day of the calendar',
-      node_cannot_reach: 'cannot reach a service',
-      settings_differ: 'has different settings',
-      backup_failing: 'fails to write backups',
-      memory_nearly_full: 'Memory is nearly full',
-      data_lost: 'tasks may be lost',
-      restore_unfinished: 'A restore is not finished',
-      ahead_of_clock: 'Tasks have run ahead of the clock',
-      certificate_expiring: 'certificate expires',
-      writes_refused: 'New tasks are refused',
-      node_cloned: 'may have a clone',
-      writes_failing: 'Writes are failing',
-      outage: 'xcron had an outage',
-    },
   },
 
   cluster: {

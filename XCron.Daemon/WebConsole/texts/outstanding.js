@@ -1,14 +1,11 @@
-// What only outstanding times and the strip of days say. It is loaded with them.
+// What only dismissals and the strip of days say. It is loaded with them.
 
 import { language } from '../core/language.js';
 
 const english = {
-  title: 'Outstanding',
   outstanding: 'outstanding',
-  since: 'outstanding since ',
-  older: 'too old to be listed one by one',
-  byTask: 'By task',
-  dismissAll: 'Dismiss all',
+  dismissEachTitle: (count = '') => count === '1' ? 'Dismiss 1 run?' : `Dismiss ${count} runs?`,
+  each: 'They no longer count as problems, and nothing is sent. Dismiss only work that is done or not needed.',
   dismissTitle: (count = '', what = '') =>
     `Dismiss ${count} ${count === '1' ? 'run' : 'runs'} of ${what}?`,
   one: (time = '') => `xcron stops waiting for a success for ${time}.`,
@@ -18,7 +15,7 @@ const english = {
   chain: 'In every step of the chain',
   skipTitle: 'Skip what has had no attempt?',
   skipLoss: (what = '') => `${what} will never run for:`,
-  upTo: (time = '') => `all runs that are not done, up to ${time}`,
+  upTo: (time = '') => `all runs that have not succeeded, up to ${time}`,
   skip: 'Skip',
   waitsFor: 'Waits for ',
   note: 'Note (optional)',
@@ -34,12 +31,9 @@ const english = {
 
 /** @type {typeof english} */
 const chinese = {
-  title: '逾期未完成',
   outstanding: '逾期',
-  since: '逾期始于 ',
-  older: '时间太早，不再逐个列出',
-  byTask: '按任务查看',
-  dismissAll: '全部忽略',
+  dismissEachTitle: count => `忽略这 ${count} 次执行？`,
+  each: '它们不再算作问题，也不会发送回调。请只忽略已另行处理或不再需要的工作。',
   dismissTitle: (count, what) => `忽略 ${what} 的 ${count} 次执行？`,
   one: time => `xcron 不再等待 ${time} 的执行成功。`,
   until: time => `xcron 不再等待 ${time} 及更早的执行成功。`,
@@ -48,7 +42,7 @@ const chinese = {
   chain: '对任务链的每一步都忽略',
   skipTitle: '跳过还没有尝试过的时间？',
   skipLoss: what => `${what} 永远不会执行以下时间：`,
-  upTo: time => `${time} 及更早的所有未完成的执行`,
+  upTo: time => `${time} 及更早的所有尚未成功的执行`,
   skip: '跳过',
   waitsFor: '正在等待 ',
   note: '备注（可不填）',

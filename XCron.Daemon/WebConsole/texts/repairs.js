@@ -21,12 +21,13 @@ const english = {
   againAll: 'Each one keeps its scheduled time. Runs that were already repeated are left out.',
   existing: 'Nothing was sent: this time already has a newer run or attempt',
   repeated: (/** @type {string[]} */ [started, existing, refused]) =>
-    `${started} started, ${existing} already retried, done or dismissed, ${refused} refused`,
+    `${started} started, ${existing} already retried, succeeded or dismissed, ${refused} refused`,
   dismissed: 'This run was dismissed, so its work may have been done in another way.',
   nothing: 'No time needs a retry',
   held: 'Left out',
   inDoubt: (count = '') => `Left out: ${count}. The work may be done, and the task allows only one attempt. `
     + 'Ask the service, and then retry or dismiss each time by itself.',
+  leftOut: (what = '') => `Left out ${what}: its work may be done, or its deadline is long past.`,
   noRoom: 'A task has had no room for more open runs for 10 minutes. The other runs were not started.',
   waiting: 'A task has no room for more open runs. Keep this tab open until all runs have started.',
 };
@@ -49,11 +50,12 @@ const chinese = {
   againAllTitle: count => `重新执行这 ${count} 次？`,
   againAll: '每一次都使用它原来的计划时间。已经重新执行过的不会再发送。',
   existing: '没有发送：该时间已有更新的执行或尝试',
-  repeated: ([started, existing, refused]) => `已开始 ${started} 次，此前已重试、完成或忽略 ${existing} 次，被拒绝 ${refused} 次`,
+  repeated: ([started, existing, refused]) => `已开始 ${started} 次，此前已重试、成功或忽略 ${existing} 次，被拒绝 ${refused} 次`,
   dismissed: '这次执行已被忽略，它的工作可能已经通过其他方式完成。',
   nothing: '没有需要重试的时间',
   held: '暂不发送',
   inDoubt: count => `有 ${count} 次暂不发送：工作可能已经完成，而任务只允许尝试一次。请先到业务侧核实，再逐个重试或忽略。`,
+  leftOut: what => `没有发送 ${what}：工作可能已经完成，或早已超过截止时间。`,
   noRoom: '有任务的未结束执行已连续 10 分钟达到上限，其余执行没有开始。',
   waiting: '有任务的未结束执行已达上限。全部开始之前，请不要关闭此标签页。',
 };

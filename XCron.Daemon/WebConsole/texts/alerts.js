@@ -1,0 +1,76 @@
+// What only the page Alerts says.
+
+import { language } from '../core/language.js';
+
+const english = {
+  what: 'One message when a problem begins, and one when it is over.',
+  addresses: 'Recipients',
+  nobody: 'Nobody is told when something fails: there are no recipients.',
+  setUp: 'Add them to the configuration of every node',
+  test: 'Send a test',
+  goesOn: 'Open problems',
+  nothing: 'None.',
+  messages: 'Latest messages',
+  outcome: { running: 'sending', ok: 'delivered', failed: 'failed' },
+  runs: (runs = '') => (runs === '1' ? '1 run, ' : `${runs} runs, `),
+  kinds: {
+    task_failing: 'is failing',
+    runs_outstanding: 'has outstanding runs',
+    more_failing: 'More tasks are failing',
+    runs_late: 'starts runs late',
+    runs_retrying: 'has runs that are retrying',
+    member_gone: 'is silent',
+    disk_nearly_full: 'disk is nearly full',
+    calendar_ending: 'last day of the calendar',
+    node_cannot_reach: 'cannot reach a service',
+    settings_differ: 'has different settings',
+    backup_failing: 'fails to write backups',
+    memory_nearly_full: 'Memory is nearly full',
+    data_lost: 'tasks may be lost',
+    restore_unfinished: 'A restore is not finished',
+    ahead_of_clock: 'Tasks have run ahead of the clock',
+    certificate_expiring: 'certificate expires',
+    writes_refused: 'New tasks are refused',
+    node_cloned: 'may have a clone',
+    writes_failing: 'Writes are failing',
+    outage: 'xcron had an outage',
+  },
+};
+
+/** @type {typeof english} */
+const chinese = {
+  what: '事件开始时通知一次，恢复正常时再通知一次。',
+  addresses: '发往',
+  nobody: '还没有接收者：出现问题时无人会收到通知。',
+  setUp: '在每个节点的配置中添加',
+  test: '发送测试',
+  goesOn: '正在发生',
+  nothing: '一切正常。',
+  messages: '最近的消息',
+  outcome: { running: '发送中', ok: '已送达', failed: '失败' },
+  runs: runs => `${runs} 次，`,
+  kinds: {
+    task_failing: '执行失败',
+    runs_outstanding: '已逾期',
+    more_failing: '还有其他任务失败',
+    runs_late: '执行迟到',
+    runs_retrying: '有执行在重试中',
+    member_gone: '静默',
+    disk_nearly_full: '磁盘即将写满',
+    calendar_ending: '日历有效期至',
+    node_cannot_reach: '无法访问服务',
+    settings_differ: '配置与其他节点不同',
+    backup_failing: '备份失败',
+    memory_nearly_full: '内存即将用尽',
+    data_lost: '任务可能已丢失',
+    restore_unfinished: '恢复尚未完成',
+    ahead_of_clock: '有任务超前于时钟',
+    certificate_expiring: '证书即将过期',
+    writes_refused: '无法创建任务',
+    node_cloned: '可能被克隆',
+    writes_failing: '写入持续失败',
+    outage: 'xcron 曾经中断服务',
+  },
+};
+
+export const words = language === 'zh' ? chinese : english;
