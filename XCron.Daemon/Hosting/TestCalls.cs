@@ -14,7 +14,7 @@ namespace XCron.Daemon.Hosting;
 
 /// <summary>Sends the requests of testCallback and testAlert, and measures how long they take.</summary>
 internal sealed class TestCalls(
-    FiringStation firing, AlertStation alerts, IRaftAccess raft, IPeerDialer dialer, PeerOptions peer,
+    FiringStation firing, AlertStation alerts, ILocalNode raft, IPeerDialer dialer, PeerOptions peer,
     TimeProvider time)
 {
     private readonly Lock _gate = new();
@@ -23,7 +23,7 @@ internal sealed class TestCalls(
     public TestSender ToSender() => new()
     {
         TestCallback = (definition, cancellationToken) => CallAsync(definition, NextId(), cancellationToken),
-        TestOnAllNodes = (definition, cancellationToken) => Task.WhenAll(raft.Membership.Members.Select(
+        TestOnAllNodes = (definition, cancellationToken) => Task.WhenAll((raft.Status?.Membership.Members ?? []).Select(
             async member => (member.Address, await AskAsync(member, definition, cancellationToken)))),
         AlertTargets = () => [.. alerts.Addresses.Select(TargetOf)],
     };

@@ -10,7 +10,7 @@ internal interface IRaftAccess : IReplica
 {
     NodeId Self { get; }
 
-    /// <summary>The configuration in force.</summary>
+    /// <summary>The configuration in force. Throws before the node starts, when requests already arrive.</summary>
     Membership Membership { get; }
 
     /// <summary>

@@ -2,6 +2,7 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
+using XCron.Raft;
 
 namespace XCron.Daemon.Node.History;
 
@@ -17,9 +18,11 @@ internal sealed class NodeHistory
     {
         Station = new(store, options, self, () => raft.Status?.Membership.ClusterId, interval, time, logger);
         Reader = new(Station, interval, time);
-        Copier = new(
-            Station, Reader, () => raft.Membership.Members.Where(member => member.Id != raft.Self), dialer, peer, time);
+        Copier = new(Station, Reader, Others, dialer, peer, time);
         (_copying, _interval) = (new TurnGuard("Copying the history", time, logger), interval);
+
+        // Other nodes ask for the status of this one before it has started.
+        IEnumerable<Member> Others() => raft.Status?.Membership.Members.Where(member => member.Id != raft.Self) ?? [];
     }
 
     public HistoryStation Station { get; }
