@@ -52,6 +52,7 @@ internal sealed class ListRunsEndpointTests
         Assert.That(NamesOf(runs), Is.EqualTo((string[])["settle waiting"]));
     }
 
+    [TestCase("status=succeeded", new[] { "a ok", "b ok" })]
     [TestCase("status=ok", new[] { "a ok", "b ok" })]
     [TestCase("status=failed", new[] { "b failed" })]
     [TestCase("status=running", new[] { "a running" })]

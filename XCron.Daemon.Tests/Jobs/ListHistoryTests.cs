@@ -151,6 +151,7 @@ internal sealed class ListHistoryTests : IDisposable
     [TestCase("url_prefix=http://shop.test/ax", "axb/bad")]
     [TestCase("queue=slow", "Ab/2")]
     [TestCase("queue=default&status=ok", "a_b/1")]
+    [TestCase("queue=default&status=succeeded", "a_b/1")]
     [TestCase("status=failed", "axb/bad")]
     [TestCase("type=1", "")]
     [TestCase("ended_since=1800000003", "Ab/2")]

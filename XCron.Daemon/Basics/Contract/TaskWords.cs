@@ -3,6 +3,12 @@ namespace XCron.Daemon.Basics.Contract;
 /// <summary>The fixed words in the response for a task.</summary>
 internal static class TaskWords
 {
+    /// <summary>For people and filters. Responses have "ok".</summary>
+    public const string Succeeded = "succeeded";
+
+    /// <summary>For people and filters. Responses have a next_attempt_time.</summary>
+    public const string Retrying = "retrying";
+
     // The values of paused_by that name no person.
     public const string PausedByRestore = "restore";
     public const string PausedBy410 = "http_410";
@@ -13,6 +19,9 @@ internal static class TaskWords
     /// <summary>All states that can be used as a filter.</summary>
     public static readonly string[] States =
         ["scheduled", "waiting", "running", "paused", "completed", "failed", "expired"];
+
+    /// <summary>What a filter takes as a state.</summary>
+    public static readonly string[] StateFilters = [.. States, Retrying];
 
     /// <summary>The fields of the definition, in their order. A test compares them with TaskFields.</summary>
     public static readonly string[] Options =

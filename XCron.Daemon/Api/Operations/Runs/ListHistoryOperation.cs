@@ -33,7 +33,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         [
             TaskKey.IdField with { Doc = "Only rows of this task. Use either this or name." },
             TaskKey.NameField with { Doc = "Only rows of the tasks that had this name, also if they are gone." },
-            new(Status, FieldType.Text, $"one of {string.Join(", ", Statuses)}"),
+            new(Status, FieldType.Text, $"one of {string.Join(", ", Statuses)}") { Doc = "succeeded means ok." },
             new("url_prefix", FieldType.Text, "the beginning of callback.url, without the query"),
             Field.OfTime(
                 "since", "Only rows with this scheduled_time or a later one. If end_time is earlier, that counts."),
@@ -59,7 +59,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             return badTask;
         if (KindFilter.Read(query, out var type, out var family) is { } badKind)
             return badKind;
-        if (query[Status] is { } status && !Statuses.Contains(status))
+        var status = query[Status] is TaskWords.Succeeded ? "ok" : query[Status];
+        if (status is not null && !Statuses.Contains(status))
             return query.Refuse(Status, status);
         var (sinceMs, untilMs, endedSinceMs, nowMs) = (0L, long.MaxValue, 0L, state.NowMs);
         if ((query.ReadTime("since", nowMs, ref sinceMs) ?? query.ReadTime("until", nowMs, ref untilMs)
@@ -77,7 +78,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
             Run = run,
-            Status = (HistoryStatus)(Array.IndexOf(Statuses, query[Status]) + 1),
+            Status = (HistoryStatus)(Array.IndexOf(Statuses, status) + 1),
             Type = type,
 
             // The family of a task without a name has the query of its URL, which no row has.

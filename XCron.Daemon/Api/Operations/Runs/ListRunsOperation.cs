@@ -23,7 +23,7 @@ internal sealed class ListRunsOperation(
 {
     private const string Due = RunPresenter.Due;
     private const string Failed = "failed";
-    private const string Retrying = "retrying";
+    private const string Retrying = TaskWords.Retrying;
     private const string Outstanding = UnsettledRuns.Outstanding;
     private const string Unsettled = UnsettledRuns.Unsettled;
     private const string Status = "status";
@@ -48,7 +48,8 @@ internal sealed class ListRunsOperation(
                 Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue. "
                     + "retrying: runs that wait for another attempt; their own status is running or waiting. "
                     + "outstanding: due times that have not succeeded within done_within, the oldest first. "
-                    + "unsettled: all times of one task that have neither succeeded nor been dismissed.",
+                    + "unsettled: all times of one task that have neither succeeded nor been dismissed. "
+                    + "succeeded means ok.",
             },
             new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
             Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
@@ -84,7 +85,7 @@ internal sealed class ListRunsOperation(
             return ApiError.BadRequest("run_id is given, so leave out task_id, name and status");
         if (KindFilter.Read(query, out var type, out var family) is { } badKind)
             return badKind;
-        if (query[Status] is { } status and not ("ok" or "failed" or "skipped" or "cancelled"
+        if (query[Status] is { } status and not ("ok" or TaskWords.Succeeded or "failed" or "skipped" or "cancelled"
             or RunPresenter.Running or Retrying or RunPresenter.Waiting or Due or Outstanding or Unsettled))
             return query.Refuse(Status, status);
         if (query[Status] == Unsettled && !isOfOneTask)
@@ -112,7 +113,7 @@ internal sealed class ListRunsOperation(
             Run = run,
             Type = type,
             Family = family,
-            Status = query[Status],
+            Status = query[Status] is TaskWords.Succeeded ? "ok" : query[Status],
             UrlPrefix = query[UrlPrefix] ?? "",
             Queue = query[Queue],
             SinceMs = sinceMs,

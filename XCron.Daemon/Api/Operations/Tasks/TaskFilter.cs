@@ -42,7 +42,10 @@ internal sealed class TaskFilter
     /// <summary>The query parameters of a filter.</summary>
     public static readonly IReadOnlyList<Field> Fields =
     [
-        new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskWords.States)}"),
+        new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskWords.StateFilters)}")
+        {
+            Doc = "retrying: tasks with a run that waits for another attempt; their own state is running or waiting.",
+        },
         KindFilter.TypeField,
         new(TagIs, FieldType.Text, "a tag's name and value such as team:payments")
         {
@@ -114,7 +117,7 @@ internal sealed class TaskFilter
     public static ApiError? Read(QueryValues values, TimeProvider time, out TaskFilter? filter)
     {
         filter = null;
-        if (values[StateIs] is { } state && !TaskWords.States.Contains(state))
+        if (values[StateIs] is { } state && !TaskWords.StateFilters.Contains(state))
             return values.Refuse(StateIs, state);
         if (KindFilter.Read(values, out var type, out var family) is { } error)
             return error;
@@ -163,16 +166,23 @@ internal sealed class TaskFilter
     }
 
     public bool Matches(TaskRecord task) =>
-        (State is null || TaskStates.Of(task, Time!) == State) &&
+        (State is null || HasState(task)) &&
         (!HasFailed || task.HasFailed) &&
         (PausedBy is null || task.Pause?.By == PausedBy) &&
         (!NeedsDefinition || Matches(task.Definition));
 
     public bool Matches(in TaskFrame task) =>
-        (State is null || TaskStates.Of(task, Time!) == State) &&
+        (State is null || HasState(task)) &&
         (!HasFailed || (task.MayHaveFailed && task.ToRecord(queue: null).HasFailed)) &&
         (PausedBy is null || (task.Phase == TaskPhase.Paused && task.ToRecord(queue: null).Pause?.By == PausedBy)) &&
         (!NeedsDefinition || Matches(task.Definition));
+
+    private bool HasState(TaskRecord task) => State == TaskWords.Retrying
+        ? !task.HasOnlyHeldRuns && task.Runs.Any(static run => run.NextAttemptMs != 0)
+        : TaskStates.Of(task, Time!) == State;
+
+    private bool HasState(in TaskFrame task) =>
+        task.IsRunning ? HasState(task.ToRecord(queue: null)) : TaskStates.Of(task, Time!) == State;
 
     private bool Matches(EncodedDefinition definition)
     {
