@@ -56,6 +56,7 @@ internal sealed class ArgumentTests
     [TestCase("but not both", "pause", "a", "--prefix", "b")]
     [TestCase("TASK is missing", "get")]
     [TestCase("in quotes", "preview", "0", "9", "*", "*", "*")]
+    [TestCase("--status is \"done\"; must be succeeded,", "runs", "--status", "done")]
     [TestCase("--state is \"off\"; must be scheduled,", "list", "--state", "off")]
     [TestCase("--limit is \"0\"; must be a whole number above 0", "list", "-n", "0")]
     [TestCase("--since is \"30\"; must be a time such as", "runs", "--since", "30")]
@@ -110,6 +111,8 @@ internal sealed class ArgumentTests
     [TestCase("list pause resume", "queue", "")]
     [TestCase("--again --at", "run", "x", "--a")]
     [TestCase("paused", "list", "--state", "p")]
+    [TestCase("succeeded skipped", "history", "--status", "s")]
+    [TestCase("unresolved", "runs", "--status", "u")]
     [TestCase("", "--ca-file", "")]
     [TestCase("", "_")]
     public async Task The_shell_completes_commands_options_and_values(string expected, params string[] words) =>

@@ -38,7 +38,7 @@ internal sealed class CliProcessTests : DaemonFixture
         var leaderless = await BashAsync(shell.Url, "xcron status");
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That(run.Lines[^1], Does.StartWith("ok"));
+        Assert.That(run.Lines[^1], Does.StartWith("succeeded"));
         Assert.That(degraded.Exit, Is.Not.Zero);
         Assert.That(degraded.Output, Does.Contain("node_down"));
         Assert.That(leaderless.Exit, Is.EqualTo(4));

@@ -173,7 +173,7 @@ internal sealed class CommandTests : CommandFixture
         Assert.That(wrongZone.Errors, Does.Contain("was not due at 2024-02-29 01:00:00 +08:00"));
         Assert.That(second.Output, Does.StartWith("Nothing was started"));
         Assert.That(CallbacksOf(id).Select(callback => callback.RunId), Is.EqualTo(new[] { $"{id}-1709168400000" }));
-        Assert.That(day.Lines[1], Does.StartWith("2024-02-29 09:00:00  ok").And.Contain($"{id}-1709168400000"));
+        Assert.That(day.Lines[1], Does.StartWith("2024-02-29 09:00:00  succeeded").And.Contain($"{id}-1709168400000"));
         Assert.That((recent.Output, recent.Errors), Is.EqualTo(("", "No run matches.\n")));
     }
 
@@ -343,7 +343,7 @@ internal sealed class CommandTests : CommandFixture
 
         await Pipe.RunAsync("run", "watch/ab", "--wait");
         await Pipe.RunAsync("run", "watch/a", "--wait");
-        await UntilAsync(() => watch.Output, "ok         watch/a ");
+        await UntilAsync(() => watch.Output, "succeeded  watch/a ");
         await UntilAsync(() => json.Output, "\"status\":\"ok\"");
         var (text, events) = (await watch.InterruptAsync(), await json.InterruptAsync());
 

@@ -28,7 +28,7 @@ internal sealed class DaysCommandTests : CommandFixture
                 + "  days/export: 2 runs\nThe backfill is done: 2 of 2 times.\n"), first.Errors);
         Assert.That(second.Output, Is.EqualTo("There is nothing to send.\n"));
         Assert.That(again.Output, Is.EqualTo(first.Output));
-        Assert.That(day.Output.Split('\n'), Has.Exactly(2).Contain("ok"), "--until includes its day");
+        Assert.That(day.Output.Split('\n'), Has.Exactly(2).Contain("succeeded"), "--until includes its day");
     }
 
     [Test]

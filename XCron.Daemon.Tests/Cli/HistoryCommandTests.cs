@@ -34,7 +34,7 @@ internal sealed class HistoryCommandTests : CommandFixture
         var shown = await Pipe.RunAsync("get", run);
 
         Assert.That((shown.Exit, shown.Lines.Length), Is.EqualTo((0, 2)), shown.Errors);
-        Assert.That(shown.Lines[1], Does.Contain("past/job").And.Contain("ok"));
+        Assert.That(shown.Lines[1], Does.Contain("past/job").And.Contain("succeeded"));
     }
 
     [TestCase("+1", "'+1")]

@@ -14,9 +14,11 @@ internal sealed class RetryingCommandTests : CommandFixture
         await ShowsAsync("next attempt", "get", "order/1");
         await ShowsAsync("retrying", "list", "--prefix", "order/1");
         await ShowsAsync("next attempt", "runs", "--status", "retrying");
+        await ShowsAsync("order/1", "list", "--state", "retrying");
 
         await DoAsync("pause", "order/1", "--yes");
         await ShowsAsync("paused", "get", "order/1");
+        Assert.That((await Pipe.RunAsync("list", "--state", "retrying")).Output, Does.Not.Contain("order/1"));
         var run = await Pipe.RunAsync("run", "order/1", "--yes");
         await DoAsync("retry", "order/1", "--yes");
         await DoAsync("dismiss", "order/1", "--yes");

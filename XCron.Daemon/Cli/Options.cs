@@ -14,18 +14,12 @@ internal static class Options
         new(name) { HelpName = value, Description = description };
 
     /// <summary>The description is followed by the choices.</summary>
-    public static Option<string> OneOf(string name, string value, string description, params string[] choices)
-    {
-        var list = $"{string.Join(", ", choices[..^1])} or {choices[^1]}";
-        var option = Text(name, value, $"{description} {list}");
-        option.CompletionSources.Add(choices);
-        option.Validators.Add(result =>
-        {
-            if (result.Tokens is [{ Value: var given }] && !choices.Contains(given, StringComparer.Ordinal))
-                result.AddError($"{name} is \"{given}\"; must be {list}");
-        });
-        return option;
-    }
+    public static Option<string> OneOf(string name, string value, string description, params string[] choices) =>
+        Choice(name, value, description, choices, static choice => choice);
+
+    /// <summary>Offers the words that people read, and also accepts the API's values. Its value is the API's.</summary>
+    public static Option<string> Status(params string[] apiValues) =>
+        Choice("--status", "STATUS", "Only", apiValues, Words.OfStatus);
 
     public static Option<int?> Count(string name, string description) => new(name, "-n")
     {
@@ -39,4 +33,22 @@ internal static class Options
             return null;
         },
     };
+
+    private static Option<string> Choice(
+        string name, string value, string description, string[] choices, Func<string, string> wordOf)
+    {
+        var words = choices.Select(wordOf).ToArray();
+        var list = $"{string.Join(", ", words[..^1])} or {words[^1]}";
+        var option = Text(name, value, $"{description} {list}");
+        option.CompletionSources.Add(words);
+        option.CustomParser = result =>
+        {
+            var given = result.Tokens[0].Value;
+            var found = Array.Find(choices, choice => choice == given || wordOf(choice) == given);
+            if (found is null)
+                result.AddError($"{name} is \"{given}\"; must be {list}");
+            return found;
+        };
+        return option;
+    }
 }

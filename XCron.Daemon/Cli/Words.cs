@@ -14,8 +14,6 @@ internal static class Words
     public const string ForgottenBodyAdvice =
         "\"xcron changes TASK\" may still show the body. \"xcron run TASK\" takes it with --body or --text.";
 
-    public const string Retrying = "retrying";
-
     /// <summary>Stands in an empty cell, so that the columns of a table can be counted.</summary>
     public static Styled Nothing => Styled.Dim("-");
 
@@ -29,7 +27,8 @@ internal static class Words
         public bool RetriesForTime => task.Options["retry"].Parse().TryGetProperty("for", out _);
 
         /// <summary>Its state for people.</summary>
-        public string StateWord => task is { NextAttemptTime: not null, Paused: false } ? Retrying : task.State;
+        public string StateWord =>
+            task is { NextAttemptTime: not null, State: not "paused" } ? TaskWords.Retrying : task.State;
 
         public bool IsManual => task.Format.Trim().Equals("@manual", StringComparison.OrdinalIgnoreCase);
 
@@ -51,7 +50,7 @@ internal static class Words
         public bool NeedsRepair => run.Repair is RepairWords.Retry or RepairWords.MakeUp;
 
         /// <summary>Its status for people.</summary>
-        public string StatusWord => run.NextAttemptTime is null ? run.Status : Retrying;
+        public string StatusWord => run.NextAttemptTime is null ? OfStatus(run.Status) : TaskWords.Retrying;
 
         /// <summary>A dismissed run is no longer a problem, so it has no colour.</summary>
         public Styled Outcome => run.Dismissed ? Styled.Dim($"{run.StatusWord}, dismissed") : Status(run.StatusWord);
@@ -63,7 +62,8 @@ internal static class Words
 
         /// <summary>For an outstanding time: the cause, unless the status says it, and the work.</summary>
         public string Why => run.Cause is null ? "" : Join(
-            "; ", run.Cause == run.Status ? null : run.Cause, run.Work is null ? null : $"work {run.Work}");
+            "; ", run.Cause == run.Status || run.Cause == run.StatusWord ? null : run.Cause,
+            run.Work is null ? null : $"work {run.Work}");
 
         /// <summary>What the worker reported, and why the run or its previous attempt failed.</summary>
         public string Detail => Join(
@@ -80,13 +80,21 @@ internal static class Words
         public string? At => run is { Error: not null, Address: { } address } ? $"(at {address})" : null;
     }
 
-    /// <summary>The state of a task or the status of a run, in its colour.</summary>
+    /// <summary>The word that people read for a status of the API. The console has the same words.</summary>
+    public static string OfStatus(string status) => status switch
+    {
+        "ok" => TaskWords.Succeeded,
+        "unsettled" => "unresolved",
+        _ => status,
+    };
+
+    /// <summary>The word for the state of a task or the status of a run, in its colour.</summary>
     public static Styled Status(string? status) => status switch
     {
         null => Nothing,
-        "ok" or "completed" => Styled.Green(status),
+        TaskWords.Succeeded or "completed" => Styled.Green(status),
         "failed" => Styled.Red(status),
-        "paused" or "waiting" or Retrying or "skipped" or "cancelled" or "expired" => Styled.Yellow(status),
+        "paused" or "waiting" or TaskWords.Retrying or "skipped" or "cancelled" or "expired" => Styled.Yellow(status),
         _ => status,
     };
 

@@ -151,7 +151,7 @@ internal static class RestoreCommand
             if (task.Differs)
                 yield return "    It gets the definition of the file, which is different.";
             if (task.Settled.Count > 0)
-                yield return $"    Settled, and not sent again: {Times(task.Settled)}";
+                yield return $"    Resolved, and not sent again: {Times(task.Settled)}";
             if (task.Failed.Count > 0)
                 yield return Styled.Yellow($"    Failed, for you to retry or dismiss: {Times(task.Failed)}");
             if (task.Runs - task.Settled.Count - task.Failed.Count is > 0 and var more)
@@ -186,7 +186,7 @@ internal static class RestoreCommand
     private static string ReplaceAdvice(Invocation cli, ImportResponse found) =>
         !cli.Get(Replace) && found.Errors.Any(static line => line.Replaceable)
             ? " With --replace, the tasks of the file take the place of those with their names, and keep the runs "
-                + "that are not done."
+                + "that are unresolved."
             : "";
 
     /// <summary>Whether a task that was named is among the errors, or every task that was asked for.</summary>

@@ -22,7 +22,7 @@ internal static class BackfillCommand
         Options.Text("--to", "DATE", "The last day, which is included. Or a time");
 
     private static readonly Option<bool> Again =
-        Options.Switch("--again", "Also repeat what is done, with new run ids");
+        Options.Switch("--again", "Also repeat what has succeeded, with new run ids");
 
     private static readonly Option<string> Plan =
         Options.Text("--plan", "PLAN", "Send only this plan of a dry run, and only once");

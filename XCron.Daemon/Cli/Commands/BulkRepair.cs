@@ -45,8 +45,8 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
             Words.Join(
                 " ",
                 wanted.Count == 0 ? "Nothing was started." : $"Started {Words.Count(_started, "run")} of {task.Label}.",
-                _started < wanted.Count ? $"Settled or retried meanwhile: {wanted.Count - _started}." : null,
-                failed > 0 ? $"Did not succeed: {failed}. See xcron runs {task.Label} --status unsettled" : null),
+                _started < wanted.Count ? $"Resolved or retried meanwhile: {wanted.Count - _started}." : null,
+                failed > 0 ? $"Did not succeed: {failed}. See xcron runs {task.Label} --status unresolved" : null),
             JsonElement.Parse(result.ToJsonString()));
         var holdup = await Holdup.ReadAsync(cli.Api, task);
         if (holdup is not null)

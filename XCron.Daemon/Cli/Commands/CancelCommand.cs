@@ -22,7 +22,7 @@ internal static class CancelCommand
         var run = named?.Data ?? await FindOpenAsync(cli, task.Data);
         var what = $"the run of {task.Data.Label} for {cli.Times.Exact(run.ScheduledTime)}";
         if (run.EndTime is not null && run.Status != "cancelled")
-            throw new CommandException(ExitCode.Failed, $"{what} has already ended: {run.Status}");
+            throw new CommandException(ExitCode.Failed, $"{what} has already ended: {run.StatusWord}");
         var body = new JsonObject { ["run_id"] = run.RunId };
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would cancel {what}.", body);

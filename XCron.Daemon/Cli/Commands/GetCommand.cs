@@ -75,7 +75,7 @@ internal static class GetCommand
                 ("title", task.Text("title")),
                 ("id", task.TaskId),
                 ("state", Words.Status(task.StateWord).With(task is { Paused: true, State: not "paused" }
-                    ? $"{task.State}, paused"
+                    ? $"{task.StateWord}, paused"
                     : task.StateWord)),
                 ("paused by", Words.Who(task.PausedBy, task.PauseUser)),
                 ("paused at", Full(cli, task.PauseTime)),

@@ -13,8 +13,8 @@ internal static class HistoryCommand
     private static readonly Argument<string> Task =
         TaskLookup.Argument("A name or an id, also of a task that is gone, or the id of a run. Default: all", true);
 
-    private static readonly Option<string> Status = Options.OneOf(
-        "--status", "STATUS", "Only", "ok", "failed", "skipped", "cancelled", "deleted", "dismissed");
+    private static readonly Option<string> Status =
+        Options.Status("ok", "failed", "skipped", "cancelled", "deleted", "dismissed");
 
     private static readonly Option<string> Since =
         Options.Text("--since", "TIME", "Only runs scheduled, deleted or dismissed at this time or later");
@@ -69,7 +69,7 @@ internal static class HistoryCommand
     [
         cli.Cell(row.EndTime),
         showsTask ? row.Name ?? row.TaskId : null,
-        Words.Status(row.Status),
+        Words.Status(Words.OfStatus(row.Status)),
         cli.Cell(row.ScheduledTime),
         row.RunId is null ? Words.Nothing : Styled.Dim(row.RunId),
         Words.Join(

@@ -61,7 +61,7 @@ internal sealed record Holdup(TaskTime Root)
             if (await ReadAsync(cli.Api, task) is not { } holdup)
                 throw;
             throw holdup.Refuse(cli, error.Envelope.Reason == ApiReason.EarlierTimeOpen
-                ? $"{task.Label} is in order, and an earlier run is not done; nothing was sent (code {error.Code})"
+                ? $"{task.Label} is in order, and an earlier run is unresolved; nothing was sent (code {error.Code})"
                 : error.Message);
         }
     }
@@ -78,8 +78,8 @@ internal sealed record Holdup(TaskTime Root)
     {
         if (Root.Message is null)
         {
-            return $"The run of {Label ?? "another team's task"} for {times.Exact(Root.ScheduledTime)} is not done "
-                + $"({Root.Cause}), and blocks {Words.Count(Root.Waiting, "later run")}.";
+            return $"The run of {Label ?? "another team's task"} for {times.Exact(Root.ScheduledTime)} has not "
+                + $"succeeded ({Root.Cause}), and blocks {Words.Count(Root.Waiting, "later run")}.";
         }
 
         var isShown =

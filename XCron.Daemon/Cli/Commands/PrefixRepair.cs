@@ -78,7 +78,7 @@ internal sealed class PrefixRepair(Invocation cli)
             cli.Terminal.Note($"  {task.Label}  {task.OpenFailure?.Error}".TrimEnd());
         if (tasks.Count > MaxNamed)
             cli.Terminal.Note($"  and {Words.Number(tasks.Count - MaxNamed)} more");
-        var what = $"what {Words.Count(tasks.Count, "task")} {(tasks.Count == 1 ? "has" : "have")} not done";
+        var what = $"the unresolved runs of {Words.Count(tasks.Count, "task")}";
         var result = new JsonObject { ["tasks"] = tasks.Count };
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {verb.ToLowerInvariant()} {what}.", result);

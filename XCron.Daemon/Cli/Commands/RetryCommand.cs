@@ -14,12 +14,12 @@ internal static class RetryCommand
         Options.Text("--at", "TIME", "Retry the run of this time, or send it if it was skipped");
 
     private static readonly Option<bool> All =
-        Options.Switch("--all", "Show all runs that are not done, and retry them oldest first");
+        Options.Switch("--all", "Show all unresolved runs, and retry them oldest first");
 
     public static readonly CliCommand Command = new("retry", "Try a failed run again, with the same run id", RunAsync)
     {
         Takes = [Task, RunCommand.Wait, At, All, TaskFilters.Prefix],
-        Remarks = "By default, it retries the latest failed run that is neither done nor dismissed. A "
+        Remarks = "By default, it retries the latest failed run that is still unresolved. A "
             + "service that uses the run id as its idempotency key does not repeat what it has done. With "
             + "in_order, it sends the run that blocks the others now, also if that is another task's. With retry.for, "
             + "it sends the next attempt now.",

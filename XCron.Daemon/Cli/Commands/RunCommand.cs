@@ -206,7 +206,7 @@ internal static class RunCommand
                 ExitCode.Failed,
                 at is { } time
                     ? $"{task.Label} remembers no run for {cli.Times.Exact(time)}. " + (plan is { Existing: true }
-                        ? "That time is done. To repeat its day, use xcron backfill --again"
+                        ? "That run has succeeded. To repeat its day, use xcron backfill --again"
                         : "Without --again, it gets one")
                     : $"{task.Label} remembers no failed run that has not been repeated or dismissed");
     }

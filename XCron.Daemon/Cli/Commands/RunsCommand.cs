@@ -10,8 +10,7 @@ internal static class RunsCommand
 
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id. Default: all", true);
 
-    private static readonly Option<string> Status = Options.OneOf(
-        "--status", "STATUS", "Only",
+    private static readonly Option<string> Status = Options.Status(
         "ok", "failed", "skipped", "cancelled", "running", "retrying", "waiting", "due", "outstanding", "unsettled");
 
     private static readonly Option<string> Since =
@@ -30,7 +29,8 @@ internal static class RunsCommand
             Task, Status, Since, Until, TaskFilters.Prefix, TaskFilters.Type, TaskFilters.Family, TaskFilters.Queue,
             TaskFilters.UrlPrefix, Limit,
         ],
-        Remarks = "The ids of runs are shown if there is room, and always in a pipe.",
+        Remarks = "A run is unresolved until it has succeeded or was dismissed; that status needs a task. The ids of "
+            + "runs are shown if there is room, and always in a pipe.",
         Examples =
         [
             "xcron runs pay/settle",

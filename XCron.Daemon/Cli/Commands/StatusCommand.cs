@@ -153,12 +153,13 @@ internal static class StatusCommand
         if (health.Stats is not { Tasks: var tasks } stats)
             yield break;
         yield return ("tasks", Counts(
-            (tasks.Scheduled, "scheduled"), (tasks.Running, "running"), (tasks.Paused, "paused"),
+            (tasks.Scheduled, "scheduled"), (tasks.Running, "running or retrying"), (tasks.Paused, "paused"),
             (tasks.Completed + tasks.Failed + tasks.Expired, "finished")));
         if (stats.Rates is { Seconds: >= 1 } rates)
         {
             var runs = Counts(
-                (Total(rates.Ok), "ok"), (Total(rates.Failed), "failed"), (Total(rates.Skipped), "skipped"));
+                (Total(rates.Ok), TaskWords.Succeeded), (Total(rates.Failed), "failed"),
+                (Total(rates.Skipped), "skipped"));
             yield return ("runs", $"{runs} in the last {(int)rates.Seconds} s");
 
             long Total(double perSecond) => (long)Math.Round(perSecond * rates.Seconds);

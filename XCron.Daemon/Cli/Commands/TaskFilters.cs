@@ -24,7 +24,8 @@ internal static class TaskFilters
     private static readonly Option<string> Set = Options.Text("--set", "NAME", "Only tasks of this set of apply");
     private static readonly Option<string> Calendar =
         Options.Text("--calendar", "NAME", "Only tasks with this calendar");
-    private static readonly Option<string> State = Options.OneOf("--state", "STATE", "Only", [.. TaskWords.States]);
+    private static readonly Option<string> State =
+        Options.OneOf("--state", "STATE", "Only", TaskWords.StateFilters);
     private static readonly Option<bool> Failing = Options.Switch("--failing", "Only tasks whose last run failed");
 
     private static readonly Option<string> PausedBy =

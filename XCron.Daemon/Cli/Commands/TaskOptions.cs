@@ -39,7 +39,7 @@ internal static partial class TaskOptions
     public static readonly Option<string> Calendar = Options.Text("--calendar", "NAME", "Run only on working days");
 
     private static readonly Option<string> DoneWithin =
-        Options.Text("--done-within", "DURATION", "Alert if a run is not done this long after its time");
+        Options.Text("--done-within", "DURATION", "Alert if a run has not succeeded this long after its time");
 
     private static readonly Option<bool> InOrder =
         Options.Switch("--in-order", "With --done-within: send every run, oldest first");
