@@ -16,21 +16,22 @@ internal sealed class AdviceTests : IDisposable
 
     private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.ServiceUnavailable) };
 
-    [TestCase(Watched, FindingKinds.TasksFailing)]
-    [TestCase(InOrder, FindingKinds.TimesWaiting)]
-    public async Task One_failure_is_one_problem_and_one_line_of_an_alert(string options, string kind)
+    [TestCase(Watched, FindingKinds.TasksFailing, "job failed")]
+    [TestCase(InOrder, FindingKinds.TimesWaiting, "job is retrying")]
+    public async Task One_failure_is_one_problem_and_one_line_of_an_alert(string options, string kind, string title)
     {
         await _world.CreateAsync("job", Every10, options);
         await _world.PassAsync(options == InOrder ? 37 : 17);
 
         var problems = await ProblemsAsync();
-        var lines = AlertMessage.Compose(_world.Tasks.Alerts, null, new(), _world.Tasks, _world.Clock.NowMs)!.Lines;
+        var alert = AlertMessage.Compose(_world.Tasks.Alerts, null, new(), _world.Tasks, _world.Clock.NowMs)!;
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(problems[0].Kind, Is.EqualTo(kind));
         Assert.That(problems.Select(static found => found.CausedBy).Skip(1), Is.Not.Empty.And.All.EqualTo(kind));
-        Assert.That(problems[0].Message, Does.Contain("job failed: HTTP 503 from "));
-        Assert.That(lines.Single().Advice, Is.EqualTo($" Next: {problems[0].Next!.Command}"));
+        Assert.That(problems[0].Message, Does.Contain($"{title}: HTTP 503 from "));
+        Assert.That(alert.Summary, Does.EndWith(title));
+        Assert.That(alert.Lines.Single().Advice, Is.EqualTo($" Next: {problems[0].Next!.Command}"));
     }
 
     [Test]

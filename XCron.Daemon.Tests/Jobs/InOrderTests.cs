@@ -206,7 +206,7 @@ internal sealed class InOrderTests : IDisposable
 
         var lines = AlertMessage.Compose(_world.Tasks.Alerts, null, new(), _world.Tasks, _world.Clock.NowMs)!.Lines;
 
-        Assert.That(lines.Single().Subject, Is.EqualTo("check failed: HTTP 500 from shop.test."));
+        Assert.That(lines.Single().Subject, Is.EqualTo("check is retrying: HTTP 500 from shop.test."));
         Assert.That(lines.Single().Advice, Is.EqualTo(" Next: xcron get check"));
         Assert.That(lines.Single().Text, Does.Match("The run of .*00:10.*blocks .*job.*Fix the service"));
     }

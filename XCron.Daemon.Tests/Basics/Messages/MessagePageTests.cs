@@ -160,7 +160,7 @@ internal sealed class MessagePageTests
                 Phrase.None),
             new(
                 Phrase.Sentences(
-                    AlertMessages.FailedSince(3, time), AlertMessages.SucceedsAgain, AlertMessages.StillNotDone(1)),
+                    AlertMessages.FailedSince(3, time), AlertMessages.SucceedsAgain, AlertMessages.StillUnresolved(1)),
                 Phrase.Sentences(
                     AlertMessages.WasDismissed(time),
                     AlertMessages.WasOutstanding(time),

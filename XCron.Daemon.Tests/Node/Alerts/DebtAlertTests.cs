@@ -117,7 +117,7 @@ internal sealed class DebtAlertTests : IDisposable
 
         await ListenAsync(OptionsOf(), 30);
 
-        Assert.That(_heard[^1].Lines.Single().Text, Does.EndWith("2 runs are still not done."));
+        Assert.That(_heard[^1].Lines.Single().Text, Does.EndWith("2 runs are still unresolved."));
     }
 
     [TestCase("10 0 * * * *", "", 3)]

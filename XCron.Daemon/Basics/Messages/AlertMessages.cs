@@ -57,6 +57,7 @@ internal static class AlertMessages
         {
             TaskNews.Outstanding => ("is outstanding", "are outstanding", "已逾期"),
             TaskNews.Failed => ("failed", "failed", "执行失败"),
+            TaskNews.Retrying => ("is retrying", "are retrying", "重试中"),
             TaskNews.StillFailing => ("is still failing", "are still failing", "仍在失败"),
             TaskNews.Recovered => ("succeeds again", "succeed again", "已恢复"),
             TaskNews.Dismissed => ("has had its failure dismissed", "have had their failures dismissed", "的失败已忽略"),
@@ -83,8 +84,8 @@ internal static class AlertMessages
             $"{Phrase.Count(runs, "run has", "runs have")} failed since {time.English}.",
             $"自 {time.Chinese}起共有 {runs} 次执行失败。");
 
-    public static Phrase? StillNotDone(long runs) =>
-        runs == 0 ? null : new($"{Phrase.Count(runs, "run is", "runs are")} still not done.", $"仍有 {runs} 次执行没有完成。");
+    public static Phrase? StillUnresolved(long runs) =>
+        runs == 0 ? null : new($"{Phrase.Count(runs, "run is", "runs are")} still unresolved.", $"仍有 {runs} 次执行未解决。");
 
     public static Phrase? OutstandingInAll(long runs) =>
         runs < 2 ? null : new($"{runs} runs of this task are outstanding.", $"该任务共有 {runs} 次执行已逾期。");
@@ -147,6 +148,7 @@ internal enum TaskNews
 {
     Outstanding,
     Failed,
+    Retrying,
     StillFailing,
     Recovered,
     Dismissed,

@@ -269,9 +269,9 @@ internal static class FindingMessages
                 Say("Tasks with done_within are still paused by a restore", "恢复备份之后，有设置了 done_within 的任务仍处于暂停", names)
                     .Advise(
                         NextActions.Resume,
-                        "Dismiss the runs that were done since the backup. Then resume all periodic tasks. One-time "
+                        "Dismiss the runs that succeeded since the backup. Then resume all periodic tasks. One-time "
                             + "tasks stay paused.",
-                        "请先忽略备份之后已完成的执行，再恢复所有周期任务。一次性任务会保持暂停。",
+                        "请先忽略备份之后已成功的执行，再恢复所有周期任务。一次性任务会保持暂停。",
                         CommandLines.ResumeRestored),
             FindingKinds.AheadOfClock => Say(
                     "Tasks have run ahead of the clock", "有任务的执行超前于时钟",

@@ -41,7 +41,7 @@ internal static class RetryMessages
                 $"The last attempt at {endpoint} failed: {error}.",
                 $"对 {endpoint} 的最近一次尝试失败：{StoredErrors.InChinese(error)}。");
         return new Message(
-                new($"Runs of {name.English} are retrying", $"{name.Chinese}的执行正在重试"), Phrase.Sentences(count, cause))
+                new($"Runs of {name.English} are retrying", $"{name.Chinese}的执行在重试中"), Phrase.Sentences(count, cause))
             .Advise(
                 NextActions.FixService,
                 "Check that service. xcron keeps trying, as far as the retry of each task allows.",

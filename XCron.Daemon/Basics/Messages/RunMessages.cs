@@ -4,7 +4,7 @@ using XCron.Daemon.Basics.Schedules;
 
 namespace XCron.Daemon.Basics.Messages;
 
-/// <summary>The words for a run that is not done. <c>RunReports</c> has decided what to do about it.</summary>
+/// <summary>The words for a run that has not succeeded. <c>RunReports</c> has decided what to do about it.</summary>
 internal static class RunMessages
 {
     // Each text of a service has its own limit, so that a long one does not push the others out of a chat message.
@@ -19,7 +19,7 @@ internal static class RunMessages
         return run with { Message = message.In(language), Next = message.NextIn(language) };
     }
 
-    /// <param name="run">Without a cause, it is just not done.</param>
+    /// <param name="run">Without a cause, it has just not succeeded.</param>
     /// <param name="waiters">The tasks whose runs it blocks, if they are known.</param>
     /// <param name="label">Takes the place of the task's name.</param>
     public static Message Of(TaskTime run, string[]? waiters = null, Phrase? label = null)
@@ -53,12 +53,13 @@ internal static class RunMessages
         {
             RunCauses.Missing => new("is missing, or has no done_within", "不存在，或没有 done_within"),
             RunCauses.Paused => new("is paused", "已暂停"),
-            RunCauses.Failed or RunCauses.Retrying => new("failed", "执行失败"),
+            RunCauses.Failed => new("failed", "执行失败"),
+            RunCauses.Retrying => new("is retrying", "重试中"),
             RunCauses.Skipped => new("was skipped", "已跳过"),
             RunCauses.Cancelled => new("was cancelled", "已取消"),
             _ when run.Outstanding => new("is outstanding", "已逾期"),
-            RunCauses.Running => new("is running", "正在执行"),
-            _ => new("is waiting", "正在等待"),
+            RunCauses.Running => new("is running", "执行中"),
+            _ => new("is waiting", "等待中"),
         };
         var error = run.Error is null ? Phrase.None : ErrorOf(run.Error, MaxErrorBytes);
         var from = run.Host is null ? Phrase.None
@@ -83,10 +84,12 @@ internal static class RunMessages
             RunCauses.EarlierRun => new("is waiting for an earlier run", "正在等待之前的执行"),
             RunCauses.Needs => new("is waiting for a task that it needs", "正在等待所依赖的任务"),
             RunCauses.Running => new("has no result yet", "还没有结果"),
-            RunCauses.Failed or RunCauses.Retrying when run.Failures > 1 =>
-                new($"has failed {run.Failures} times", $"已失败 {run.Failures} 次"),
-            RunCauses.Failed or RunCauses.Retrying => new("has failed", "已失败"),
-            null or RunCauses.Skipped or RunCauses.Cancelled => new("is not done", "没有完成"),
+            RunCauses.Retrying when run.Failures > 1 =>
+                new($"has had {run.Failures} failed attempts", $"已有 {run.Failures} 次尝试失败"),
+            RunCauses.Retrying => new("has had a failed attempt", "有一次尝试失败"),
+            RunCauses.Failed when run.Failures > 1 => new($"has failed {run.Failures} times", $"已失败 {run.Failures} 次"),
+            RunCauses.Failed => new("has failed", "已失败"),
+            null or RunCauses.Skipped or RunCauses.Cancelled => new("has not succeeded", "没有成功"),
             _ => new("has not begun", "还没有开始"),
         };
         var heard = run.HeardTime is { } last ? Phrase.Time(last.UnixMs, zone) : null;

@@ -165,7 +165,8 @@ internal sealed class AlertMessage
     private string SummaryOf(IReadOnlyList<Incident> incidents, long told)
     {
         var tasks = incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing).ToArray();
-        var failed = tasks.Where(incident => incident.Opened > told).ToArray();
+        var opened = tasks.Where(incident => incident.Opened > told)
+            .ToLookup(incident => DetailsOf(incident)!.Own.Cause == RunCauses.Retrying);
         var recovered = tasks.Where(IsOver).ToLookup(static incident => incident.Dismissed);
         var owing = incidents.Where(static incident => incident.Kind == IncidentKind.RunsOutstanding).ToLookup(IsOver);
         var paid = owing[true].ToLookup(incident => DetailsOf(incident)!.HasCaughtUp);
@@ -173,7 +174,8 @@ internal sealed class AlertMessage
         (TaskNews News, Incident[] Tasks)[] ofTasks =
         [
             (TaskNews.Outstanding, [.. owing[false]]),
-            (TaskNews.Failed, failed),
+            (TaskNews.Failed, [.. opened[false]]),
+            (TaskNews.Retrying, [.. opened[true]]),
             (TaskNews.StillFailing, [.. tasks.Where(IsReminder)]),
             (TaskNews.Recovered, [.. recovered[false]]),
             (TaskNews.Dismissed, [.. recovered[true]]),

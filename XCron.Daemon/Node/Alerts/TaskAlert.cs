@@ -104,7 +104,7 @@ internal sealed class TaskAlert
         }
 
         // A later success says nothing about the days before it.
-        var rest = AlertMessages.StillNotDone(_account?.Unsettled.Count(IsLeftUndone) ?? 0);
+        var rest = AlertMessages.StillUnresolved(_account?.Unsettled.Count(IsLeftUndone) ?? 0);
         if (_incident.Dismissed)
         {
             var dismissed = Phrase.Sentences(AlertMessages.WasDismissed(time), rest);
