@@ -33,7 +33,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.GoToAsync($"/tasks/{id}");
         await Expect(Tab.Page.Locator(".days button span")).ToHaveTextAsync(["succeeded", "failed"]);
         await Expect(Tab.Page.Locator("#attention li")).ToContainTextAsync("outstanding since");
-        await Expect(Tab.Page.GetByText("HTTP 504")).ToHaveCountAsync(1);
+        await Expect(Tab.Page.Locator(".runs li.failed")).ToHaveCountAsync(1);
         Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
         await Tab.ClickAsync("Dismiss");
         await Tab.FillAsync("Note (optional)", "booked by hand");
