@@ -214,7 +214,9 @@ internal sealed class ApiHost
         {
             string[] first = answer.Code == 0 ? ["uuid", "code", "data"] : ["uuid", "code", "reason", "message"];
             Assert.That(names.Take(first.Length), Is.EqualTo(first));
-            Assert.That(string.Concat(names.Skip(first.Length)), Is.Empty.Or.EqualTo("data"), "of refused lines");
+            Assert.That(
+                string.Concat(names.Skip(first.Length)),
+                first.Contains("message") ? Does.Match("^(field)?(form_message)?(data)?$") : Is.Empty);
             Assert.That(answer.Status == 200, Is.EqualTo(answer.Code == 0), "status 200 where code is 0");
             Assert.That(Guid.TryParseExact(uuid, "D", out _), "uuid");
             Assert.That(answer.Headers["X-Request-Id"], Is.EqualTo(uuid));

@@ -124,7 +124,7 @@ internal sealed class ChangeTaskEndpointsTests
                 {"runs":[{"task_id":"1001","type":1,"url":"http://a.test/x","run_id":"1001-1799996400000",
                 "scheduled_time":"1799996400","start_time":"1800000001",
                 "end_time":"1800000002","attempt":1,"status":"failed","repair":"retry","work":"unknown",
-                "http_status":500,"error":"500",
+                "http_status":500,"error":"500","error_kind":"other",
                 "node":"10.0.0.1:8899"}],"complete":true,"next_cursor":null}
                 """.ReplaceLineEndings("")));
         }

@@ -34,7 +34,7 @@ internal sealed class ListRunsEndpointTests
                 {"task_id":"{{{report}}}","name":"report","type":1,"url":"http://shop:9001/x",
                 "run_id":"{{{report}}}-1800003600000","scheduled_time":"1800003600","start_time":"1800003600.001",
                 "end_time":"1800003600.701","attempt":1,"status":"failed","repair":"retry","work":"unknown",
-                "http_status":503,"error":"HTTP 503",
+                "http_status":503,"error":"HTTP 503","error_kind":"http_503",
                 "answer":"{\"error\":\"库存不足\"}","node":"10.0.0.1:8899"}
                 """.ReplaceLineEndings("")));
         }

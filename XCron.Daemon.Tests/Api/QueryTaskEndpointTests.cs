@@ -107,7 +107,7 @@ internal sealed class QueryTaskEndpointTests
             Assert.That(data.GetProperty("last_run").GetRawText(), Is.EqualTo("""
             {"run_id":"1001-4","scheduled_time":"1799946000","start_time":"1799946000.002",
             "end_time":"1799946000.500","attempt":3,"status":"failed","http_status":503,"error":"503 \"busy\"",
-            "node":"10.0.0.2:8899"}
+            "error_kind":"other","node":"10.0.0.2:8899"}
             """.ReplaceLineEndings("")));
         }
     }

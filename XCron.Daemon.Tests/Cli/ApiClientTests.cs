@@ -360,7 +360,7 @@ internal sealed class ApiClientTests
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.Of(new ProposeOutcome.Unknown())!);
                 break;
             case "reworded":
-                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier with { Message = "other words" });
+                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier with { Text = "other words" });
                 break;
             case "halfway":
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier.AfterEarlierWrites());

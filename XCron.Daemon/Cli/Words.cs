@@ -72,7 +72,7 @@ internal static class Words
             run.Error is not null && run.Message is { } said && run.Error.Contains(said, StringComparison.Ordinal)
                 ? run.Error
                 : Join("; ", run.Error, run.Message),
-            run.Warning,
+            run.Warning?.English,
             run.Attempt > 1 ? $"(attempt {run.Attempt})" : null,
             run.At);
 

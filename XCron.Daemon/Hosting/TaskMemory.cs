@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.State.Rules;
@@ -57,9 +58,9 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
         var (used, limit) = (tasks.TaskBytes, _limit);
         return used + moreBytes < limit.Bytes ? null : new ApiError(
             ApiCode.Overloaded,
-            $"tasks {(used < limit.Bytes ? $"would use {used + moreBytes}" : $"use {used}")} bytes of memory; must be "
-            + $"below {limit.Bytes}, the max_task_memory_bytes of {limit.Member}. Nothing was written; delete tasks, "
-            + "or give that node more memory",
+            used < limit.Bytes
+                ? NodeRefusals.MemoryFull(isForecast: true, used + moreBytes, limit.Bytes, limit.Member)
+                : NodeRefusals.MemoryFull(isForecast: false, used, limit.Bytes, limit.Member),
             ApiReason.MemoryFull)
         {
             MayBeRepeatedCreate = true,

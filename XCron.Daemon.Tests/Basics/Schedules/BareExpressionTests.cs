@@ -26,8 +26,9 @@ internal sealed class BareExpressionTests
 
         foreach (var zone in (string[])["Asia/Tokyo", "Europe/Paris", "Asia/Tokyo"])
         {
-            Assert.That(ScheduleParser.FindAmbiguity($"TZ={zone} {Fields}")!.Message, Does.Contain($"TZ={zone} "));
-            Assert.That(ScheduleParser.FindAmbiguity(Fields)!.Message, Does.Not.Contain("TZ="));
+            Assert.That(
+                ScheduleParser.FindAmbiguity($"TZ={zone} {Fields}")!.Text.English, Does.Contain($"TZ={zone} "));
+            Assert.That(ScheduleParser.FindAmbiguity(Fields)!.Text.English, Does.Not.Contain("TZ="));
             Assert.That(((ScheduleParse.Parsed)ScheduleParser.Parse(Fields, zone, 0)).Timezone, Is.EqualTo(zone));
         }
     }

@@ -56,7 +56,7 @@ internal sealed class ExpressionListTests
     {
         var ambiguity = ScheduleParser.FindAmbiguity("TZ=UTC @daily; 0 0 9 ? * 2")!;
 
-        Assert.That(ambiguity.Warning, Does.StartWith("format: part 2 of 2: "));
+        Assert.That(ambiguity.Warning.English, Does.StartWith("format: part 2 of 2: "));
         Assert.That(ambiguity.Readings[^1].Format, Is.EqualTo("TZ=UTC @daily; quartz(0 0 9 ? * 2)"));
         Assert.That(ambiguity.Readings.Select(static one => ScheduleParser.FindAmbiguity(one.Format)), Is.All.Null);
     }

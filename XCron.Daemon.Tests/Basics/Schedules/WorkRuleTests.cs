@@ -112,7 +112,8 @@ internal sealed class WorkRuleTests
     [TestCase("@every 2w", DayOff.Previous, "", "use a cron expression")]
     public void A_rule_that_does_not_fit_is_refused(string format, DayOff dayOff, string positions, string message) =>
         Assert.That(
-            new WorkRule(October, dayOff, Numbers(positions)).Check(Parse(format).Schedule), Does.Contain(message));
+            new WorkRule(October, dayOff, Numbers(positions)).Check(Parse(format).Schedule)?.English,
+            Does.Contain(message));
 
     [Test]
     public void A_bad_calendar_is_refused()
@@ -120,10 +121,14 @@ internal sealed class WorkRuleTests
         const byte Usual = WorkCalendar.MondayToFriday;
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(WorkCalendar.Check(Usual, [First], [First], null), Does.StartWith("2026-01-01 is in both"));
-            Assert.That(WorkCalendar.Check(0, [], [], null), Does.Contain("no working day"));
-            Assert.That(WorkCalendar.Check(0, [], [First], First.AddDays(-1)), Does.Contain("no working day"));
-            Assert.That(WorkCalendar.Check(Usual, [First], [First.AddYears(20)], null), Does.Contain("within 20"));
+            Assert.That(
+                WorkCalendar.Check(Usual, [First], [First], null)?.English, Does.StartWith("2026-01-01 is in both"));
+            Assert.That(
+                WorkCalendar.Check(0, [], [], null)?.English, Does.Contain("no working day"));
+            Assert.That(
+                WorkCalendar.Check(0, [], [First], First.AddDays(-1))?.English, Does.Contain("no working day"));
+            Assert.That(
+                WorkCalendar.Check(Usual, [First], [First.AddYears(20)], null)?.English, Does.Contain("within 20"));
             Assert.That(WorkCalendar.Check(0, [First], [First.AddYears(20).AddDays(-1)], null), Is.Null);
         }
     }

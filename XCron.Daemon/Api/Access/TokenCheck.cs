@@ -3,6 +3,7 @@ using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Access;
 
@@ -26,16 +27,16 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
     public IssuerKeys Keys => keys;
 
     /// <returns>The token, or why it is refused. The reason quotes nothing of the token.</returns>
-    public async Task<(VerifiedToken? Token, string Fault)> CheckAsync(string text)
+    public async Task<(VerifiedToken? Token, Wording Fault)> CheckAsync(string text)
     {
         if (Parse(text) is not { IsEncrypted: false } token)
-            return (null, "it is not a signed JWT");
+            return (null, NodeRefusals.NotJwt);
         if (!Algorithms.Contains(token.Alg))
-            return (null, $"its algorithm must be one of {string.Join(", ", Algorithms)}");
+            return (null, NodeRefusals.WrongAlgorithm(string.Join(", ", Algorithms)));
 
         // The library checks this too. Here it saves a fetch.
         if (token.Issuer != options.Issuer)
-            return (null, $"its issuer is not {options.Issuer}");
+            return (null, NodeRefusals.WrongIssuer(options.Issuer));
 
         var result = await ValidateAsync(token);
         if (!result.IsValid && !HasKeyOf(token))
@@ -88,21 +89,21 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
             time.GetUtcNow().UtcDateTime is var now && now < until && !(from > now + MaxEarly),
     });
 
-    private string FaultOf(JsonWebToken token, Exception cause) => cause switch
+    private Wording FaultOf(JsonWebToken token, Exception cause) => cause switch
     {
-        SecurityTokenInvalidLifetimeException when token.ValidTo > time.GetUtcNow() => "it is not valid yet",
-        SecurityTokenInvalidLifetimeException => "it has expired, or has no end",
-        SecurityTokenInvalidAudienceException => $"its audience is not {options.Audience}",
-        _ when HasKeyOf(token) => "its signature is wrong",
-        _ when keys.Failure is not null => "its signing key is unknown, and this node cannot ask the issuer now",
-        _ => "its signing key is unknown; if the issuer has just changed it, try again in a minute",
+        SecurityTokenInvalidLifetimeException when token.ValidTo > time.GetUtcNow() => NodeRefusals.NotValidYet,
+        SecurityTokenInvalidLifetimeException => NodeRefusals.Expired,
+        SecurityTokenInvalidAudienceException => NodeRefusals.WrongAudience(options.Audience),
+        _ when HasKeyOf(token) => NodeRefusals.WrongSignature,
+        _ when keys.Failure is not null => NodeRefusals.IssuerUnreachable,
+        _ => NodeRefusals.UnknownSigningKey,
     };
 
-    private (VerifiedToken? Token, string Fault) Read(JsonWebToken token)
+    private (VerifiedToken? Token, Wording Fault) Read(JsonWebToken token)
     {
         var claims = JsonElement.Parse(Base64Url.DecodeFromChars(token.EncodedPayload));
         if (TextsOf(claims, "sub") is not [[_, ..] subject])
-            return (null, "it has no claim sub");
+            return (null, NodeRefusals.NoSubject);
         var name = (options.NameClaim.Length > 0 ? [options.NameClaim] : UsualNames)
             .SelectMany(claim => TextsOf(claims, claim)).FirstOrDefault(static one => one.Length > 0) ?? subject;
         var groups = TextsOf(claims, options.GroupsClaim);

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 
@@ -8,7 +9,7 @@ namespace XCron.Daemon.Api.Definitions;
 
 /// <summary>callback.body. A query shows what is sent, and an export shows what was given.</summary>
 internal sealed class BodyField(string name, int number) : TaskField(
-    name, number, FieldType.ObjectOrArray, $"a JSON object or array, at most {StrictJson.MaxObjectDepth} levels deep")
+    name, number, FieldType.ObjectOrArray, FieldRefusals.Body(StrictJson.MaxObjectDepth))
 {
     protected override string DefaultText => "{}";
 
@@ -39,7 +40,7 @@ internal sealed class BodyField(string name, int number) : TaskField(
     }
 
     /// <summary>Warns of JSON under a content type that promises something else. Null for all other tasks.</summary>
-    public static string? Warning(EncodedDefinition definition)
+    public static Wording? Warning(EncodedDefinition definition)
     {
         const uint HeadersTag = (TaskDefinition.HeadersFieldNumber << 3) | WireTag.Bytes;
         for (var reader = new WireReader(definition.Bytes); !reader.AtEnd;)
@@ -92,19 +93,16 @@ internal sealed class BodyField(string name, int number) : TaskField(
         task.Set(this, text.AsMemory());
     }
 
-    private static string? WarningOfType(ReadOnlySpan<byte> contentType)
+    private static Wording? WarningOfType(ReadOnlySpan<byte> contentType)
     {
         var type = Encoding.ASCII.GetString(contentType).Split(';')[0].Trim().ToLowerInvariant();
         var promised = type switch
         {
-            "application/x-www-form-urlencoded" or "multipart/form-data" => "a form",
+            "application/x-www-form-urlencoded" or "multipart/form-data" => ChangeWarnings.AForm,
             [.., '/' or '+', 'x', 'm', 'l'] => "XML",
             _ => null,
         };
-        return promised is null
-            ? null
-            : $"The callback's Content-Type says that it is {promised}, but callback.body is sent as JSON. "
-                + $"To send {promised}, write it into callback.text.";
+        return promised is null ? null : ChangeWarnings.OtherContentType(promised);
     }
 }
 

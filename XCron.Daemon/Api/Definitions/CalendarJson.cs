@@ -1,6 +1,7 @@
 using System.Globalization;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
@@ -13,8 +14,7 @@ internal sealed class CalendarJson
     /// <summary>The names by bit, with Sunday as bit 0.</summary>
     private static readonly string[] WeekdayNames = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 
-    private static readonly string ExpectedDates =
-        $"an array of dates such as \"2026-10-01\", from {WorkCalendar.FirstYear} to {WorkCalendar.LastYear}";
+    private static readonly Wording ExpectedDates = FieldRefusals.Dates(WorkCalendar.FirstYear, WorkCalendar.LastYear);
 
     private static readonly ObjectReader<CalendarJson> StoredReader = NewReader("calendar.");
 
@@ -41,9 +41,9 @@ internal sealed class CalendarJson
     public bool IsDryRun { get; private set; }
 
     /// <summary>What is valid, but may not be what its author means.</summary>
-    public IEnumerable<string> Warnings => _off.Concat(_on).Count(date => date > _through) is > 0 and var ignored
-        ? [.. _files.Warnings, $"Dates after through ({_through:O}) have no effect; off and on have {ignored}."]
-        : _files.Warnings;
+    public IEnumerable<Wording> Warnings => _off.Concat(_on).Count(date => date > _through) is > 0 and var ignored
+        ? [.. _files.Warnings, ChangeWarnings.DatesAfterEnd(_through, ignored)]
+        : [.. _files.Warnings];
 
     /// <summary>From Monday to Sunday.</summary>
     public static IEnumerable<string> WeekdaysOf(CalendarMessage calendar) =>
@@ -91,7 +91,7 @@ internal sealed class CalendarJson
             new("on", FieldType.Array, ExpectedDates) { Doc = "Extra working days.", ValueType = FieldType.Text },
             static (ref json, table, field, read) => ReadDates(ref json, table, field, read._on))
         .Add(
-            new("through", FieldType.Text, "a date such as \"2026-12-31\"")
+            new("through", FieldType.Text, FieldRefusals.Date)
             {
                 Doc = "The last date that off and on cover. After it, only weekdays count.",
             },

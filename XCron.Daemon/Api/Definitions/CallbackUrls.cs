@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Definitions;
 
@@ -32,13 +33,11 @@ internal sealed class CallbackUrls(Func<Uri, string?> refuseTarget)
             return null;
         if (WhyNotUrl(url, out var target) is { } reason)
         {
-            return new ApiError(
-                ApiCode.BadUrl,
-                $"callback.url{Named(url)} {reason}; must be {TaskFields.Url.Expected}");
+            return new ApiError(ApiCode.BadUrl, FieldRefusals.WrongUrl(Named(url), reason, TaskFields.Url.Expected));
         }
 
         if (refuseTarget(target!) is { } refusal)
-            return new ApiError(ApiCode.TargetNotAllowed, $"xcron may not call the target of callback.url: {refusal}");
+            return new ApiError(ApiCode.TargetNotAllowed, FieldRefusals.UrlNotAllowed(refusal));
         if (url.Length <= MaxRememberedBytes)
             Volatile.Write(ref place, url.ToArray());
         return null;
@@ -54,24 +53,22 @@ internal sealed class CallbackUrls(Func<Uri, string?> refuseTarget)
         return (int)((uint)hash.ToHashCode() % RememberedUrls);
     }
 
-    private static string? WhyNotUrl(ReadOnlySpan<byte> url, out Uri? target)
+    private static Wording? WhyNotUrl(ReadOnlySpan<byte> url, out Uri? target)
     {
         target = null;
         if (url.IsEmpty)
-            return "is empty";
+            return FieldRefusals.UrlEmpty;
         if (url.Length > MaxUrlBytes)
-            return $"has {url.Length} bytes, more than the {MaxUrlBytes} allowed";
+            return FieldRefusals.UrlTooLong(url.Length, MaxUrlBytes);
         if (url.ContainsAny(ForbiddenBytes))
-            return "contains a space, a control character or a backslash";
+            return FieldRefusals.UrlWithSpace;
         if (!StartsWith(url, "http://"u8) && !StartsWith(url, "https://"u8))
-            return "does not begin with http:// or https://";
+            return FieldRefusals.UrlWithoutScheme;
         if (!Uri.TryCreate(Encoding.UTF8.GetString(url), UriKind.Absolute, out target) || target.Host.Length == 0)
-            return "cannot be read";
+            return FieldRefusals.UrlUnreadable;
         if (target.Port == 0)
-            return "has port 0";
-        return target.UserInfo.Length == 0
-            ? null
-            : "contains a user name, which xcron would not send (use the header Authorization)";
+            return FieldRefusals.UrlWithPortZero;
+        return target.UserInfo.Length == 0 ? null : FieldRefusals.UrlWithUser;
     }
 
     private static bool StartsWith(ReadOnlySpan<byte> url, ReadOnlySpan<byte> scheme) =>

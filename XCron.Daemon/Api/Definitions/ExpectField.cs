@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Api.Definitions;
@@ -8,8 +9,7 @@ namespace XCron.Daemon.Api.Definitions;
 /// <summary>callback.expect. Like a body, it is stored as a JSON value: an object byte for byte, or a string.</summary>
 internal sealed class ExpectField(string name, int number) : TaskField(
     name, number, FieldType.ObjectOrText,
-    $"a JSON object, at most {StrictJson.MaxObjectDepth} levels deep, or a string of at most {MaxTextBytes} bytes "
-    + "without white space around it")
+    FieldRefusals.Expect(StrictJson.MaxObjectDepth, MaxTextBytes))
 {
     private const int MaxTextBytes = 1024;
 

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Proto.Tasks;
 
@@ -18,9 +19,6 @@ internal static class FollowerOptions
     }
 
     public static ApiError? Check(in TaskDraft task) => FindIgnored(in task) is { } ignored
-        ? ApiError.BadRequest(
-            $"{ignored.Path} is given, but a task with @after has no times of its own, and its runs wait while it "
-                + "is paused "
-            + "or busy; leave it out")
+        ? ApiError.BadRequest(TaskRefusals.NotForFollower(ignored.Path))
         : null;
 }

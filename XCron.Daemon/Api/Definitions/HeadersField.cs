@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Api.Definitions;
@@ -41,7 +42,7 @@ internal sealed class HeadersField(string name, int number, int most) : MapField
         return false;
     }
 
-    protected override string? WhyNot(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
+    protected override Wording? WhyNot(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) =>
         WhyNotName(key) ?? WhyNotValue(value);
 
     /// <summary>Ignores case.</summary>
@@ -59,33 +60,33 @@ internal sealed class HeadersField(string name, int number, int most) : MapField
         static int Lower(byte letter) => letter is >= (byte)'A' and <= (byte)'Z' ? letter | 0x20 : letter;
     }
 
-    private static string? WhyNotName(ReadOnlySpan<byte> name)
+    private static Wording? WhyNotName(ReadOnlySpan<byte> name)
     {
         if (name.Length is 0 or > MaxNameBytes || name.ContainsAnyExcept(TokenBytes))
-            return "is not an HTTP header name";
+            return FieldRefusals.NoHeaderName;
         foreach (var refused in Refused)
         {
             if (Ascii.EqualsIgnoreCase(name, refused))
-                return "belongs to the connection and cannot be set";
+                return FieldRefusals.HeaderOfConnection;
         }
 
         foreach (var prefix in RefusedPrefixes)
         {
             if (name.Length >= prefix.Length && Ascii.EqualsIgnoreCase(name[..prefix.Length], prefix))
-                return "is set by xcron itself";
+                return FieldRefusals.HeaderOfXcron;
         }
 
         return null;
     }
 
-    private static string? WhyNotValue(ReadOnlySpan<byte> value)
+    private static Wording? WhyNotValue(ReadOnlySpan<byte> value)
     {
         if (value.Length > MaxValueBytes)
-            return $"its value has {value.Length} bytes; must be at most {MaxValueBytes}";
+            return FieldRefusals.HeaderTooLong(value.Length, MaxValueBytes);
         foreach (var octet in value)
         {
             if (octet is (< 0x20 or > 0x7E) and not (byte)'\t')
-                return "its value must be printable ASCII in one line";
+                return FieldRefusals.HeaderNotAscii;
         }
 
         return null;

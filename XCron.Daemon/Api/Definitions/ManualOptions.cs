@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Proto.Tasks;
 
@@ -21,12 +22,11 @@ internal static class ManualOptions
         foreach (var field in AboutDueTimes)
         {
             if (task.IsSet(field))
-                return Refuse($"{field.Path} is set");
+                return Refuse(TaskRefusals.IsSet(field.Path));
         }
 
-        return task.Number(TaskFields.Overlap) == (long)Overlap.Skip ? Refuse("overlap is \"skip\"") : null;
+        return task.Number(TaskFields.Overlap) == (long)Overlap.Skip ? Refuse(TaskRefusals.OverlapSkips) : null;
     }
 
-    private static ApiError Refuse(string what) =>
-        ApiError.BadRequest($"{what}, but a task with @manual has no schedule; remove it");
+    private static ApiError Refuse(Wording what) => ApiError.BadRequest(TaskRefusals.NotForManual(what));
 }

@@ -2,6 +2,7 @@ using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Api.Definitions;
@@ -31,7 +32,7 @@ internal abstract class MapField(string name, int number, int most)
             if (!json.Scalar(out var text))
                 return json.RefuseEntry(Table, Position, key, $"is {json.ShownValue()}; must be a string");
             var value = text.Span;
-            var refusal = entries.Count == most ? $"is more than the {most} allowed" : WhyNot(key, value);
+            var refusal = entries.Count == most ? FieldRefusals.TooManyEntries(most) : WhyNot(key, value);
             if ((refusal ?? Insert(entries, key, value)) is { } why)
                 return json.RefuseEntry(Table, Position, key, why);
         }
@@ -68,7 +69,7 @@ internal abstract class MapField(string name, int number, int most)
     }
 
     /// <summary>What is wrong with an entry, or null.</summary>
-    protected abstract string? WhyNot(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
+    protected abstract Wording? WhyNot(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value);
 
     /// <summary>The order of names. Names that compare as equal are duplicates.</summary>
     protected virtual int Compare(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) => left.SequenceCompareTo(right);
@@ -76,13 +77,13 @@ internal abstract class MapField(string name, int number, int most)
     private static int SizeOf(TextPair entry) =>
         WireWriter.SizeOfText(EntryName, entry.Name.Length) + WireWriter.SizeOfText(EntryValue, entry.Value.Length);
 
-    private string? Insert(List<TextPair> entries, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    private Wording? Insert(List<TextPair> entries, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         var index = 0;
         while (index < entries.Count && Compare(entries[index].Name, key) < 0)
             index++;
         if (index < entries.Count && Compare(entries[index].Name, key) == 0)
-            return "is given twice";
+            return FieldRefusals.EntryTwice;
         entries.Insert(index, new TextPair(key.ToArray(), value.ToArray()));
         return null;
     }
@@ -108,14 +109,12 @@ internal sealed class TagsField(string name, int number, int most) : MapField(na
     private const int MaxNameBytes = 128;
     private const int MaxValueBytes = 256;
 
-    protected override string? WhyNot(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    protected override Wording? WhyNot(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         // Names cannot have a colon, because listTasks uses tag=name:value.
         if (key.Length is 0 or > MaxNameBytes || key.Contains((byte)':') || HasControls(key))
-            return $"a tag's name must be 1 to {MaxNameBytes} bytes without a colon";
-        return value.Length > MaxValueBytes || HasControls(value)
-            ? $"its value must be at most {MaxValueBytes} bytes in one line"
-            : null;
+            return FieldRefusals.TagName(MaxNameBytes);
+        return value.Length > MaxValueBytes || HasControls(value) ? FieldRefusals.TagValue(MaxValueBytes) : null;
     }
 
     private static bool HasControls(ReadOnlySpan<byte> text) =>

@@ -2,12 +2,13 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Definitions;
 
 /// <summary>Names of tasks. Their order and repetitions are lost, so that equal lists have equal bytes.</summary>
 internal sealed class NeedsField(string name, int number)
-    : TaskField(name, number, FieldType.Array, $"an array with the names of up to {MaxNames} tasks")
+    : TaskField(name, number, FieldType.Array, FieldRefusals.Needs(MaxNames))
 {
     public const int MaxNames = 16;
 

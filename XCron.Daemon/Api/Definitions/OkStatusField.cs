@@ -1,14 +1,13 @@
 using System.Text.Json;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Api.Definitions;
 
 /// <summary>HTTP statuses. Their order and repetitions are lost, so that equal lists have equal bytes.</summary>
 internal sealed class OkStatusField(string name, int number)
-    : TaskField(
-        name, number, FieldType.Array,
-        $"an array such as [302, 409], with statuses from {OkStatuses.First} to {OkStatuses.Last}")
+    : TaskField(name, number, FieldType.Array, FieldRefusals.OkStatus(OkStatuses.First, OkStatuses.Last))
 {
     public override bool Read(ref StrictJson json, ref TaskDraft task)
     {

@@ -3,6 +3,7 @@ using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Formats.Times;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Definitions;
 
@@ -17,10 +18,6 @@ internal static class OneShotTime
 
     /// <summary>A smaller number is more likely a delay than a timestamp.</summary>
     private const long FirstTimestampMs = 1_000_000_000_000;
-
-    private const string Expected =
-        "a unix timestamp in seconds with exactly 10 digits, a date and time such as \"2030-12-24T08:00:00+08:00\", or "
-        + "a delay such as \"+30m\", \"+1h30m\" or \"PT45S\" (units d, h, m, s in this order, each at most once)";
 
     private static readonly SearchValues<byte> NumberBytes = SearchValues.Create("0123456789.eE+"u8);
 
@@ -60,11 +57,15 @@ internal static class OneShotTime
         dueMs = DueMs(time);
         if (time.Form == TimeForm.None
             || (time.Form == TimeForm.Unix && dueMs is < FirstTimestampMs or > UnixTime.LastMs))
-            return time.Refusal(TaskFields.Format.Path, Shown.Text(format), Expected, ApiCode.BadTimestamp);
+        {
+            return time.Refusal(
+                TaskFields.Format.Path, Shown.Text(format), ScheduleRefusals.OneTime, ApiCode.BadTimestamp);
+        }
+
         if (dueMs > UnixTime.LastMs)
         {
-            return ParsedTime.Wrong("is too far away; must be by the unix time 9999999999, in the year 2286")
-                .Refusal(TaskFields.Format.Path, Shown.Text(format), Expected, ApiCode.BadTimestamp);
+            return ParsedTime.Wrong(ScheduleRefusals.TooFarAway)
+                .Refusal(TaskFields.Format.Path, Shown.Text(format), ScheduleRefusals.OneTime, ApiCode.BadTimestamp);
         }
 
         // Most timestamps have no fraction, so compare them with the current time in whole seconds.
@@ -72,13 +73,11 @@ internal static class OneShotTime
         if (pastSeconds <= PastToleranceSeconds || nowMs - dueMs < retention?.TotalMilliseconds)
             return null;
         var rule = retention is { } kept
-            ? $"even with if_past it must be within completed_retention, {(long)kept.TotalSeconds} seconds, because "
-                + "its task may have run and been removed"
-            : $"must not be more than {PastToleranceSeconds} seconds in the past";
+            ? ScheduleRefusals.WithinRetention((long)kept.TotalSeconds)
+            : ScheduleRefusals.NotInThePast(PastToleranceSeconds);
         return new ApiError(
             ApiCode.PastTimestamp,
-            $"format is {Encoding.UTF8.GetString(format)}, which was {pastSeconds} seconds ago; {rule} "
-            + $"(now is {nowMs / MsPerSecond})")
+            ScheduleRefusals.Past(Encoding.UTF8.GetString(format), pastSeconds, rule, nowMs / MsPerSecond))
         {
             MayBeRepeatedCreate = true,
         };

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Proto.Tasks;
 
@@ -11,7 +12,7 @@ internal static class OrderOptions
         ? ApiError.BadRequest(mistake)
         : null;
 
-    private static string? FindMistake(in TaskDraft task)
+    private static Wording? FindMistake(in TaskDraft task)
     {
         var (isInOrder, hasNeeds) = (task.IsSet(TaskFields.InOrder), task.IsSet(TaskFields.Needs));
         if (!isInOrder && !hasNeeds)
@@ -23,32 +24,30 @@ internal static class OrderOptions
         }
 
         if (!isInOrder)
-            return "needs is set, but in_order is not; set in_order to true, or remove needs";
+            return TaskRefusals.NeedsWithoutOrder;
         if (hasNeeds && task.Text(TaskFields.Needs).Split(' ').Contains(task.Text(TaskFields.Name)))
-            return "needs has the task's own name; remove it, because in_order already waits for its earlier times";
-        return (FindUnwatched(in task) ?? FindConflict(in task)) is { } why ? $"in_order is set, but {why}" : null;
+            return TaskRefusals.NeedsItself;
+        return (FindUnwatched(in task) ?? FindConflict(in task)) is { } why ? TaskRefusals.NoOrder(why) : null;
     }
 
-    private static string? FindUnwatched(in TaskDraft task)
+    private static Wording? FindUnwatched(in TaskDraft task)
     {
         var format = task.Text(TaskFields.Format);
         if (ScheduleParser.ReadAfter(format) is { } after)
         {
-            return after.When == AfterWhen.Succeeds
-                ? null
-                : $"only a follower of successes can be in order; remove it, or use the format \"@after {after.Name}\"";
+            return after.When == AfterWhen.Succeeds ? null : TaskRefusals.OrderAfterFailure(after.Name);
         }
 
         return ScheduleParser.ReadDelayMs(format) != 0
-                ? "a task with @delay has no fixed times; remove it, or use @every"
+                ? TaskRefusals.DelayHasNoTimes
             : task.IsSet(TaskFields.DoneWithin) ? null
-            : "done_within is not, so nobody would hear that the task is stuck; set done_within, such as \"5h\"";
+            : TaskRefusals.OrderUnwatched;
     }
 
-    private static string? FindConflict(in TaskDraft task) =>
-        task.Number(TaskFields.Misfire) == (long)Misfire.Skip ? "misfire \"skip\" drops missed times; remove misfire"
-        : task.IsSet(TaskFields.Overlap) ? "overlap is not \"queue\"; remove overlap, or set it to \"queue\""
-        : task.IsSet(TaskFields.Deadline) ? "deadline drops late times; remove deadline"
-        : task.IsSet(TaskFields.OnlyLatest) ? "only_latest gives up earlier times; remove only_latest"
+    private static Wording? FindConflict(in TaskDraft task) =>
+        task.Number(TaskFields.Misfire) == (long)Misfire.Skip ? TaskRefusals.OrderWithMisfire
+        : task.IsSet(TaskFields.Overlap) ? TaskRefusals.OrderWithOverlap
+        : task.IsSet(TaskFields.Deadline) ? TaskRefusals.OrderWithDeadline
+        : task.IsSet(TaskFields.OnlyLatest) ? TaskRefusals.OrderWithOnlyLatest
         : null;
 }

@@ -1,6 +1,6 @@
-using System.Globalization;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
@@ -14,7 +14,7 @@ internal static class QueueJson
             new("name", FieldType.Text, Names.Expected) { IsRequired = true, TakesNumber = true },
             static (queue, name) => queue.Name = name)
         .Integer(
-            new("max_concurrent", FieldType.Integer, $"an integer, 1 to {QueueLimits.MostConcurrent}")
+            new("max_concurrent", FieldType.Integer, FieldRefusals.Count(QueueLimits.MostConcurrent))
             {
                 Doc = "Limit of callbacks at the same time, for the whole cluster.",
                 IsNullable = true,
@@ -24,9 +24,7 @@ internal static class QueueJson
             new(
                 "max_per_second",
                 FieldType.Number,
-                string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"a number, {QueueLimits.LeastPerSecond} to {QueueLimits.MostPerSecond}"))
+                FieldRefusals.Number(QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond))
             {
                 Doc = "Limit of callbacks that start per second, for the whole cluster.",
                 IsNullable = true,
@@ -36,9 +34,7 @@ internal static class QueueJson
             "paused", "While a queue is paused, no callbacks start, and due runs wait.",
             static (queue, value) => queue.Paused = value);
 
-    private static readonly ApiError NotDefault = ApiError.BadRequest(
-        $"name is \"{TaskQueue.Default}\", the queue of all tasks without a queue, which you cannot change; must be "
-        + "another name");
+    private static readonly ApiError NotDefault = ApiError.BadRequest(FieldRefusals.DefaultQueue(TaskQueue.Default));
 
     public static FieldTable Fields => Reader.Fields;
 

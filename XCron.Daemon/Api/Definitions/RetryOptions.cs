@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Definitions;
 
@@ -20,16 +21,12 @@ internal static class RetryOptions
         var counting = FindCounting(in task);
         if (counting is not null && task.Has(TaskFields.RetryFor))
         {
-            return ApiError.BadRequest(
-                $"retry.for and {counting.Path} are both given; with retry.for, xcron chooses the attempts and the "
-                + "waits itself, so leave one of them out");
+            return ApiError.BadRequest(TaskRefusals.RetryForWithCount(counting.Path));
         }
 
         if (!task.IsOneShot && task.IsSet(TaskFields.RetryFor))
         {
-            return ApiError.BadRequest(
-                "retry.for is given, but only a one-time task can have it; use retry.max_attempts, or in_order to "
-                + "retry each run until it succeeds");
+            return ApiError.BadRequest(TaskRefusals.RetryForPeriodic);
         }
 
         var takesDefault = task.IsUpdate ? task.IsReset(TaskFields.Retry) : !AreGiven(in task);
@@ -63,8 +60,7 @@ internal static class RetryOptions
         if (task.IsUpdate || (task.Has(TaskFields.MinBackoff) && task.Has(TaskFields.MaxBackoff)))
         {
             return ApiError.BadRequest(
-                $"retry.max_backoff is {SecondsField.Text(maxMs)}; must not be less than retry.min_backoff, " +
-                SecondsField.Text(minMs));
+                TaskRefusals.BackoffsReversed(SecondsField.Text(maxMs), SecondsField.Text(minMs)));
         }
 
         if (task.Has(TaskFields.MinBackoff))

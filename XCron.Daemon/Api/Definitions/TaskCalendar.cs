@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
@@ -36,7 +37,7 @@ internal static class TaskCalendar
         terms.RuleBy(CalendarTerms.EveryDay).Check(schedule) is { } message ? ApiError.BadRequest(message) : null;
 
     public static ApiError NeedsCalendar(TaskField field) => ApiError.BadRequest(
-        $"{field.Name} is set, but calendar is not; give the name of a calendar, or remove {field.Name}");
+        ScheduleRefusals.NeedsCalendar(field.Name));
 
     /// <summary>
     /// Whether an update keeps the way in which due times become runs. A new calendar is then like a change of the old

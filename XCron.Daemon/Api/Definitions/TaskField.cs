@@ -1,6 +1,7 @@
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Definitions;
 
@@ -12,7 +13,7 @@ namespace XCron.Daemon.Api.Definitions;
 /// <param name="number">The number of the field in TaskDefinition, or <see cref="NotStored"/>.</param>
 /// <param name="type">The type in JSON.</param>
 /// <param name="expected">The allowed values, as a text after "must be".</param>
-internal abstract class TaskField(string name, int number, FieldType type, string expected)
+internal abstract class TaskField(string name, int number, FieldType type, Wording expected)
 {
     /// <summary>The number of a field that belongs to the request and not to the task.</summary>
     public const int NotStored = 0;
@@ -21,7 +22,7 @@ internal abstract class TaskField(string name, int number, FieldType type, strin
 
     public int Number => number;
 
-    public string Expected => expected;
+    public Wording Expected => expected;
 
     /// <summary>What the field means, for the OpenAPI document.</summary>
     public required string Doc { get; init; }
@@ -33,7 +34,7 @@ internal abstract class TaskField(string name, int number, FieldType type, strin
     public bool IsAlwaysShown { get; init; }
 
     /// <summary>Why a one-time task cannot have the field, as a text after "a one-time task". Null if it can.</summary>
-    public string? NotForOneShot { get; init; }
+    public Wording? NotForOneShot { get; init; }
 
     /// <summary>Why an update cannot have the field. Null if it can.</summary>
     public string? NotInUpdate { get; init; }

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using static XCron.Proto.Tasks.TaskDefinition;
@@ -11,7 +12,6 @@ namespace XCron.Daemon.Api.Definitions;
 /// </summary>
 internal static class TaskFields
 {
-    private const string RunsOnce = "runs only once";
     private const long SecondMs = 1000;
     private const long DayMs = 86_400 * SecondMs;
 
@@ -21,10 +21,7 @@ internal static class TaskFields
         IsRequired = true,
     };
 
-    public static readonly TextField Format = new(
-        "format",
-        FormatFieldNumber,
-        "a string: for type 1 a cron expression, for type 2 a unix timestamp, a date and time, or a delay")
+    public static readonly TextField Format = new("format", FormatFieldNumber, FieldRefusals.Format)
     {
         Doc = "When the task runs. For type 1 also up to 8 cron expressions joined by \";\", @every, @delay, @manual, "
             + "or @after with the name of another task.",
@@ -32,7 +29,7 @@ internal static class TaskFields
         IsRequired = true,
     };
 
-    public static readonly TextField Url = new("url", UrlFieldNumber, "an absolute http or https URL")
+    public static readonly TextField Url = new("url", UrlFieldNumber, FieldRefusals.Url)
     {
         Doc = "What is called.",
         IsRequired = true,
@@ -91,7 +88,7 @@ internal static class TaskFields
         TakesNumber = true,
     };
 
-    public static readonly TextField Title = new("title", TitleFieldNumber, TaskTitle.Expected)
+    public static readonly TextField Title = new("title", TitleFieldNumber, FieldRefusals.Title)
     {
         Doc = "The task's name for people, in any language.",
         IsValid = TaskTitle.IsValid,
@@ -100,13 +97,13 @@ internal static class TaskFields
     public static readonly TextField Set = new("set", SetFieldNumber, Names.Expected)
     {
         Doc = "For type 1 with a name: the set of apply that the task belongs to. Usually apply sets it.",
-        NotForOneShot = "belongs to no set",
+        NotForOneShot = TaskRefusals.BelongsToNoSet,
         IsValid = Names.IsName,
         TakesNumber = true,
     };
 
     public static readonly TextField Timezone =
-        new("timezone", TimezoneFieldNumber, "a string, an IANA time zone such as \"Europe/Berlin\"")
+        new("timezone", TimezoneFieldNumber, FieldRefusals.Timezone)
         {
             Doc = "For type 1, by default the node's default_timezone, which is then stored with the task. For type 2, "
                 + "the zone of a date and time without an offset.",
@@ -115,18 +112,19 @@ internal static class TaskFields
     public static readonly ChoiceField Misfire = new("misfire", MisfireFieldNumber, "fire_once", "skip", "fire_all")
     {
         Doc = "For type 1: what happens to missed runs.",
-        NotForOneShot = "always runs, even if late",
+        NotForOneShot = TaskRefusals.RunsEvenIfLate,
         IsAlwaysShown = true,
     };
 
     public static readonly ChoiceField Overlap = new("overlap", OverlapFieldNumber, "queue", "skip", "allow")
     {
         Doc = "For type 1: what happens if a run is due and the previous one has not ended.",
-        NotForOneShot = RunsOnce,
+        NotForOneShot = TaskRefusals.RunsOnce,
         IsAlwaysShown = true,
     };
 
-    public static readonly SecondsField Deadline = new("deadline", DeadlineMsFieldNumber, 100, 365 * DayMs, " (a year)")
+    public static readonly SecondsField Deadline = new(
+        "deadline", DeadlineMsFieldNumber, 100, 365 * DayMs, FieldRefusals.AYear)
     {
         Doc = "A run is skipped if it cannot start within this time. By default no run is skipped.",
     };
@@ -140,28 +138,28 @@ internal static class TaskFields
     public static readonly TimeField StartAt = new("start_at", StartAtMsFieldNumber)
     {
         Doc = "For type 1: the task does not run before this time. For @every, the first run is one interval after it.",
-        NotForOneShot = RunsOnce,
+        NotForOneShot = TaskRefusals.RunsOnce,
         MovesRuns = true,
     };
 
     public static readonly TimeField EndAt = new("end_at", EndAtMsFieldNumber)
     {
         Doc = "For type 1: the task does not run after this time.",
-        NotForOneShot = RunsOnce,
+        NotForOneShot = TaskRefusals.RunsOnce,
         MovesRuns = true,
     };
 
     public static readonly IntegerField MaxRuns = new("max_runs", MaxRunsFieldNumber, 1, 1_000_000_000)
     {
         Doc = "For type 1: the task is completed after this number of runs.",
-        NotForOneShot = RunsOnce,
+        NotForOneShot = TaskRefusals.RunsOnce,
         MovesRuns = true,
     };
 
-    public static readonly TextField Calendar = new("calendar", CalendarFieldNumber, "the name of a calendar")
+    public static readonly TextField Calendar = new("calendar", CalendarFieldNumber, FieldRefusals.CalendarName)
     {
         Doc = "For type 1: the task runs only on the working days of this calendar, in its own time zone.",
-        NotForOneShot = "runs at its time on any day",
+        NotForOneShot = TaskRefusals.RunsOnAnyDay,
         TakesNumber = true,
         MovesRuns = true,
         IsValid = Names.IsName,
@@ -185,10 +183,10 @@ internal static class TaskFields
     };
 
     public static readonly SecondsField DoneWithin =
-        new("done_within", DoneWithinMsFieldNumber, SecondMs, 31 * DayMs, " (31 days)")
+        new("done_within", DoneWithinMsFieldNumber, SecondMs, 31 * DayMs, FieldRefusals.AMonth)
         {
             Doc = "For a cron expression or @every: a due time that has not succeeded this much later is outstanding.",
-            NotForOneShot = "has only one run, and its failure sends an alert",
+            NotForOneShot = TaskRefusals.HasOneRun,
         };
 
     public static readonly FlagField OnlyLatest = new("only_latest", OnlyLatestFieldNumber, byDefault: false)
@@ -206,7 +204,7 @@ internal static class TaskFields
         Doc = "With in_order: a run starts only when these tasks have settled all their due times up to its own.",
     };
 
-    public static readonly TextField Queue = new("queue", QueueFieldNumber, "the name of a queue")
+    public static readonly TextField Queue = new("queue", QueueFieldNumber, FieldRefusals.QueueName)
     {
         Doc = "The limits of this queue apply to the task.",
         Default = "default",
@@ -229,14 +227,15 @@ internal static class TaskFields
     };
 
     public static readonly SecondsField MaxBackoff =
-        new("max_backoff", MaxBackoffMsFieldNumber, 100, DayMs, " and not less than min_backoff")
+        new("max_backoff", MaxBackoffMsFieldNumber, 100, DayMs, FieldRefusals.NotBelowMinBackoff)
         {
             Doc = "The longest wait before a retry.",
             Default = 300 * SecondMs,
             StoresDefault = true,
         };
 
-    public static readonly SecondsField RetryFor = new("for", RetryForMsFieldNumber, SecondMs, 30 * DayMs, " (30 days)")
+    public static readonly SecondsField RetryFor = new(
+        "for", RetryForMsFieldNumber, SecondMs, 30 * DayMs, FieldRefusals.ThirtyDays)
     {
         Doc = "For type 2, in place of the other fields: xcron keeps trying for this long after the first attempt. It "
             + "chooses the waits itself, and spares a service that is down or overloaded.",
@@ -251,14 +250,14 @@ internal static class TaskFields
     };
 
     public static readonly SecondsField JobTimeout =
-        new("timeout", AsyncTimeoutMsFieldNumber, SecondMs, 7 * DayMs, " (a week)")
+        new("timeout", AsyncTimeoutMsFieldNumber, SecondMs, 7 * DayMs, FieldRefusals.AWeek)
         {
             Doc = "The time limit for the work, from the moment when the service accepts it.",
             IsRequired = true,
         };
 
     public static readonly SecondsField Heartbeat =
-        new("heartbeat", AsyncHeartbeatMsFieldNumber, SecondMs, 7 * DayMs, " (a week)")
+        new("heartbeat", AsyncHeartbeatMsFieldNumber, SecondMs, 7 * DayMs, FieldRefusals.AWeek)
         {
             Doc = "The attempt fails if no report comes for this long. By default only timeout counts.",
         };

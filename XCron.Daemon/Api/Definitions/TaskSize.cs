@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
@@ -45,10 +46,7 @@ internal static class TaskSize
             + TaskGrowth.OfKeptBodies(task, definition);
         return afterBytes <= Math.Max(beforeBytes, MaxBytesWithRuns)
             ? null
-            : new ApiError(
-                ApiCode.TooLarge,
-                $"the task and the bodies that its open runs keep would have {afterBytes} bytes; must have at most "
-                + $"{MaxBytesWithRuns} to fit into a restore, so wait until runs have ended, or cancel them");
+            : new ApiError(ApiCode.TooLarge, TaskRefusals.TooLargeWithRuns(afterBytes, MaxBytesWithRuns));
     }
 
     /// <summary>Like <see cref="CheckUpdate"/>, for a new run with a body of its own.</summary>
@@ -69,8 +67,7 @@ internal static class TaskSize
             ? null
             : new ApiError(
                 ApiCode.TooLarge,
-                $"the task with its callback and options has {definitionBytes} bytes; must have at most {most}, which "
-                + $"is max_request_bytes ({maxRequestBytes}) plus {BeyondRequestBytes}");
+                TaskRefusals.TooLarge(definitionBytes, most, maxRequestBytes, BeyondRequestBytes));
     }
 
     private static int BytesWithRuns(TaskRecord task)

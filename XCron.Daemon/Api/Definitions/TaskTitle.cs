@@ -6,8 +6,6 @@ namespace XCron.Daemon.Api.Definitions;
 /// <summary>The rules for the title of a task.</summary>
 internal static class TaskTitle
 {
-    public const string Expected = "one line of at most 200 characters, without control characters";
-
     private const int MaxCharacters = 200;
 
     /// <summary>

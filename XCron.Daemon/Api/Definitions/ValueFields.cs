@@ -5,12 +5,13 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Formats.Times;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Definitions;
 
 /// <summary>A string.</summary>
-internal sealed class TextField(string name, int number, string expected)
+internal sealed class TextField(string name, int number, Wording expected)
     : TaskField(name, number, FieldType.Text, expected)
 {
     /// <summary>Checks the text in UTF-8. Null if every text is allowed, or if the validator checks it.</summary>
@@ -35,7 +36,7 @@ internal sealed class TextField(string name, int number, string expected)
 
 /// <summary>One of a few words, in any case. The first is the default. Its position is stored, as in an enum.</summary>
 internal sealed class ChoiceField(string name, int number, params string[] words)
-    : TaskField(name, number, FieldType.Text, $"\"{string.Join("\", \"", words[..^1])}\" or \"{words[^1]}\"")
+    : TaskField(name, number, FieldType.Text, FieldRefusals.OneOf(string.Join("\", \"", words[..^1]), words[^1]))
 {
     private readonly byte[][] _words = Array.ConvertAll(words, Encoding.UTF8.GetBytes);
 
@@ -69,7 +70,7 @@ internal sealed class ChoiceField(string name, int number, params string[] words
 
 /// <summary>True or false. What is stored is whether the value differs from the default.</summary>
 internal sealed class FlagField(string name, int number, bool byDefault)
-    : TaskField(name, number, FieldType.Boolean, "true or false")
+    : TaskField(name, number, FieldType.Boolean, FieldRefusals.Flag)
 {
     protected override string DefaultText => byDefault ? "true" : "false";
 
@@ -87,7 +88,7 @@ internal sealed class FlagField(string name, int number, bool byDefault)
 }
 
 /// <summary>A number with a default. 0 means none, so a field with a default must not allow 0.</summary>
-internal abstract class NumberField(string name, int number, FieldType type, string expected)
+internal abstract class NumberField(string name, int number, FieldType type, Wording expected)
     : TaskField(name, number, type, expected)
 {
     /// <summary>In the stored unit. 0 if the field is absent by default.</summary>
@@ -113,7 +114,7 @@ internal abstract class NumberField(string name, int number, FieldType type, str
 
 /// <summary>A whole number in a range.</summary>
 internal sealed class IntegerField(string name, int number, int least, int most) : NumberField(
-    name, number, FieldType.Integer, string.Create(CultureInfo.InvariantCulture, $"an integer, {least} to {most}"))
+    name, number, FieldType.Integer, FieldRefusals.WholeNumber(least, most))
 {
     protected override string? DefaultText => Default == 0 ? null : Default.ToString(CultureInfo.InvariantCulture);
 
@@ -130,8 +131,8 @@ internal sealed class IntegerField(string name, int number, int least, int most)
 /// <param name="leastMs">The shortest duration.</param>
 /// <param name="mostMs">The longest duration.</param>
 /// <param name="remark">Follows the range in messages.</param>
-internal sealed class SecondsField(string name, int number, long leastMs, long mostMs, string remark = "")
-    : NumberField(name, number, FieldType.Number, $"a number of seconds, {Text(leastMs)} to {Text(mostMs)}{remark}")
+internal sealed class SecondsField(string name, int number, long leastMs, long mostMs, Wording? remark = null)
+    : NumberField(name, number, FieldType.Number, FieldRefusals.Seconds(Text(leastMs), Text(mostMs), remark))
 {
     protected override string? DefaultText => Default == 0 ? null : Text(Default);
 
@@ -170,7 +171,9 @@ internal sealed class TimeField(string name, int number) : TaskField(name, numbe
         var text = task.Bytes(this);
         var error = TimeParser.Read(Path, text, nowMs, timezone, out var unixMs);
         task.Set(this, unixMs);
-        return error ?? (unixMs == 0 ? ApiError.BadRequest($"{Path} is {Shown.Text(text)}; must be {Expected}") : null);
+        return error ?? (unixMs == 0
+            ? ApiError.BadRequest(FieldRefusals.Wrong(Path, Shown.Text(text), Expected))
+            : null);
     }
 
     public override void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view) =>
@@ -179,14 +182,14 @@ internal sealed class TimeField(string name, int number) : TaskField(name, numbe
 
 /// <summary>The type of the task. A wrong number has an error code of its own.</summary>
 internal sealed class TypeField(string name, int number)
-    : TaskField(name, number, FieldType.Integer, "1 (periodic) or 2 (once)")
+    : TaskField(name, number, FieldType.Integer, FieldRefusals.TaskType)
 {
     public override bool Read(ref StrictJson json, ref TaskDraft task)
     {
         if (!json.IsNumber(out var type))
             return Refuse(ref json);
         if (type is not ((int)TaskType.Periodic or (int)TaskType.OneShot))
-            return json.Fail(new ApiError(ApiCode.BadType, $"{Path} is {json.ShownValue()}; must be {Expected}"));
+            return json.Fail(new ApiError(ApiCode.BadType, FieldRefusals.Wrong(Path, json.ShownValue(), Expected)));
         task.Set(this, (long)type);
         return true;
     }

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Encodings;
 
@@ -9,10 +10,9 @@ namespace XCron.Daemon.Api.Definitions;
 
 /// <summary>Positions among the working days of a month. They are stored as bits, so their order is lost.</summary>
 internal sealed class WorkingDaysField(string name, int number)
-    : TaskField(name, number, FieldType.Array, $"an array such as [1, -1], with {Positions}")
+    : TaskField(name, number, FieldType.Array, FieldRefusals.WorkingDays(Positions))
 {
-    public static string Positions =>
-        $"1 to {WorkRule.MaxPosition} from the first working day, or -1 to -{WorkRule.MaxPosition} from the last";
+    public static Wording Positions => FieldRefusals.Positions(WorkRule.MaxPosition);
 
     /// <summary>Reads the form of a query, such as "1,-1".</summary>
     public static bool TryParse(string list, out long bits)
@@ -42,7 +42,7 @@ internal sealed class WorkingDaysField(string name, int number)
 
         task.Set(this, bits);
         return json.Error is null
-            && (bits != 0 || json.Fail(ApiError.BadRequest($"{Path} is empty; must be {Expected}")));
+            && (bits != 0 || json.Fail(ApiError.BadRequest(FieldRefusals.Empty(Path, Expected))));
     }
 
     public override void Write(Utf8JsonWriter json, in TaskDraft task, TaskView view)

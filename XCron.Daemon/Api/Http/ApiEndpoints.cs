@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Api.Http;
@@ -15,15 +16,14 @@ internal sealed class ApiEndpoints
 
     private static readonly ApiError TooManyConnections = new(
         ApiCode.Overloaded,
-        "this node has no free file descriptor or memory for another connection; nothing was written, try again");
+        NodeRefusals.NoConnections);
 
     private static readonly ApiError NoMemory = new(
-        ApiCode.Overloaded, "this node has not enough memory for the response; try again, or request less at once");
+        ApiCode.Overloaded, NodeRefusals.NoMemoryForResponse);
 
     private static readonly ApiError NoTime = new(
         ApiCode.NoLeader,
-        "this node has not caught up with a majority that confirms its clock since it started (its /readyz says "
-        + "why); nothing was written, try again",
+        NodeRefusals.ClockUnconfirmed,
         ApiReason.NotWritten);
 
     private readonly ApiParts _parts;
@@ -183,7 +183,7 @@ internal sealed class ApiEndpoints
 
         context.Response.Clear();
         await ResponseWriter.ErrorAsync(
-            context, requestId, new ApiError(ApiCode.Defect, "a bug in xcron; find this uuid in the log"));
+            context, requestId, new ApiError(ApiCode.Defect, NodeRefusals.Defect));
     }
 
     private static bool IsOwn(string? path) =>

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Api.Http;
@@ -20,10 +21,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     private const int MaxRemembered = 255;
     private const int MaxStackBytes = 512;
 
-    private static readonly ApiError NoneFits = new(
-        ApiCode.NoKey,
-        "the API key is missing or wrong; send it in the header " +
-        "\"Authorization: Bearer KEY\" or \"X-Api-Key: KEY\"");
+    private static readonly ApiError NoneFits = new(ApiCode.NoKey, NodeRefusals.NoKey);
 
     /// <summary>Loopback, private (RFC 1918, 4193), shared (RFC 6598) and link-local addresses.</summary>
     private static readonly IPNetwork[] NearNetworks =
@@ -99,7 +97,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
             return RefuseUnknown(request, keys);
         prefix = caller.Prefix;
         return caller is { Role: ApiRole.None, Token: { } token }
-            ? new ApiError(ApiCode.NotAllowed, $"{token.Name} is signed in, but no entry of [auth.oidc] roles fits")
+            ? new ApiError(ApiCode.NotAllowed, NodeRefusals.NoRole(token.Name))
             : caller.Role.Lacks(needed);
     }
 
@@ -136,8 +134,8 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     {
         if (request.HttpContext.Features.Get<CheckedToken>() is { Fault: var fault })
         {
-            Refusals?.WriteToken(request, fault);
-            return new ApiError(ApiCode.NoKey, $"the token is refused, because {fault}");
+            Refusals?.WriteToken(request, fault.English);
+            return new ApiError(ApiCode.NoKey, NodeRefusals.TokenRefused(fault));
         }
 
         // The console first asks without a key, so only a key that was sent is worth a line.
@@ -162,10 +160,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         var address = client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client;
         return NearNetworks.Any(network => network.Contains(address))
             ? null
-            : new ApiError(
-                ApiCode.NotAllowed,
-                $"this request comes from the public address {address}, and without API keys only private networks may "
-                + "use the API; configure [auth] api_keys, or set [auth] open = true to give everybody all rights");
+            : new ApiError(ApiCode.NotAllowed, NodeRefusals.PublicAddress(address));
     }
 
     private static string? BearerOf(IHeaderDictionary headers)
@@ -207,5 +202,5 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
 
     /// <param name="Holder">Null if the token is refused.</param>
     /// <param name="Fault">Why it is refused.</param>
-    private sealed record CheckedToken(Identity? Holder, string Fault);
+    private sealed record CheckedToken(Identity? Holder, Wording Fault);
 }

@@ -86,6 +86,6 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
     }
 
     /// <summary>An error message quotes the wrong value, which can be a secret. So the log does not get it.</summary>
-    [GeneratedRegex(""","message":"(?:[^"\\]|\\.)*["]""")]
+    [GeneratedRegex(""","message":"(?:[^"\\]|\\.)*["](?:,"(?:field|form_message)":"(?:[^"\\]|\\.)*["])*""")]
     private static partial Regex Message();
 }

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -12,7 +13,7 @@ namespace XCron.Daemon.Api.Http;
 internal static class ChangeNote
 {
     public static readonly Field Field =
-        new("note", FieldType.Text, $"a string of at most {ApiLimits.MaxNoteCharacters} characters")
+        new("note", FieldType.Text, FieldRefusals.Note(ApiLimits.MaxNoteCharacters))
         {
             Doc = "Why, for the journal. A task that this call pauses shows it too.",
         };

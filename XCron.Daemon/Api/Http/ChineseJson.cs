@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -11,7 +12,8 @@ namespace XCron.Daemon.Api.Http;
 /// </summary>
 internal static class ChineseJson
 {
-    private static readonly JsonSerializerOptions Options = ResponseJson.WritingWith(Translate);
+    private static readonly JsonSerializerOptions Options =
+        ResponseJson.WritingWith(Translate, new WordingConverter { IsChinese = true });
 
     public static void Write(Utf8JsonWriter json, object response) =>
         JsonSerializer.Serialize(json, response, Options.GetTypeInfo(response.GetType()));

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Machine;
 
 namespace XCron.Daemon.Api.Http;
@@ -10,7 +11,7 @@ internal static class GuardErrors
     /// <summary>The error if a guard has thrown this exception. Otherwise null.</summary>
     public static ApiError? Of(Exception exception) => exception switch
     {
-        UpgradeNeededException needed => UpgradeCheck.ErrorOf("this request", needed.Obstacle),
+        UpgradeNeededException needed => UpgradeCheck.ErrorOf(NodeRefusals.ThisRequest, needed.Obstacle),
         OutsidePrefixException outside => outside.Error,
         _ => null,
     };

@@ -10,7 +10,7 @@ internal static class OpenApiSchema
     /// <summary>The description of a field with its allowed values.</summary>
     public static string DescriptionOf(Field field)
     {
-        var must = field.Expected.Length == 0
+        var must = field.Expected.English.Length == 0
             ? ""
             : $"Must be {field.Expected}{(field.IsNullable ? ", or null for its default" : "")}.";
         return $"{field.Doc} {must}".Trim();
@@ -55,7 +55,7 @@ internal static class OpenApiSchema
 
     private static void WriteFields(Utf8JsonWriter json, FieldTable table)
     {
-        if (table.Fields.Any(static field => field.Expected.Length > 0))
+        if (table.Fields.Any(static field => field.Expected.English.Length > 0))
             json.WriteBoolean("additionalProperties"u8, false);
         if (table.Fields.Any(static field => field.IsRequired))
         {

@@ -2,6 +2,7 @@ using Microsoft.AspNetCore.WebUtilities;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -46,7 +47,7 @@ internal static class QueryParameters
         : null;
 
     private static ApiError Missing(FieldTable table, int parameter) => ApiError.BadRequest(
-        $"query parameter \"{table.Names[parameter]}\" is missing; must be {table.Expected(parameter)}");
+        FieldRefusals.MissingParameter(table.Names[parameter], table.Expected(parameter)));
 
     private static ApiError Unknown(string name, string[] known)
     {

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -135,8 +136,7 @@ internal readonly struct RequestBody : IDisposable
             ? TooLarge(maxBytes)
             : ApiError.BadRequest($"the body could not be read: {exception.Message}");
 
-    private static ApiError TooLarge(int maxBytes) =>
-        new(ApiCode.TooLarge, $"the request is larger than max_request_bytes ({maxBytes})");
+    private static ApiError TooLarge(int maxBytes) => new(ApiCode.TooLarge, NodeRefusals.RequestTooLarge(maxBytes));
 }
 
 /// <summary>Tells a connection that its request is only waiting. The server may then close the connection.</summary>

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization.Metadata;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -27,7 +28,7 @@ internal static class ResponseFields
     public static FieldTable Success(Type data) => new(
         "",
         [
-            .. Of(typeof(Envelope)).Fields.Where(static field => field.Name is not (Reason or Message)).Select(field =>
+            .. Of(typeof(Envelope)).Fields.Where(static field => field.IsRequired || field.Name == Data).Select(field =>
                 field.Name == Data ? field with { IsRequired = true, Fields = () => Of(data) } : field),
         ]);
 
@@ -77,7 +78,8 @@ internal static class ResponseFields
     }
 
     private static FieldType TypeOf(Type type) =>
-        type == typeof(string) || type == typeof(Moment) || type == typeof(Guid) ? FieldType.Text
+        type == typeof(string) || type == typeof(Wording) ? FieldType.Text
+        : type == typeof(Moment) || type == typeof(Guid) ? FieldType.Text
         : type == typeof(int) || type == typeof(long) ? FieldType.Integer
         : type == typeof(double) || type == typeof(decimal) ? FieldType.Number
         : type == typeof(RawJson) ? FieldType.ObjectOrArray

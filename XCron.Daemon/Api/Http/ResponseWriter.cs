@@ -20,7 +20,7 @@ internal static class ResponseWriter
     {
         if (error.Code == ApiCode.NoKey)
             context.Response.Headers.WWWAuthenticate = "Bearer";
-        return WriteAsync(context, httpStatus, EnvelopeOf(requestId, error, data: null));
+        return WriteAsync(context, httpStatus, EnvelopeOf(context, requestId, error, data: null));
     }
 
     /// <summary>Success.</summary>
@@ -34,7 +34,7 @@ internal static class ResponseWriter
     /// <exception cref="InsufficientMemoryException">It is a GET, and clients use all their memory.</exception>
     public static Task DataAsync(HttpContext context, Guid requestId, object data, ApiError? error = null)
     {
-        var envelope = EnvelopeOf(requestId, error, data);
+        var envelope = EnvelopeOf(context, requestId, error, data);
         return WriteAsync(context, ApiCode.HttpStatus(envelope.Code), envelope);
     }
 
@@ -88,14 +88,24 @@ internal static class ResponseWriter
         await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
     }
 
-    private static Envelope EnvelopeOf(Guid requestId, ApiError? error, object? data) => new()
+    private static Envelope EnvelopeOf(HttpContext context, Guid requestId, ApiError? error, object? data)
     {
-        Uuid = requestId,
-        Code = error?.Code ?? ApiCode.Ok,
-        Reason = error?.Reason,
-        Message = error?.Message,
-        Data = data,
-    };
+        if (error is null)
+            return new() { Uuid = requestId, Code = ApiCode.Ok, Data = data };
+
+        var isChinese = HttpCaller.LanguageOf(context.Request) == Language.Chinese;
+        var (message, forForm) = (error.Text.Write(isChinese), error.Text.Write(isChinese, isForForm: true));
+        return new()
+        {
+            Uuid = requestId,
+            Code = error.Code,
+            Reason = error.Reason,
+            Message = message,
+            Field = error.Text.Field,
+            FormMessage = forForm == message ? null : forForm,
+            Data = data,
+        };
+    }
 
     private static int Put(Span<byte> json, int position, ReadOnlySpan<byte> text)
     {

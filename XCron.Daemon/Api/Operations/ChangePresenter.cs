@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Raft;
@@ -17,15 +18,15 @@ internal static class ChangePresenter
         state.ResultOf(about, await state.Replica.ProposeAsync(command));
 
     public static ApiResult<ChangeResponse> ResultOf(
-        this StateAccess state, Subject about, ProposeOutcome outcome, string[]? warnings = null) =>
+        this StateAccess state, Subject about, ProposeOutcome outcome, Wording[]? warnings = null) =>
         state.ErrorOf(outcome, about) is { } error
             ? error
             : Of(ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span), warnings);
 
-    public static ApiResult<ChangeResponse> Of(ChangeResult changed, string[]? warnings) =>
+    public static ApiResult<ChangeResponse> Of(ChangeResult changed, Wording[]? warnings) =>
         ResponseOf(changed, warnings);
 
-    public static ChangeResponse ResponseOf(ChangeResult changed, string[]? warnings) => new()
+    public static ChangeResponse ResponseOf(ChangeResult changed, Wording[]? warnings) => new()
     {
         TaskId = changed.Id.ToString(),
         Running = changed.Running,

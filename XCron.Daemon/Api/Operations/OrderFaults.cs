@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -23,52 +24,50 @@ internal static class OrderFaults
         var follows = fault.Kind == OrderFaultKind.PredecessorNotInOrder;
         if (fault.Cause == fault.Task)
         {
-            return ApiError.BadRequest(
-                $"{(follows ? "in_order is set, but format follows" : "needs has")} {other}, which {problem}; "
-                + AdviceOf(fault.Kind));
+            return ApiError.BadRequest(TaskRefusals.WrongLink(follows, other, problem, AdviceOf(fault.Kind)));
         }
 
-        var message = $"{task} {VerbOf(fault)} {other}, which after this change {problem}; first remove "
-            + (follows ? "in_order from that follower" : "the name from its needs");
+        var message = TaskRefusals.BreaksLink(
+            task, VerbOf(fault), other, problem, follows ? TaskRefusals.OrderOfFollower : TaskRefusals.NameInNeeds);
         return fault.Kind == OrderFaultKind.Cycle
             ? new ApiError(ApiCode.BadExpression, message)
             : new ApiError(ApiCode.Conflict, message, ApiReason.HasFollowers);
     }
 
-    public static string WarningOf(OrderFault fault, PrefixGuard? guard) =>
-        $"{Show(fault.Task, guard)} {VerbOf(fault)} {Show(fault.Other, guard)}, which {ProblemOf(fault.Kind)}. "
-        + (fault.Blocks ? "Its runs wait until you " : "To correct this, ") + $"{AdviceOf(fault.Kind)}.";
+    public static Wording WarningOf(OrderFault fault, PrefixGuard? guard) =>
+        TaskRefusals.BrokenLink(
+            Show(fault.Task, guard), VerbOf(fault), Show(fault.Other, guard), ProblemOf(fault.Kind),
+            fault.Blocks ? TaskRefusals.RunsWait : TaskRefusals.ToCorrect, AdviceOf(fault.Kind));
 
-    public static IEnumerable<string> WarningsOf(OrderCheck check, PrefixGuard? guard) =>
+    public static IEnumerable<Wording> WarningsOf(OrderCheck check, PrefixGuard? guard) =>
         check.NewFaults().Take(MaxShown).Select(fault => WarningOf(fault, guard));
 
-    private static string Show(string name, PrefixGuard? guard) =>
-        guard?.Prefix.Covers(name) == false ? "a task that this key does not see" : $"\"{name}\"";
+    private static Wording Show(string name, PrefixGuard? guard) =>
+        guard?.Prefix.Covers(name) == false ? TaskRefusals.UnseenTask : $"\"{name}\"";
 
-    private static string VerbOf(OrderFault fault) =>
-        fault.Kind == OrderFaultKind.PredecessorNotInOrder ? "has in_order and follows" : "needs";
+    private static Wording VerbOf(OrderFault fault) =>
+        fault.Kind == OrderFaultKind.PredecessorNotInOrder ? TaskRefusals.FollowsInOrder : TaskRefusals.DependsOn;
 
-    private static string ProblemOf(OrderFaultKind kind) => kind switch
+    private static Wording ProblemOf(OrderFaultKind kind) => kind switch
     {
-        OrderFaultKind.PredecessorNotInOrder => "is not in order",
-        OrderFaultKind.Missing => "does not exist",
-        OrderFaultKind.ChainBroken => "runs after a task that does not exist",
-        OrderFaultKind.NotWatched => "has no done_within",
-        OrderFaultKind.OnlyLatest => "has only_latest, so not each of its runs must be done",
-        OrderFaultKind.MovesToNextDay => "runs with day_off \"next\", so a day can move past the run that needs it",
-        OrderFaultKind.Cycle => "waits for it in turn, in a cycle of needs and @after",
-        OrderFaultKind.OtherCalendar =>
-            "follows a calendar that it lacks. A run on a day off does not wait for the next working day",
+        OrderFaultKind.PredecessorNotInOrder => TaskRefusals.NotInOrder,
+        OrderFaultKind.Missing => TaskRefusals.DoesNotExist,
+        OrderFaultKind.ChainBroken => TaskRefusals.ChainBroken,
+        OrderFaultKind.NotWatched => TaskRefusals.Unwatched,
+        OrderFaultKind.OnlyLatest => TaskRefusals.HasOnlyLatest,
+        OrderFaultKind.MovesToNextDay => TaskRefusals.MovesToNextDay,
+        OrderFaultKind.Cycle => TaskRefusals.WaitsInTurn,
+        OrderFaultKind.OtherCalendar => TaskRefusals.OtherCalendar,
     };
 
-    private static string AdviceOf(OrderFaultKind kind) => kind switch
+    private static Wording AdviceOf(OrderFaultKind kind) => kind switch
     {
-        OrderFaultKind.PredecessorNotInOrder => "set in_order on the predecessor too, or remove it from the follower",
-        OrderFaultKind.Missing or OrderFaultKind.ChainBroken => "create or restore the missing task, or change needs",
-        OrderFaultKind.NotWatched => "set done_within on it, or on the first task of its chain of successes",
-        OrderFaultKind.OnlyLatest => "remove only_latest from it, or from the first task of its chain",
-        OrderFaultKind.MovesToNextDay => "use day_off \"skip\" or \"previous\" there",
-        OrderFaultKind.Cycle => "remove one of these links",
-        OrderFaultKind.OtherCalendar => "use the same calendar, with day_off \"next\" on the task that waits",
+        OrderFaultKind.PredecessorNotInOrder => TaskRefusals.OrderBoth,
+        OrderFaultKind.Missing or OrderFaultKind.ChainBroken => TaskRefusals.CreateNeeded,
+        OrderFaultKind.NotWatched => TaskRefusals.WatchNeeded,
+        OrderFaultKind.OnlyLatest => TaskRefusals.RemoveOnlyLatest,
+        OrderFaultKind.MovesToNextDay => TaskRefusals.DoNotMoveLater,
+        OrderFaultKind.Cycle => TaskRefusals.RemoveLink,
+        OrderFaultKind.OtherCalendar => TaskRefusals.UseSameCalendar,
     };
 }

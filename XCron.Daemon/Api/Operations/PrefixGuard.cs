@@ -1,6 +1,7 @@
 using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
@@ -17,15 +18,10 @@ internal sealed class PrefixGuard(NamePrefix prefix)
     public NamePrefix Prefix => prefix;
 
     /// <summary>The error for everything that cannot be limited to a prefix.</summary>
-    public ApiError WholeCluster { get; } = new(
-        ApiCode.NotAllowed,
-        $"this call is about the whole cluster, and the key is limited to names that begin with \"{prefix}\"");
+    public ApiError WholeCluster { get; } = new(ApiCode.NotAllowed, NodeRefusals.WholeCluster(prefix));
 
     /// <summary>The error for a calendar in an apply that does not exist.</summary>
-    public ApiError NewCalendar => new(
-        ApiCode.NotAllowed,
-        $"the calendar does not exist, but all teams share calendars, and the key is limited to \"{Prefix}\"; "
-        + "create it with a key without a prefix");
+    public ApiError NewCalendar => new(ApiCode.NotAllowed, NodeRefusals.SharedCalendar(Prefix));
 
     /// <summary>The warning for a calendar in an apply that differs from the stored one.</summary>
     public string OtherCalendar =>
@@ -37,8 +33,7 @@ internal sealed class PrefixGuard(NamePrefix prefix)
     /// <param name="name">Its value, or empty if it is missing.</param>
     public ApiError? RefuseName(string field, string name) => Prefix.Covers(name) ? null : new ApiError(
         ApiCode.NotAllowed,
-        $"{field} is {(name.Length == 0 ? "missing" : Shown.Text(name))}; must begin with \"{Prefix}\", the prefix of "
-        + "the key");
+        NodeRefusals.OutsidePrefix(field, name.Length == 0 ? "missing" : Shown.Text(name), Prefix));
 
     /// <summary>
     /// Returns the error if the key cannot store this definition, or null. A queue or another task outside the prefix

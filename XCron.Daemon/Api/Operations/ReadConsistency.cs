@@ -1,5 +1,6 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Operations;
 
@@ -17,8 +18,7 @@ internal readonly record struct ReadConsistency(bool IsStale)
 
     private static readonly ApiError NoBarrier = new(
         ApiCode.NoLeader,
-        "no leader or no majority responded within request_timeout; with consistency=stale the node answers from its "
-        + "own memory",
+        NodeRefusals.NoFreshRead,
         ApiReason.NotWritten);
 
     /// <summary>Returns the error, or null.</summary>

@@ -3,6 +3,7 @@ using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -33,11 +34,11 @@ internal readonly record struct TaskKey(TaskId Id, string? Name)
             key = new TaskKey(default, name);
             return Names.IsName(Encoding.UTF8.GetBytes(name))
                 ? null
-                : ApiError.BadRequest($"name is {Shown.Text(name)}; must be {Names.Expected}");
+                : ApiError.BadRequest(FieldRefusals.WrongName(Shown.Text(name), Names.Expected));
         }
 
         if (!long.TryParse(id, NumberStyles.None, CultureInfo.InvariantCulture, out var value) || value <= 0)
-            return ApiError.BadRequest($"task_id is {Shown.Text(id!)}; must be {Names.ExpectedId}");
+            return ApiError.BadRequest(FieldRefusals.WrongTaskId(Shown.Text(id!), Names.ExpectedId));
         key = new TaskKey(new TaskId(value), null);
         return null;
     }
@@ -45,7 +46,7 @@ internal readonly record struct TaskKey(TaskId Id, string? Name)
     public TaskRecord? FindIn(ITaskReader tasks) => Name is null ? tasks.Find(Id) : tasks.FindByName(Name);
 
     public ApiError NotFound() => new(
-        ApiCode.NoSuchTask, Name is null ? $"there is no task {Id}" : $"there is no task named \"{Name}\"");
+        ApiCode.NoSuchTask, Name is null ? ActionRefusals.NoSuchTask(Id) : ActionRefusals.NoSuchName(Name));
 }
 
 /// <summary>A body that identifies a task. Each call adds the other fields that it takes to its reader.</summary>

@@ -2,6 +2,7 @@ using System.Text;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Compatibility;
@@ -34,9 +35,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
            select (around, field),
     ];
 
-    private static readonly ApiError NeedsNoZone = ApiError.BadRequest(
-        "timezone is given, but a one-time task has no time zone unless its format is a date and time without an "
-        + "offset; leave it out");
+    private static readonly ApiError NeedsNoZone = ApiError.BadRequest(TaskRefusals.NeedsNoZone);
 
     private static readonly ApiError PeriodicIfPast = ApiError.BadRequest(
         "if_past is \"run\", but a periodic task begins with its next run; leave it out, and use runTask with "
@@ -108,15 +107,14 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// <summary>The error for an invalid expression.</summary>
     public static ApiError Refusal(ScheduleParse parse) => parse switch
     {
-        ScheduleParse.UnknownTimezone unknown => new ApiError(ApiCode.UnknownTimezone, unknown.Message),
-        ScheduleParse.Refusal refusal => new ApiError(ApiCode.BadExpression, $"format: {refusal.Message}"),
+        ScheduleParse.UnknownTimezone unknown => new ApiError(ApiCode.UnknownTimezone, unknown.Text),
+        ScheduleParse.Refusal refusal => new ApiError(ApiCode.BadExpression, ScheduleRefusals.OfFormat(refusal.Text)),
         _ => throw new System.Diagnostics.UnreachableException($"No refusal: {parse}."),
     };
 
     /// <summary>Do not silently ignore an option, so two different time zones are an error.</summary>
     public static ApiError TwoZones(string given, string named) => ApiError.BadRequest(
-        $"timezone is {Shown.Text(given)}, but format has the time zone {named}; leave timezone out, or use the same "
-        + "one");
+        TaskRefusals.TwoZones(Shown.Text(given), named));
 
     /// <summary>Finds the first due time of a new task or a new schedule.</summary>
     public ApiError? CompleteSchedule(ref TaskDraft task, long nowMs) =>
@@ -146,8 +144,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         {
             if (task.Has(field))
             {
-                return ApiError.BadRequest(
-                    $"{field.Path} is given, but a one-time task {field.NotForOneShot}; leave it out");
+                return ApiError.BadRequest(TaskRefusals.NotForOneTime(field.Path, field.NotForOneShot));
             }
         }
 
@@ -246,18 +243,15 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     {
         if (!task.IsSet(TaskFields.DoneWithin))
         {
-            return task.IsSet(TaskFields.OnlyLatest)
-                ? ApiError.BadRequest("only_latest is set, but done_within is not; set both, or remove only_latest")
-                : null;
+            return task.IsSet(TaskFields.OnlyLatest) ? ApiError.BadRequest(TaskRefusals.OnlyLatestAlone) : null;
         }
 
         var format = task.Text(TaskFields.Format);
         var why = ScheduleParser.ReadAfter(format) is not null
-            ? "a task with @after has the done_within of its chain; set it on the first task of the chain"
-            : ScheduleParser.ReadDelayMs(format) != 0
-                ? "a task with @delay has no fixed times; remove it, or use @every"
+            ? TaskRefusals.FollowerHasDoneWithin
+            : ScheduleParser.ReadDelayMs(format) != 0 ? TaskRefusals.DelayHasNoTimes
             : null;
-        return why is null ? null : ApiError.BadRequest($"done_within is set, but {why}");
+        return why is null ? null : ApiError.BadRequest(TaskRefusals.NoDoneWithin(why));
     }
 
     /// <summary>These two options judge a response, which then decides nothing.</summary>
@@ -267,11 +261,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             : task.IsSet(TaskFields.OkStatus) ? TaskFields.OkStatus
             : task.IsSet(TaskFields.Expect) ? (TaskField)TaskFields.Expect
             : null;
-        return other is null
-            ? null
-            : ApiError.BadRequest(
-                $"{other.Path} is set, but with async.must_report only a report makes a run a success; remove one of "
-                + "them");
+        return other is null ? null : ApiError.BadRequest(TaskRefusals.OnlyReportsCount(other.Path));
     }
 
     private static ApiError? CheckWindow(long startAtMs, long endAtMs, long nowMs)
@@ -280,9 +270,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             return null;
         if (endAtMs <= nowMs)
         {
-            return ApiError.BadRequest(
-                $"end_at is {UnixTime.Format(endAtMs)}, which has passed; must be later than now, " +
-                UnixTime.Format(nowMs)) with
+            return ApiError.BadRequest(TaskRefusals.EndHasPassed(UnixTime.Format(endAtMs), UnixTime.Format(nowMs))) with
             {
                 MayBeRepeatedCreate = true,
             };
@@ -290,16 +278,15 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
         return startAtMs < endAtMs
             ? null
-            : ApiError.BadRequest(
-                $"start_at is {UnixTime.Format(startAtMs)}; must be before end_at, {UnixTime.Format(endAtMs)}");
+            : ApiError.BadRequest(TaskRefusals.StartAfterEnd(UnixTime.Format(startAtMs), UnixTime.Format(endAtMs)));
     }
 
     private static ApiError NeverFires(long endAtMs, bool hasCalendar) => new(
         ApiCode.BadExpression,
-        (endAtMs == 0
-            ? "format: the expression never fires again"
-            : $"format: the expression does not fire between now and end_at ({UnixTime.Format(endAtMs)})")
-        + (hasCalendar ? " on the working days of its calendar" : "") + (endAtMs == 0 ? "" : "; use a later end_at"))
+        Wording.Concat(
+            endAtMs == 0 ? ScheduleRefusals.NeverAgain : TaskRefusals.NotBeforeEnd(UnixTime.Format(endAtMs)),
+            hasCalendar ? TaskRefusals.OnWorkingDays : "",
+            endAtMs == 0 ? "" : TaskRefusals.UseLaterEnd))
     {
         MayBeRepeatedCreate = true,
     };
@@ -317,11 +304,11 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         if (task.IsSet(TaskFields.Body))
         {
             TaskField given = StoredBody.IsText(task.Bytes(TaskFields.Body)) ? TaskFields.Text : TaskFields.Body;
-            return ApiError.BadRequest($"{given.Path} is given, but a GET request has no body; leave one of them out");
+            return ApiError.BadRequest(TaskRefusals.GetWithBody(given.Path));
         }
 
         return TaskFields.Headers.DescribesBody(in task)
-            ? ApiError.BadRequest("callback.headers has a Content- header, but a GET request has no body")
+            ? ApiError.BadRequest(TaskRefusals.GetWithContentHeader)
             : null;
     }
 
@@ -338,7 +325,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     }
 
     private static ApiError? CheckName(in TaskDraft task) => task.IsSet(TaskFields.Name) ? null
-        : task.IsSet(TaskFields.Set) ? ApiError.BadRequest("set is given, but name is not; give the task a name")
+        : task.IsSet(TaskFields.Set) ? ApiError.BadRequest(TaskRefusals.SetWithoutName)
         : task.IsSet(TaskFields.IfExists) ? ApiError.BadRequest("if_exists is \"replace\", but name is not given")
         : null;
 }

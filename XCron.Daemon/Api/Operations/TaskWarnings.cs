@@ -1,4 +1,5 @@
 using XCron.Daemon.Api.Definitions;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
@@ -17,11 +18,11 @@ internal static class TaskWarnings
     ];
 
     /// <summary>A warning about an encoded definition, in whole sentences and without secrets, or null.</summary>
-    private delegate string? Check(EncodedDefinition definition);
+    private delegate Wording? Check(EncodedDefinition definition);
 
-    public static string[] Of(EncodedDefinition definition)
+    public static Wording[] Of(EncodedDefinition definition)
     {
-        string[] warnings = [];
+        Wording[] warnings = [];
         foreach (var check in Checks)
         {
             if (check(definition) is { } warning)
@@ -31,23 +32,20 @@ internal static class TaskWarnings
         return warnings;
     }
 
-    private static string? AmbiguousFormat(EncodedDefinition definition) =>
+    private static Wording? AmbiguousFormat(EncodedDefinition definition) =>
         definition.Type == TaskType.Periodic
             ? ScheduleParser.FindAmbiguity(definition.Format)?.Warning
             : null;
 
-    private static string? SilentJob(EncodedDefinition definition)
+    private static Wording? SilentJob(EncodedDefinition definition)
     {
         if (!definition.IsAsync)
             return null;
         var (timeoutMs, heartbeatMs) = definition.AsyncLimits;
-        var cause = heartbeatMs == 0 ? "async has no heartbeat"
-            : heartbeatMs > timeoutMs ? "async.heartbeat is longer than async.timeout"
+        var cause = heartbeatMs == 0 ? ChangeWarnings.NoHeartbeat
+            : heartbeatMs > timeoutMs ? ChangeWarnings.HeartbeatTooLong
             : null;
-        return cause is null
-            ? null
-            : $"{cause}, so a worker that dies is noticed only after async.timeout, {SecondsField.Text(timeoutMs)} s. "
-                + "Set a shorter async.heartbeat, and let the worker report more often than that.";
+        return cause is null ? null : ChangeWarnings.SilentJob(cause, SecondsField.Text(timeoutMs));
     }
 }
 
@@ -56,15 +54,15 @@ internal sealed class WarningList
 {
     private const int MaxWarnings = 100;
 
-    private readonly List<string> _first = [];
+    private readonly List<Wording> _first = [];
     private long _others;
 
     /// <param name="source">Names the task in the request, such as "line 3".</param>
     /// <param name="warnings">Those of the task.</param>
-    public void Add(string source, IEnumerable<string> warnings) =>
-        Add(warnings.Select(warning => $"{source}: {warning}"));
+    public void Add(string source, IEnumerable<Wording> warnings) =>
+        Add(warnings.Select(warning => FieldRefusals.At(source, warning)));
 
-    public void Add(IEnumerable<string> warnings)
+    public void Add(IEnumerable<Wording> warnings)
     {
         foreach (var warning in warnings)
         {
@@ -75,5 +73,5 @@ internal sealed class WarningList
         }
     }
 
-    public string[] ToArray() => _others == 0 ? [.. _first] : [.. _first, $"Warnings that are not shown: {_others}."];
+    public Wording[] ToArray() => _others == 0 ? [.. _first] : [.. _first, ChangeWarnings.NotShown(_others)];
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Raft;
 
@@ -17,23 +18,23 @@ internal static class UpgradeCheck
     /// <param name="what">What the request asks for, as the subject of "needs".</param>
     /// <param name="cancellationToken">Abandons the wait for the other nodes.</param>
     public static Task<ApiError?> RefuseUntilUpgradedAsync(
-        this StateAccess state, Rule needed, string what, CancellationToken cancellationToken) =>
+        this StateAccess state, Rule needed, Wording what, CancellationToken cancellationToken) =>
         state.RefuseUnlessAsync(version => version.Has(needed), what, cancellationToken);
 
     /// <summary>
     /// For a dry run: the error that the command would get, because a member may not know it. Or null.
     /// </summary>
     public static Task<ApiError?> RefuseUnknownAsync(this StateAccess state, byte[] command) =>
-        state.RefuseUnlessAsync(version => version.Knows(command), "this request", CancellationToken.None);
+        state.RefuseUnlessAsync(version => version.Knows(command), NodeRefusals.ThisRequest, CancellationToken.None);
 
-    public static ApiError ErrorOf(string what, string obstacle) => new(
+    public static ApiError ErrorOf(Wording what, string obstacle) => new(
         ApiCode.Conflict,
-        $"{what} needs xcron {ClusterVersions.Newest.Name()} on every node, but {obstacle}",
+        NodeRefusals.UpgradePending(what, ClusterVersions.Newest.Name(), obstacle),
         ApiReason.UpgradePending);
 
     /// <summary>Returns the error, or null if the version of the cluster is enough or could be raised.</summary>
     private static async Task<ApiError?> RefuseUnlessAsync(
-        this StateAccess state, Func<ClusterVersion, bool> isEnough, string what,
+        this StateAccess state, Func<ClusterVersion, bool> isEnough, Wording what,
         CancellationToken cancellationToken) =>
         isEnough(state.Tasks.Version) ? null : await state.RaiseVersion(cancellationToken) switch
         {

@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
@@ -35,11 +36,11 @@ internal static class WaitingTimes
     }
 
     /// <summary>Such as "2 runs (…, …)", in the zone of the task's chain.</summary>
-    public static string Name(List<long> times, TaskRecord task, ITaskReader state, bool mayBeMore = false)
+    public static Wording Name(List<long> times, TaskRecord task, ITaskReader state, bool mayBeMore = false)
     {
         var zone = state.ZoneOf(task) ?? Zone.Utc;
         var named = string.Join(", ", times.Take(MaxNamed).Select(timeMs => DebtCauses.Format(timeMs, zone)));
-        return $"{(mayBeMore || times.Count >= MaxListed ? "at least " : "")}{times.Count} "
-            + $"{(times.Count == 1 ? "run" : "runs")} ({named}{(times.Count > MaxNamed ? " and later ones" : "")})";
+        return ChangeWarnings.RunsAt(
+            mayBeMore || times.Count >= MaxListed, times.Count, times.Count == 1, named, times.Count > MaxNamed);
     }
 }

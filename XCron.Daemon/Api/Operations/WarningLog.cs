@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 
@@ -13,12 +14,12 @@ internal sealed class WarningLog(Action<TaskId, string> log)
     /// <param name="task">The task.</param>
     /// <param name="definition">Its encoded definition.</param>
     /// <param name="before">Its definition before the call, or empty if it is a new task.</param>
-    public string[] Report(TaskId task, EncodedDefinition definition, EncodedDefinition before = default)
+    public Wording[] Report(TaskId task, EncodedDefinition definition, EncodedDefinition before = default)
     {
         var warnings = TaskWarnings.Of(definition);
         var isAllNew = warnings.Length == 0 || before.IsEmpty;
         foreach (var warning in isAllNew ? warnings : [.. warnings.Except(TaskWarnings.Of(before))])
-            log(task, warning);
+            log(task, warning.English);
         return warnings;
     }
 }

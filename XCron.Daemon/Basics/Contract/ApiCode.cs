@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Messages.Errors;
+
 namespace XCron.Daemon.Basics.Contract;
 
 /// <summary>The codes of the API. They are public, so the meaning of a code must never change.</summary>
@@ -68,16 +70,19 @@ internal static class ApiCode
 
 /// <summary>Why a request, or one task of a batch, was refused.</summary>
 /// <param name="Code">One of <see cref="ApiCode"/>.</param>
-/// <param name="Message">Names the wrong field and what is allowed.</param>
+/// <param name="Text">Names the wrong field and what is allowed.</param>
 /// <param name="StatedReason">One of <see cref="ApiReason"/>, or null for the default of the code.</param>
-internal sealed record ApiError(int Code, string Message, string? StatedReason = null)
+internal sealed record ApiError(int Code, Wording Text, string? StatedReason = null)
 {
+    /// <summary>The text in English.</summary>
+    public string Message => Text.English;
+
     public string Reason => StatedReason ?? ApiReason.ByCode[Code][0];
 
     /// <summary>Rejected for a reason that an accepted create did not have, and it may repeat one.</summary>
     public bool MayBeRepeatedCreate { get; init; }
 
-    public static ApiError BadRequest(string message) => new(ApiCode.BadRequest, message);
+    public static ApiError BadRequest(Wording message) => new(ApiCode.BadRequest, message);
 
     /// <summary>This error of one write, as the error of a call whose earlier writes have changed something.</summary>
     public ApiError AfterEarlierWrites() =>

@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Messages.Errors;
+
 namespace XCron.Daemon.Basics.Contract;
 
 /// <summary>The role of an API key or a token. Each role includes the rights of the previous one.</summary>
@@ -35,7 +37,8 @@ internal static class ApiRoles
     /// <param name="role">That of the caller.</param>
     /// <param name="needed">The lowest role that may do it.</param>
     /// <param name="what">What the caller has asked for.</param>
-    public static ApiError? Lacks(this ApiRole role, ApiRole needed, string what = "this call") => role >= needed
+    public static ApiError? Lacks(this ApiRole role, ApiRole needed, Wording? what = null) => role >= needed
         ? null
-        : new ApiError(ApiCode.NotAllowed, $"your role is {role.Name()}; {what} needs the role {needed.Name()}");
+        : new ApiError(
+            ApiCode.NotAllowed, NodeRefusals.LacksRole(role.Name(), what ?? NodeRefusals.ThisCall, needed.Name()));
 }

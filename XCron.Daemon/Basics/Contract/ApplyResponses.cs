@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Contract;
 
@@ -115,7 +116,7 @@ internal sealed record MatchedTask
     public string? Reason { get; init; }
 
     [Description("Why it was refused.")]
-    public string? Message { get; init; }
+    public Wording? Message { get; init; }
 
     [Description("For a resume: how many due times of the pause get no run.")]
     public long Missed { get; init; }

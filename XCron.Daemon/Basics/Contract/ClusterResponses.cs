@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Contract;
 
@@ -152,7 +153,7 @@ internal sealed record MemberChangeResponse
     public required string Host { get; init; }
 
     [Description("What you may not expect about the change.")]
-    public IReadOnlyList<string>? Warnings { get; init; }
+    public IReadOnlyList<Wording>? Warnings { get; init; }
 }
 
 internal sealed record WhoAmIResponse

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using System.Text.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Contract;
 
@@ -15,8 +16,14 @@ internal sealed record Envelope
     [Description(ResponseTexts.Reason)]
     public string? Reason { get; init; }
 
-    [Description("The error in words.")]
+    [Description("The error in words: in English, unless Accept-Language asks for Chinese.")]
     public string? Message { get; init; }
+
+    [Description("The path of the request's field that is wrong, such as callback.url, if there is one.")]
+    public string? Field { get; init; }
+
+    [Description("The message for a form, if it differs. Replace each «path» of a field with your label.")]
+    public string? FormMessage { get; init; }
 
     /// <summary>The record of the call. In an envelope that was read, use <see cref="DataAs"/>.</summary>
     [Description("The result.")]
@@ -33,7 +40,7 @@ internal sealed record Envelope
 internal abstract record ResponseWithWarnings
 {
     [Description("Sentences about what may not be meant as it was written. Left out if there are none.")]
-    public IReadOnlyList<string>? Warnings { get; init => field = value is [] ? null : value; }
+    public IReadOnlyList<Wording>? Warnings { get; init => field = value is [] ? null : value; }
 }
 
 /// <summary>The descriptions of fields that several responses have.</summary>

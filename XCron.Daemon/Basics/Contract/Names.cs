@@ -1,13 +1,14 @@
 using System.Buffers;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Contract;
 
 /// <summary>How requests name tasks, queues, calendars and sets.</summary>
 internal static class Names
 {
-    public const string ExpectedId = "a task's id: a string of decimal digits such as \"289057701458138645\"";
+    public static readonly Wording ExpectedId = FieldRefusals.TaskId;
 
-    public const string Expected = "1 to 128 characters of A-Za-z0-9._:/-";
+    public static readonly Wording Expected = FieldRefusals.Name;
 
     private const int MaxBytes = 128;
 

@@ -38,9 +38,13 @@ internal static class ResponseJson
     public static void Write(Utf8JsonWriter json, object response) =>
         JsonSerializer.Serialize(json, response, ContractOf(response.GetType()));
 
-    /// <summary>Options that write as <see cref="Write"/> does, with one more change to each record.</summary>
-    public static JsonSerializerOptions WritingWith(Action<JsonTypeInfo> modifier) =>
-        OptionsWith(WriteNulls + modifier);
+    /// <summary>Options that write as <see cref="Write"/> does, with one more modifier and converter.</summary>
+    public static JsonSerializerOptions WritingWith(Action<JsonTypeInfo> modifier, JsonConverter converter)
+    {
+        var options = new JsonSerializerOptions(OptionsWith(WriteNulls + modifier)) { Converters = { converter } };
+        options.MakeReadOnly();
+        return options;
+    }
 
     /// <summary>The generated code names each property, so NativeAOT keeps its attributes.</summary>
     public static TAttribute? Find<TAttribute>(JsonPropertyInfo property)

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Text.Json.Serialization;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Contract;
 
@@ -85,7 +86,7 @@ internal record RunResponse
     public string? Answer { get; init; }
 
     [Description("Says that xcron hung up, because the response was still open at the timeout.")]
-    public string? Warning { get; init; }
+    public Wording? Warning { get; init; }
 
     [Description("The address of the xcron node that sent it.")]
     [WrittenWith("attempt")]
@@ -310,7 +311,7 @@ internal sealed record RefusedRun
     public string? Reason { get; init; }
 
     [Description("Why it was refused.")]
-    public required string Message { get; init; }
+    public required Wording Message { get; init; }
 }
 
 /// <summary>The data of dismissRun.</summary>
@@ -366,7 +367,7 @@ internal record CallbackTestResponse
     public required string? Answer { get; init; }
 
     [Description("Only if xcron hung up, because the response was still open at the timeout.")]
-    public string? Warning { get; init; }
+    public Wording? Warning { get; init; }
 }
 
 internal sealed record ClusterTestResponse : CallbackTestResponse

@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Messages.Errors;
+
 namespace XCron.Daemon.Basics.Schedules;
 
 /// <summary>
@@ -7,15 +9,13 @@ namespace XCron.Daemon.Basics.Schedules;
 /// <param name="Verdict">What happens to the expression.</param>
 /// <param name="Cause">The first sentences of the message.</param>
 /// <param name="Readings">Each has other times. That of xcron is first, if it has one.</param>
-internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Reading> Readings)
+internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<Reading> Readings)
 {
-    private const string AwsOrder = "has the minute first and the year last";
+    public Wording Text => Wording.Sentences([Cause, .. Readings.Select(AdviceFor)]);
 
-    public string Message => string.Join(' ', [Cause, .. Readings.Select(AdviceFor)]);
+    public ScheduleParse.BadExpression Refusal => new("expression", Text);
 
-    public ScheduleParse.BadExpression Refusal => new("expression", Message);
-
-    public string Warning => $"format: {Message}";
+    public Wording Warning => ScheduleRefusals.OfFormat(Text);
 
     /// <param name="expression">The expression.</param>
     /// <param name="zonePrefix">The word before it that names a time zone; empty for none.</param>
@@ -31,12 +31,14 @@ internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Re
     private static bool LookLikeAws(string[] words) =>
         words.Length == 6 && (words[CrontabLine.Hour] == "?" || words[CrontabLine.Month] == "?");
 
-    private string AdviceFor(Reading reading, int index)
+    private Wording AdviceFor(Reading reading, int index)
     {
-        var words = reading.Fields.Describe(Language.English).TrimEnd('.');
+        var words = new Wording(
+            "{0}", "{1}",
+            reading.Fields.Describe(Language.English).TrimEnd('.'), reading.Fields.Describe(Language.Chinese));
         return index == 0 && Verdict != Verdict.Refused && reading.Dialect != Dialect.Aws
-            ? $"xcron reads it as '{words}'; to confirm that, write {reading.Format}."
-            : $"For '{words}', as in {reading.Dialect.Name}, write {reading.Format}.";
+            ? ScheduleRefusals.OwnReading(words, reading.Format)
+            : ScheduleRefusals.OtherReading(words, reading.Dialect.Name, reading.Format);
     }
 
     private static Ambiguity? Judge(BareExpression expression)
@@ -48,8 +50,8 @@ internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Re
             {
                 [] => null,
                 [var only] when only.Dialect == Dialect.Aws =>
-                    new(Verdict.Refused, $"expression is in the format of AWS, which {AwsOrder}.", [only]),
-                var readings => new(Verdict.Refused, expression.Refusal!.Message, readings),
+                    new(Verdict.Refused, ScheduleRefusals.FromAws(ScheduleRefusals.AwsOrder), [only]),
+                var readings => new(Verdict.Refused, expression.Refusal!.Text, readings),
             };
         }
 
@@ -57,8 +59,7 @@ internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Re
         {
             return Found(
                 own.HasNewSyntax ? Verdict.Refused : Verdict.RefusedIfNew,
-                $"has ? as the {(words[CrontabLine.Hour] == "?" ? "hour" : "month")}, so it is probably from AWS, "
-                + $"which {AwsOrder} and is written cron(...)",
+                ScheduleRefusals.ProbablyAws(words[CrontabLine.Hour] == "?", ScheduleRefusals.AwsOrder),
                 OtherReadings(words, own));
         }
 
@@ -66,18 +67,15 @@ internal sealed record Ambiguity(Verdict Verdict, string Cause, IReadOnlyList<Re
         {
             // Whoever writes * for Quartz's ? may still count the days as Quartz does.
             var asQuartz = words[CrontabLine.DayOfMonth] == "*" ? With(words, CrontabLine.DayOfMonth, "?") : words;
-            return Found(
-                Verdict.Refused,
-                "has a weekday as a number, and 2 is Tuesday in cron and Spring but Monday in Quartz and xxl-job",
-                OtherReadings(asQuartz, own));
+            return Found(Verdict.Refused, ScheduleRefusals.NumberedWeekday, OtherReadings(asQuartz, own));
         }
 
         return OtherReadings(words, own) is [_, ..] others
-            ? Found(Verdict.Warning, "means different things in different schedulers", others)
+            ? Found(Verdict.Warning, ScheduleRefusals.Ambiguous, others)
             : null;
 
-        Ambiguity Found(Verdict verdict, string what, List<Reading> readings) =>
-            new(verdict, $"expression {what}.",
+        Ambiguity Found(Verdict verdict, Wording what, List<Reading> readings) =>
+            new(verdict, ScheduleRefusals.OfExpression(what),
                 own.Fields.EverMatch ? [OwnReading(words, own), .. readings] : readings);
     }
 

@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Messages.Errors;
+
 namespace XCron.Daemon.Basics.Schedules;
 
 /// <summary>The words of a cron expression as one dialect reads them.</summary>
@@ -7,8 +9,6 @@ namespace XCron.Daemon.Basics.Schedules;
 /// <param name="HasNewSyntax">Whether it has a sign or seven fields, which xcron 0.2 did not accept.</param>
 internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool HasNumberedWeekday, bool HasNewSyntax)
 {
-    public const string FiveFields = "minute hour day-of-month month day-of-week";
-
     // Indexes into Words.
     public const int Second = 0;
     public const int Minute = 1;
@@ -47,9 +47,8 @@ internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool Ha
         if (dialect.IsLikeQuartz && (words[DayOfMonth] == "?") == (words[DayOfWeek] == "?"))
         {
             refusal = ScheduleParse.Refuse(
-                $"has day-of-month {ScheduleParse.Quote(words[DayOfMonth])} and day-of-week "
-                + $"{ScheduleParse.Quote(words[DayOfWeek])}, but in {dialect.Name} exactly one of them must be ?; "
-                + "write ? for the one that does not matter, or use spring() if both must match");
+                ScheduleRefusals.NeedsQuestionMark(
+                    ScheduleParse.Quote(words[DayOfMonth]), ScheduleParse.Quote(words[DayOfWeek]), dialect.Name));
             return null;
         }
 
@@ -83,17 +82,17 @@ internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool Ha
 
     private static ScheduleParse.BadExpression RefuseCount(string[] words, Dialect dialect)
     {
-        var had = $"has {EnglishWords.Counted(words.Length, "field")}";
+        var had = ScheduleRefusals.HasFields(EnglishWords.Counted(words.Length, "field"), words.Length);
         if (dialect == Dialect.Cron)
         {
-            return ScheduleParse.Refuse(
-                $"{had}; must be five ({FiveFields}), six with the second before them, or seven with the year after "
-                + "those");
+            return ScheduleParse.Refuse(ScheduleRefusals.WrongFieldCount(had, ScheduleRefusals.FiveFields));
         }
 
-        var fields = dialect == Dialect.Aws ? $"{FiveFields} year" : $"second {FiveFields}";
-        var year = dialect == Dialect.Quartz ? ", or seven with the year" : "";
-        var crontab = words.Length == 5 ? "; write the five fields of a crontab without a wrapper" : "";
-        return ScheduleParse.Refuse($"{had} in {dialect.Wrapper}(); must be six ({fields}){year}{crontab}");
+        var fields = dialect == Dialect.Aws
+            ? ScheduleRefusals.WithYear(ScheduleRefusals.FiveFields)
+            : ScheduleRefusals.WithSecond(ScheduleRefusals.FiveFields);
+        var year = dialect == Dialect.Quartz ? ScheduleRefusals.OrSeven : "";
+        var crontab = words.Length == 5 ? ScheduleRefusals.WithoutWrapper : "";
+        return ScheduleParse.Refuse(ScheduleRefusals.WrongWrappedCount(had, dialect.Wrapper, fields, year, crontab));
     }
 }

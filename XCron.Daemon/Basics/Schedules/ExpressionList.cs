@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using static XCron.Daemon.Basics.Schedules.ScheduleParse;
 
 namespace XCron.Daemon.Basics.Schedules;
@@ -13,20 +14,19 @@ internal sealed class ExpressionList(string text)
     public ScheduleParse Parse(Zone zone, long startUnixMs)
     {
         if (_expressions.Length > CrontabUnion.MaxLines)
-            return Refuse($"has {_expressions.Length} parts with ; between; must be at most {CrontabUnion.MaxLines}");
+            return Refuse(ScheduleRefusals.TooManyParts(_expressions.Length, CrontabUnion.MaxLines));
 
         List<CrontabFields> lines = [];
         foreach (var (index, expression) in _expressions.Index())
         {
-            var parse = expression.Length == 0 ? Refuse("is empty; write ; only between two expressions")
-                : ScheduleParser.NamesTimezone(expression)
-                    ? Refuse("has a time zone of its own; write one before the first expression, for all of them")
+            var parse = expression.Length == 0 ? Refuse(ScheduleRefusals.EmptyPart)
+                : ScheduleParser.NamesTimezone(expression) ? Refuse(ScheduleRefusals.PartWithZone)
                 : ScheduleParser.Parse(expression, zone, startUnixMs);
             if (parse is not Parsed { Schedule: CrontabSchedule crontab })
             {
                 var refusal = parse as Refusal
-                    ?? Refuse($"is {Quote(expression)}; must be a cron expression, because no others can be joined");
-                return refusal with { Message = $"{PlaceOf(index)}: {refusal.Message}" };
+                    ?? Refuse(ScheduleRefusals.PartNotCron(Quote(expression)));
+                return refusal with { Text = FieldRefusals.At(PlaceOf(index), refusal.Text) };
             }
 
             lines.AddRange(crontab.Lines);
@@ -51,10 +51,10 @@ internal sealed class ExpressionList(string text)
 
         var more = others.Count == 0
             ? ""
-            : $" Also check {EnglishWords.Join(others.Select(static other => $"part {other.Index + 1}"))}.";
+            : ScheduleRefusals.AlsoCheck(EnglishWords.Join(others.Select(static other => $"part {other.Index + 1}")));
         return ambiguity with
         {
-            Cause = $"{PlaceOf(index)}: {ambiguity.Cause}{more}",
+            Cause = ScheduleRefusals.AmbiguousPart(PlaceOf(index), ambiguity.Cause, more),
             Readings = [.. ambiguity.Readings.Select(reading => reading with { Format = With(reading.Format) })],
         };
 
@@ -63,5 +63,5 @@ internal sealed class ExpressionList(string text)
                 .TrimStart();
     }
 
-    private string PlaceOf(int index) => $"part {index + 1} of {_expressions.Length}";
+    private Wording PlaceOf(int index) => ScheduleRefusals.Part(index + 1, _expressions.Length);
 }

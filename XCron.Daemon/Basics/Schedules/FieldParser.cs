@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Messages.Errors;
+
 namespace XCron.Daemon.Basics.Schedules;
 
 /// <summary>
@@ -47,7 +49,7 @@ internal ref struct FieldParser
     {
         var isDay = _spec == FieldSpec.DayOfMonth || _spec.IsDayOfWeek;
         if (_dialect != Dialect.Cron && _field.Contains('?') && !(isDay && _field is "?"))
-            Refuse($"has {Quote(_field)}, but {_dialect.Name} takes ? only as a whole day field; write *");
+            Refuse(ScheduleRefusals.MisplacedQuestionMark(Quote(_field), _dialect.Name));
 
         do
             Element();
@@ -83,7 +85,7 @@ internal ref struct FieldParser
     /// <summary>Reads what follows the L of "L", "L-3", "LW" or "L-3W".</summary>
     private void LastDay()
     {
-        var before = Skip('-') ? SignNumber(0, MaxBeforeLast, "L-3 for three days before the last one") : 0;
+        var before = Skip('-') ? SignNumber(0, MaxBeforeLast, ScheduleRefusals.BeforeLastExample) : 0;
         var signs = _values.Signs;
         _values.Signs = SkipLetter('W')
             ? signs with { NearestBeforeLast = signs.NearestBeforeLast | 1UL << before }
@@ -104,7 +106,7 @@ internal ref struct FieldParser
         }
         else if (_spec.IsDayOfWeek && Skip('#'))
         {
-            var nth = SignNumber(1, MaxNth, "fri#3 for the third Friday");
+            var nth = SignNumber(1, MaxNth, ScheduleRefusals.NthExample);
             _values.Signs = signs with { Nth = signs.Nth | 1UL << (7 * (nth - 1) + BitOf(value)) };
         }
         else
@@ -115,13 +117,13 @@ internal ref struct FieldParser
         return true;
     }
 
-    private int SignNumber(int low, int high, string example)
+    private int SignNumber(int low, int high, Wording example)
     {
         var text = Word();
         var number = text is [>= '0' and <= '9', ..] ? Number(text) : -1;
         if (number >= low && number <= high)
             return number;
-        Refuse($"has {Quote(_field)}, where the number after the sign must be {low} to {high}, such as {example}");
+        Refuse(ScheduleRefusals.WrongSignNumber(Quote(_field), low, high, example));
         return low;
     }
 
@@ -187,13 +189,13 @@ internal ref struct FieldParser
         _values.HasNumber |= !isName;
         var value = isName ? ValueOfName(text) : Number(text);
         if (Refusal is null && (value < _spec.Low || value > _spec.High))
-            Refuse($"has {Quote(text)}, which is out of range; must be {_spec.Takes}{YearHint(value)}");
+            Refuse(ScheduleRefusals.OutOfRange(Quote(text), _spec.Takes, YearHint(value)));
         return value;
     }
 
-    private readonly string YearHint(int value) =>
+    private readonly Wording YearHint(int value) =>
         _spec.IsDayOfWeek && value >= FieldSpec.Year.Low && value <= FieldSpec.Year.High
-            ? "; a year is the seventh field, so write the second first"
+            ? ScheduleRefusals.YearIsSeventh
             : "";
 
     private int ValueOfName(ReadOnlySpan<char> name)
@@ -205,17 +207,14 @@ internal ref struct FieldParser
         }
 
         var names = _spec.Names.Length == 0
-            ? "takes no names"
-            : $"has three-letter names only: {string.Join(", ", _spec.Names)}";
+            ? ScheduleRefusals.TakesNoNames
+            : ScheduleRefusals.TakesNames(string.Join(", ", _spec.Names));
         Refuse(name switch
         {
-            "H" or "h" => $"has {Quote(_field)}: the H of Jenkins is not supported; write a value, or * before a step, "
-                + "and spread the runs with the option jitter",
-            "L" or "l" when _spec.IsDayOfWeek =>
-                "has 'L' without a day; write friL for the last Friday of the month, or sat for every Saturday",
-            "W" or "w" when _spec == FieldSpec.DayOfMonth =>
-                "has 'W' without a day; write 15W for the weekday nearest the 15th, or mon-fri as day-of-week",
-            _ => $"has {Quote(name)}; must be {_spec.Takes}; this field {names}",
+            "H" or "h" => ScheduleRefusals.JenkinsHash(Quote(_field)),
+            "L" or "l" when _spec.IsDayOfWeek => ScheduleRefusals.LastWithoutDay,
+            "W" or "w" when _spec == FieldSpec.DayOfMonth => ScheduleRefusals.NearestWithoutDay,
+            _ => ScheduleRefusals.UnknownName(Quote(name), _spec.Takes, names),
         });
         return 0;
     }
@@ -225,13 +224,13 @@ internal ref struct FieldParser
         var text = Word();
         if (text.IsEmpty || !char.IsAsciiDigit(text[0]))
         {
-            Refuse($"has {Quote(_field)}, where a step must be a number after the slash, such as */5");
+            Refuse(ScheduleRefusals.NoStep(Quote(_field)));
             return 1;
         }
 
         var step = Number(text);
         if (step == 0)
-            Refuse($"has {Quote(_field)}, a step of 0; must be 1 or more, or left out with its slash");
+            Refuse(ScheduleRefusals.StepOfZero(Quote(_field)));
         return Math.Max(1, step);
     }
 
@@ -276,24 +275,24 @@ internal ref struct FieldParser
     }
 
     private void RefuseBackward(int first, int last, int step) => Refusal = new ScheduleParse.NeverFires(
-        $"{_spec.Name} field {Quote(_field)} never fires: the range {BackwardRange.Show(first, last, step)} runs "
-        + $"backwards; write {BackwardRange.Forward(_spec, first, last, step)}.");
+        ScheduleRefusals.BackwardRange(
+            _spec.Label, Quote(_field), BackwardRange.Show(first, last, step),
+            BackwardRange.Forward(_spec, first, last, step)));
 
     private void RefuseRest()
     {
         if (_rest.IsEmpty || _rest[0] == ',')
-            Refuse($"has {Quote(_field)}, where a value is missing; must be {_spec.Takes}, or *");
+            Refuse(ScheduleRefusals.NoValue(Quote(_field), _spec.Takes));
         else if (_rest[0] == '~')
-            Refuse($"has {Quote(_field)}: random times (~) are not supported; use a value, or the option jitter");
+            Refuse(ScheduleRefusals.RandomTime(Quote(_field)));
         else if (!char.IsAscii(_rest[0]))
-            Refuse($"has {Quote(_field)}, where U+{(int)_rest[0]:X4} is not ASCII; must be *, or {_spec.Takes}");
+            Refuse(ScheduleRefusals.NotAscii(Quote(_field), (int)_rest[0], _spec.Takes));
         else
-            Refuse($"has {Quote(_field)}, where {Quote(_rest)} cannot be read; must be *, {_spec.Takes}, "
-                + "ranges such as a-b, steps such as */n or a-b/n, or a list of these with commas");
+            Refuse(ScheduleRefusals.Unreadable(Quote(_field), Quote(_rest), _spec.Takes));
     }
 
-    private void Refuse(string what) =>
-        Refusal ??= new ScheduleParse.BadExpression(_spec.Name, $"{_spec.Name} field {what}.");
+    private void Refuse(Wording what) =>
+        Refusal ??= new ScheduleParse.BadExpression(_spec.Name, ScheduleRefusals.OfField(_spec.Label, what));
 
     private static string Quote(ReadOnlySpan<char> text) => ScheduleParse.Quote(text);
 }

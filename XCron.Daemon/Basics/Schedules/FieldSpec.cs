@@ -1,39 +1,42 @@
 using System.Globalization;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Schedules;
 
 /// <summary>One field of a crontab line: its name and the allowed values.</summary>
 internal sealed class FieldSpec
 {
-    private FieldSpec(string name, int low, int high, params string[] names)
+    private FieldSpec(Wording label, int low, int high, params string[] names)
     {
-        Name = name;
+        Label = label;
         Low = low;
         High = high;
         Names = names;
     }
 
-    public static FieldSpec Second { get; } = new("second", 0, 59);
+    public static FieldSpec Second { get; } = new(new("second", "秒"), 0, 59);
 
-    public static FieldSpec Minute { get; } = new("minute", 0, 59);
+    public static FieldSpec Minute { get; } = new(new("minute", "分钟"), 0, 59);
 
-    public static FieldSpec Hour { get; } = new("hour", 0, 23);
+    public static FieldSpec Hour { get; } = new(new("hour", "小时"), 0, 23);
 
-    public static FieldSpec DayOfMonth { get; } = new("day-of-month", 1, 31);
+    public static FieldSpec DayOfMonth { get; } = new(new("day-of-month", "日期"), 1, 31);
 
     public static FieldSpec Month { get; } = new(
-        "month", 1, 12, "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec");
+        new("month", "月份"), 1, 12, "jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec");
 
     /// <summary>0 and 7 are both Sunday.</summary>
     public static FieldSpec DayOfWeek { get; } = new(
-        "day-of-week", 0, 7, "sun", "mon", "tue", "wed", "thu", "fri", "sat");
+        new("day-of-week", "星期"), 0, 7, "sun", "mon", "tue", "wed", "thu", "fri", "sat");
 
     /// <summary>As Quartz and AWS number the weekdays: 1 is Sunday.</summary>
-    public static FieldSpec DayOfWeekFromOne { get; } = new(DayOfWeek.Name, 1, 7, DayOfWeek.Names);
+    public static FieldSpec DayOfWeekFromOne { get; } = new(DayOfWeek.Label, 1, 7, DayOfWeek.Names);
 
-    public static FieldSpec Year { get; } = new("year", 1970, 2199);
+    public static FieldSpec Year { get; } = new(new("year", "年份"), 1970, 2199);
 
-    public string Name { get; }
+    public string Name => Label.English;
+
+    public Wording Label { get; }
 
     public int Low { get; }
 
@@ -48,9 +51,9 @@ internal sealed class FieldSpec
     public int LastDistinct => this == DayOfWeek ? 6 : High;
 
     /// <summary>The allowed values as text for messages.</summary>
-    public string Takes => Names.Length == 0
-        ? $"{Low} to {High}"
-        : $"{Low} to {High} or {Names[0]} to {Names[^1]}";
+    public Wording Takes => Names.Length == 0
+        ? ScheduleRefusals.Range(Low, High)
+        : ScheduleRefusals.RangeOrNames(Low, High, Names[0], Names[^1]);
 }
 
 /// <summary>

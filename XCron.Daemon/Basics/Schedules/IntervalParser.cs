@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Globalization;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Schedules;
 
@@ -28,7 +29,7 @@ internal static class IntervalParser
                 || !decimal.TryParse(rest[..digits], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture,
                     out var number))
             {
-                return Refuse(macro, duration, $"cannot be read; {HowToWrite(macro)}");
+                return Refuse(macro, duration, ScheduleRefusals.IntervalUnreadable(HowToWrite(macro)));
             }
 
             milliseconds += number * unit;
@@ -36,7 +37,7 @@ internal static class IntervalParser
         }
 
         return duration.IsEmpty
-            ? Refuse(macro, duration, $"is missing; {HowToWrite(macro)}")
+            ? Refuse(macro, duration, ScheduleRefusals.IntervalMissing(HowToWrite(macro)))
             : Check(macro, duration, milliseconds, out durationMs);
     }
 
@@ -49,11 +50,7 @@ internal static class IntervalParser
         return words is [var number, "minute" or "minutes" or "hour" or "hours" or "day" or "days"]
             && int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var count)
                 ? Check(Macro, rate, (decimal)count * UnitMs(words[1]), out durationMs)
-                : Refuse(
-                    Macro,
-                    rate,
-                    "cannot be read; write a whole number and minutes, hours or days, such as rate(5 minutes), or use "
-                    + "@every for other units");
+                : Refuse(Macro, rate, ScheduleRefusals.RateUnreadable);
     }
 
     private static ScheduleParse.BadExpression? Check(
@@ -61,9 +58,9 @@ internal static class IntervalParser
     {
         durationMs = 0;
         if (milliseconds != decimal.Truncate(milliseconds))
-            return Refuse(macro, duration, "is not a whole number of milliseconds; must be one");
+            return Refuse(macro, duration, ScheduleRefusals.IntervalNotWhole);
         if (milliseconds is < IntervalSchedule.ShortestMs or > IntervalSchedule.LongestMs)
-            return Refuse(macro, duration, "is out of range; must be at least 1s and at most 876000h (100 years)");
+            return Refuse(macro, duration, ScheduleRefusals.IntervalOutOfRange);
         durationMs = (long)milliseconds;
         return null;
     }
@@ -80,10 +77,8 @@ internal static class IntervalParser
         _ => 0,
     };
 
-    private static string HowToWrite(string macro) =>
-        $"write numbers with the units w, d, h, m, s or ms, such as {macro} 1h30m, or a cron expression for months and "
-        + "years";
+    private static Wording HowToWrite(string macro) => ScheduleRefusals.IntervalAdvice(macro);
 
-    private static ScheduleParse.BadExpression Refuse(string macro, ReadOnlySpan<char> duration, string what) =>
-        new("expression", $"expression: the interval {ScheduleParse.Quote(duration)} of {macro} {what}.");
+    private static ScheduleParse.BadExpression Refuse(string macro, ReadOnlySpan<char> duration, Wording what) =>
+        new("expression", ScheduleRefusals.OfInterval(ScheduleParse.Quote(duration), macro, what));
 }

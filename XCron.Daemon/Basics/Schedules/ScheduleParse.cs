@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Messages.Errors;
+
 namespace XCron.Daemon.Basics.Schedules;
 
 /// <summary>
@@ -11,7 +13,7 @@ internal abstract record ScheduleParse
 
     /// <summary>Refuses the expression as a whole.</summary>
     /// <param name="what">The sentence that follows the word "expression", without a period.</param>
-    public static BadExpression Refuse(string what) => new("expression", $"expression {what}.");
+    public static BadExpression Refuse(Wording what) => new("expression", ScheduleRefusals.OfExpression(what));
 
     /// <summary>Returns a part of the user's text for a message.</summary>
     public static string Quote(ReadOnlySpan<char> text)
@@ -29,14 +31,17 @@ internal abstract record ScheduleParse
         public string Timezone => Zone.Timezone;
     }
 
-    public abstract record Refusal(string Message) : ScheduleParse;
+    public abstract record Refusal(Wording Text) : ScheduleParse
+    {
+        public string Message => Text.English;
+    }
 
     /// <param name="Field">The wrong field, such as "minute" or "day-of-week", or "expression" for other
     /// mistakes.</param>
-    /// <param name="Message">What is wrong and what would be right.</param>
-    public sealed record BadExpression(string Field, string Message) : Refusal(Message);
+    /// <param name="Text">What is wrong and what would be right.</param>
+    public sealed record BadExpression(string Field, Wording Text) : Refusal(Text);
 
-    public sealed record NeverFires(string Message) : Refusal(Message);
+    public sealed record NeverFires(Wording Text) : Refusal(Text);
 
-    public sealed record UnknownTimezone(string Timezone, string Message) : Refusal(Message);
+    public sealed record UnknownTimezone(string Timezone, Wording Text) : Refusal(Text);
 }

@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using static XCron.Daemon.Basics.Schedules.ScheduleParse;
 
 namespace XCron.Daemon.Basics.Schedules;
@@ -9,8 +10,6 @@ namespace XCron.Daemon.Basics.Schedules;
 internal static class ScheduleParser
 {
     private const int LongestExpression = 1024;
-    private const string Macros =
-        "@yearly, @annually, @monthly, @weekly, @daily, @midnight, @hourly, @every, @delay, @after and @manual";
 
     private static readonly char[] Spaces = [' ', '\t'];
 
@@ -25,7 +24,7 @@ internal static class ScheduleParser
     public static ScheduleParse Parse(string expression, string defaultTimezone, long startUnixMs)
     {
         if (expression.Length > LongestExpression)
-            return Refuse($"is {expression.Length} characters long; must be at most {LongestExpression}");
+            return Refuse(ScheduleRefusals.TooLong(expression.Length, LongestExpression));
 
         var rest = expression.AsSpan().Trim(Spaces);
         var prefix = TakeZonePrefix(ref rest);
@@ -41,8 +40,7 @@ internal static class ScheduleParser
     {
         if (rest.IsEmpty)
         {
-            return Refuse(
-                $"is empty; must be five fields ({CrontabLine.FiveFields}), six (second first), or one of {Macros}");
+            return Refuse(ScheduleRefusals.NoExpression(ScheduleRefusals.FiveFields, ScheduleRefusals.Macros));
         }
 
         if (rest.Contains(ExpressionList.Separator))
@@ -115,9 +113,10 @@ internal static class ScheduleParser
 
     public static UnknownTimezone RefuseTimezone(string timezone)
     {
-        var hint = ZoneCatalog.FindNear(timezone) is { } near ? $", perhaps {near}" : ", such as Asia/Shanghai or UTC";
-        return new UnknownTimezone(
-            timezone, $"timezone {Quote(timezone)} is not known on this machine; must be an IANA time zone{hint}.");
+        var hint = ZoneCatalog.FindNear(timezone) is { } near
+            ? ScheduleRefusals.NearZone(near)
+            : ScheduleRefusals.ZoneExample;
+        return new UnknownTimezone(timezone, ScheduleRefusals.UnknownZone(Quote(timezone), hint));
     }
 
     public static string[] WordsOf(ReadOnlySpan<char> text) =>
@@ -145,20 +144,20 @@ internal static class ScheduleParser
             case "@after":
                 return AfterSchedule.Of(WordsOf(rest)) is { } after
                     ? new Parsed(after, zone)
-                    : Refuse($"has {Quote(rest)} after @after; must be a task's name, alone or with fails or ends");
+                    : Refuse(ScheduleRefusals.WrongAfter(Quote(rest)));
             case "@manual":
                 return rest.IsEmpty ? new Parsed(new ManualSchedule(), zone) : RefuseRest(rest, macro);
             case "@reboot":
-                return Refuse("has @reboot, which xcron does not support because a cluster does not reboot; use times");
+                return Refuse(ScheduleRefusals.Reboot);
         }
 
         if (FieldsOfMacro(lower) is not { } fields)
-            return Refuse($"has the unknown macro {Quote(macro)}; must be one of {Macros}");
+            return Refuse(ScheduleRefusals.UnknownMacro(Quote(macro), ScheduleRefusals.Macros));
         return rest.IsEmpty ? ParseBare(BareExpression.Of(fields, ""), zone, startUnixMs) : RefuseRest(rest, macro);
     }
 
     private static BadExpression RefuseRest(ReadOnlySpan<char> rest, string macro) =>
-        Refuse($"has {Quote(rest)} after {macro}; must be only the macro");
+        Refuse(ScheduleRefusals.TextAfterMacro(Quote(rest), macro));
 
     private static string? FieldsOfMacro(string macro) => macro switch
     {
@@ -180,16 +179,14 @@ internal static class ScheduleParser
     {
         var dialect = Dialect.Wrapped.FirstOrDefault(known => known.Wrapper == wrapper);
         if (wrapper == "at")
-            return Refuse("has at(), which runs once; use type 2 with the date and time as its format");
+            return Refuse(ScheduleRefusals.AtRunsOnce);
         if (dialect is null && wrapper != "rate")
         {
-            return Refuse(
-                $"has the unknown wrapper {Quote(text[..wrapper.Length])}; must be quartz() for Quartz and xxl-job, "
-                + "spring(), or cron() or rate() for AWS");
+            return Refuse(ScheduleRefusals.UnknownWrapper(Quote(text[..wrapper.Length])));
         }
 
         if (text[^1] != ')')
-            return Refuse($"begins with {wrapper}( and must end with a closing parenthesis");
+            return Refuse(ScheduleRefusals.NotClosed(wrapper));
 
         var words = WordsOf(text[(wrapper.Length + 1)..^1]);
         if (dialect is null)
@@ -200,9 +197,7 @@ internal static class ScheduleParser
 
         if (dialect == Dialect.Spring && words is [['@', ..] macro])
         {
-            return IsManual(macro)
-                ? Refuse("has @manual in spring(); write it without the wrapper")
-                : ParseMacro(macro, zone, startUnixMs);
+            return IsManual(macro) ? Refuse(ScheduleRefusals.WrappedManual) : ParseMacro(macro, zone, startUnixMs);
         }
 
         return CrontabLine.Read(words, dialect, out var refusal) is { } line
@@ -214,12 +209,10 @@ internal static class ScheduleParser
     {
         var (line, refusal) = (expression.Line, expression.Refusal);
         if (line?.HasNewSyntax != false && expression.Ambiguity is { Verdict: Verdict.Refused } ambiguity)
-            return refusal is NeverFires ? new NeverFires(ambiguity.Message) : ambiguity.Refusal;
+            return refusal is NeverFires ? new NeverFires(ambiguity.Text) : ambiguity.Refusal;
         if (line is not null)
             return ScheduleOf(line, zone, startUnixMs);
-        return HasCommand(expression.Words)
-            ? Refuse("has a command after its five fields; leave it out, and let callback.url start the work")
-            : refusal!;
+        return HasCommand(expression.Words) ? Refuse(ScheduleRefusals.HasCommand) : refusal!;
     }
 
     /// <summary>Returns whether this looks like a whole line of a crontab.</summary>
@@ -234,11 +227,11 @@ internal static class ScheduleParser
         if (schedule.NextAfter(line.Fields.Years is null ? startUnixMs : 0) != 0)
             return new Parsed(schedule, zone);
 
-        var year = line.Fields.Years is null ? "" : $" in year {Word(CrontabLine.Year)}";
+        var year = line.Fields.Years is null ? "" : ScheduleRefusals.InYear(Word(CrontabLine.Year));
         return new NeverFires(
-            $"expression never fires: in {zone.Timezone} no day with day-of-month {Word(CrontabLine.DayOfMonth)}, "
-            + $"month {Word(CrontabLine.Month)} and day-of-week {Word(CrontabLine.DayOfWeek)}{year} has the time "
-            + $"minute {Word(CrontabLine.Minute)} hour {Word(CrontabLine.Hour)}; give days and times that exist.");
+            ScheduleRefusals.NoSuchDay(
+                zone.Timezone, Word(CrontabLine.DayOfMonth), Word(CrontabLine.Month), Word(CrontabLine.DayOfWeek),
+                year, Word(CrontabLine.Minute), Word(CrontabLine.Hour)));
 
         string Word(int index) => Quote(line.Words[index]);
     }

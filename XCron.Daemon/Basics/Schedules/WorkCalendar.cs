@@ -1,3 +1,5 @@
+using XCron.Daemon.Basics.Messages.Errors;
+
 namespace XCron.Daemon.Basics.Schedules;
 
 /// <summary>Which days are working days. Immutable and thread-safe.</summary>
@@ -32,18 +34,15 @@ internal sealed class WorkCalendar
     }
 
     /// <summary>Returns what is wrong with the arguments of the constructor, or null.</summary>
-    public static string? Check(
+    public static Wording? Check(
         byte weekdays, IReadOnlyCollection<DateOnly> off, IReadOnlyCollection<DateOnly> on, DateOnly? through)
     {
         if (off.Intersect(on).Order().ToList() is [var both, ..])
-            return $"{both:O} is in both off and on; must be in only one of them";
+            return ScheduleRefusals.OffAndOn(both);
         if (weekdays == 0 && on.All(date => date > through))
-            return "the calendar has no working day; give weekdays, or dates in on that are not after through";
+            return ScheduleRefusals.NoWorkingDay;
         if (off.Concat(on).Order().ToList() is [var first, .., var last] && last.Year - first.Year >= MaxYears)
-        {
-            return $"off and on have dates from {first:O} to {last:O}; must be within {MaxYears} calendar years, so "
-                + "leave out the past ones";
-        }
+            return ScheduleRefusals.TooManyYears(first, last, MaxYears);
 
         return null;
     }

@@ -1,4 +1,5 @@
 using System.Numerics;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Schedules;
 
@@ -23,27 +24,25 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
         [.. positions.Distinct().OrderBy(static position => (position < 0, position))];
 
     /// <summary>Returns why the rule cannot be used with a schedule, or null.</summary>
-    public string? Check(ISchedule schedule)
+    public Wording? Check(ISchedule schedule)
     {
         if (Positions.Where(static one => one is 0 or > MaxPosition or < -MaxPosition).ToList() is [var wrong, ..])
-            return $"working_days has {wrong}; must have 1 to {MaxPosition}, or -1 to -{MaxPosition} from the end";
+            return ScheduleRefusals.WrongWorkingDay(wrong, MaxPosition);
         if (Positions.Count > 0 && dayOff != DayOff.Skip)
-            return "day_off is given, but working_days never names a day off; leave one of them out";
+            return ScheduleRefusals.DayOffWithWorkingDays;
         return schedule switch
         {
             CrontabSchedule { Lines: var lines } when Positions.Count > 0 && !Outline.AreSaidByDays(lines, this) =>
-                "working_days is given, but format also limits the days; write * as day-of-month and day-of-week",
+                ScheduleRefusals.DaysLimitedTwice,
 
             // A task remembers only its last moved run. Runs from different days can overtake each other when they
             // move, so a change of the calendar could then lose one.
             CrontabSchedule { Lines: var lines } when dayOff != DayOff.Skip && !lines.All(lines[0].HasDatesOf) =>
-                "day_off moves runs, but the expressions of format have different days; give them the same days, or "
-                + "use one task for each",
+                ScheduleRefusals.PartsWithOtherDays,
             CrontabSchedule => null,
             IntervalSchedule when Positions.Count == 0 && dayOff == DayOff.Skip => null,
-            IntervalSchedule => "an interval can only skip days off; use a cron expression to move runs or to count "
-                + "working days",
-            _ => "calendar is given, but format has no times of its own; leave it out",
+            IntervalSchedule => ScheduleRefusals.IntervalOnlySkips,
+            _ => ScheduleRefusals.CalendarWithoutTimes,
         };
     }
 

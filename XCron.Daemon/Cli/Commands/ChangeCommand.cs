@@ -192,7 +192,7 @@ internal sealed class ChangeCommand(string verb)
 
         var isRunning = (await cli.Api.FindByIdAsync(task.TaskId) ?? throw Stale()).Data.State == "running";
         if ((await new BulkCalls(cli, verb).ChangeAsync([element])).Errors is [var refused])
-            throw new CommandException(ExitCode.Failed, refused.Message!);
+            throw new CommandException(ExitCode.Failed, refused.Message!.English);
         SayDone(cli, task, isRunning, match);
         return match;
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using Google.Protobuf;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Proto.Tasks;
 
@@ -46,7 +47,7 @@ internal sealed class StoredCalendar
         && Refusal(message) is null;
 
     /// <summary>Says why these dates make no calendar, or returns null.</summary>
-    public static string? Refusal(CalendarMessage message) =>
+    public static Wording? Refusal(CalendarMessage message) =>
         WorkCalendar.Check((byte)message.Weekdays, DatesOf(message.Off), DatesOf(message.On), ThroughOf(message));
 
     public static DateOnly[] DatesOf(IEnumerable<int> days) => [.. days.Select(DateOnly.FromDayNumber)];

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Operations.Apply;
 
@@ -26,7 +27,7 @@ internal sealed partial class ApplyReport
     public ApiError? Error => SortedErrors.ToArray() is [var (item, error), .. var others]
         ? error with
         {
-            Message = $"{item}: {error.Message}. Nothing was changed"
+            Text = $"{item}: {error.Message}. Nothing was changed"
                 + (others.Length == 0 ? "" : $"; data.errors has this error and {others.Length} more"),
         }
         : null;
@@ -40,10 +41,10 @@ internal sealed partial class ApplyReport
 
     public void Refuse(ApplyItem item, ApiError error) => _errors.Add((item, error));
 
-    public void Warn(ApplyItem item, IEnumerable<string> warnings) => _warnings.Add(item.ToString(), warnings);
+    public void Warn(ApplyItem item, IEnumerable<Wording> warnings) => _warnings.Add(item.ToString(), warnings);
 
     /// <summary>These have a limit of their own, so that warnings which every apply repeats cannot hide them.</summary>
-    public void WarnOfEffects(ApplyItem item, IEnumerable<string> warnings) => _effects.Add(item.ToString(), warnings);
+    public void WarnOfEffects(ApplyItem item, IEnumerable<Wording> warnings) => _effects.Add(item.ToString(), warnings);
 
     public ApplyResponse ToResponse(bool isDryRun) => new()
     {

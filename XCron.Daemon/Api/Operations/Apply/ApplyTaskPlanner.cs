@@ -5,6 +5,7 @@ using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
@@ -348,7 +349,7 @@ internal sealed class ApplyTaskPlanner
             .Where(follower => !_tasks.ContainsKey(follower));
         var listed = _tasks.Where(one => one.Value.Task.Definition.View.After?.Name == name);
         var names = listed.Select(static one => one.Key).Concat(others).Take(MaxNamed);
-        return string.Join(", ", names.DefaultIfEmpty(StateErrors.UnseenTasks));
+        return string.Join(", ", names.DefaultIfEmpty(ActionRefusals.UnseenTasks.English));
     }
 
     /// <summary>An item as it was read, with the task that it is about.</summary>

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -58,7 +59,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
                 (new Restore(), new List<ReplacedTask>(), new RestoreEffects(state, target.Calendars));
             var error = chain.Select(held => Add(command, held.Item.Task, replaces ? effects : null, replaced)).ToList()
                 .Find(static error => error is not null) ?? RefuseOrphans(command) ?? ImportBatch.RefuseSize(command);
-            List<string> warnings = [.. effects.Warnings(), .. _renamed.Select(WarnOfRename)];
+            List<Wording> warnings = [.. effects.Warnings(), .. _renamed.Select(WarnOfRename)];
             _renamed.Clear();
             var codes = error is null ? await batch.SendAsync(command, chain[0].Line) : [];
             if (codes is [ResultCode.Changed, ..] && tries < MaxTries)

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
@@ -16,7 +17,7 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     private readonly Dictionary<ILineKind, (long Created, long Unchanged)> _counts = [];
     private readonly SortedList<(long Line, long Order), Rejection> _errors = [];
     private readonly List<ReplacedTask> _firstReplaced = [];
-    private readonly HashSet<string> _fileWarnings = [];
+    private readonly HashSet<Wording> _fileWarnings = [];
     private readonly WarningList _taskWarnings = new();
     private (long Line, ApiError Error)? _stop;
     private long? _cutAfter;
@@ -32,7 +33,7 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     {
         ({ } stop, _) => (HasWritten ? stop.Error.AfterEarlierWrites() : stop.Error) with
         {
-            Message = $"the import {(isDryRun ? "would stop" : "stopped")} at line {stop.Line}: "
+            Text = $"the import {(isDryRun ? "would stop" : "stopped")} at line {stop.Line}: "
                 + $"{OfTheRest(stop.Error.Message)}; {Written}; you can repeat the import",
         },
         (_, { } line) => ApiError.BadRequest(
@@ -40,7 +41,7 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
         _ when _failed > 0 => _errors.Values[0].Error with
         {
             StatedReason = ApiReason.LinesRejected,
-            Message = $"{_failed} of {_lines} lines were rejected; the first is line {_errors.Keys[0].Line}: "
+            Text = $"{_failed} of {_lines} lines were rejected; the first is line {_errors.Keys[0].Line}: "
                 + $"{_errors.Values[0].Error.Message}; see data for the others",
         },
         _ => null,
@@ -83,9 +84,9 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     }
 
     /// <summary>A warning about the whole file, which is said once.</summary>
-    public void Warn(string warning) => _fileWarnings.Add(warning);
+    public void Warn(Wording warning) => _fileWarnings.Add(warning);
 
-    public void Warn(long line, string[] warnings)
+    public void Warn(long line, Wording[] warnings)
     {
         if (warnings.Length > 0)
             _taskWarnings.Add($"line {line}", warnings);

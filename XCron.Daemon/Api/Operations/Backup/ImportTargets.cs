@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
@@ -29,7 +30,7 @@ internal interface IImportTarget
     TaskRecord? FindByName(string name);
 
     /// <summary>The warnings of a task that was just written.</summary>
-    string[] WarningsOf(TaskRecordMessage task);
+    Wording[] WarningsOf(TaskRecordMessage task);
 }
 
 /// <summary>Writes to the log.</summary>
@@ -60,7 +61,7 @@ internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : 
 
     public TaskRecord? FindByName(string name) => state.Tasks.FindByName(name);
 
-    public string[] WarningsOf(TaskRecordMessage task) =>
+    public Wording[] WarningsOf(TaskRecordMessage task) =>
         warningLog.Report(new TaskId(task.TaskId), task.Definition.Span);
 }
 
@@ -94,5 +95,5 @@ internal sealed class DryRunTarget : IImportTarget
 
     public TaskRecord? FindByName(string name) => _trial.FindByName(name);
 
-    public string[] WarningsOf(TaskRecordMessage task) => TaskWarnings.Of(task.Definition.Span);
+    public Wording[] WarningsOf(TaskRecordMessage task) => TaskWarnings.Of(task.Definition.Span);
 }

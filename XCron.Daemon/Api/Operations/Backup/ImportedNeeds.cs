@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
@@ -17,7 +18,7 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
     private readonly HashSet<string> _names = new(StringComparer.Ordinal);
     private readonly List<(LineContent Content, long Line)> _finished = [];
 
-    public IEnumerable<string> Warnings => OrderFaults.WarningsOf(_check, state.Guard);
+    public IEnumerable<Wording> Warnings => OrderFaults.WarningsOf(_check, state.Guard);
 
     public void NoteRead(TaskRecordMessage task) => _names.UnionWith(task.Definition.View.Needs);
 

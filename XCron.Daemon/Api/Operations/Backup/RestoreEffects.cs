@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
@@ -22,7 +23,7 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
     public void Add(TaskRecord? replaced, TaskRecord restored) =>
         _unit[restored.Definition.Name] = new(replaced, restored, []);
 
-    public List<string> Warnings()
+    public List<Wording> Warnings()
     {
         var effects = new ChangeEffects(state, calendars, _unit.GetValueOrDefault);
         var needers = _unit.Keys.SelectMany(name => state.Tasks.Needs.Of(name)).Distinct().Select(state.Tasks.Find)
@@ -33,7 +34,7 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
         [
             .. _unit.Values.Where(static task => task.Before is not null)
                 .SelectMany(task => effects.OfRuns(task.Before!, task.After!, isWatched: false))
-                .Concat(_unit.Values.Concat(needers).Select(task => OfEarlySuccesses(task, dueMs)).OfType<string>())
+                .Concat(_unit.Values.Concat(needers).Select(task => OfEarlySuccesses(task, dueMs)).OfType<Wording>())
                 .Take(MaxWarnings),
         ];
     }
@@ -56,7 +57,7 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
         return dueMs;
     }
 
-    private string? OfEarlySuccesses(PlannedTask task, Dictionary<string, long> dueMs)
+    private Wording? OfEarlySuccesses(PlannedTask task, Dictionary<string, long> dueMs)
     {
         var before = task.Before;
         var definition = task.After!.Definition;

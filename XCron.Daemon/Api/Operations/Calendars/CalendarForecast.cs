@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
@@ -29,7 +30,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     /// <param name="leftOut">Tasks that the same request deletes or gives another schedule.</param>
     /// <param name="warnings">About the watched tasks.</param>
     public CalendarEffect Of(
-        StoredCalendar before, StoredCalendar after, IEnumerable<TaskId> leftOut, out string[] warnings)
+        StoredCalendar before, StoredCalendar after, IEnumerable<TaskId> leftOut, out Wording[] warnings)
     {
         var found = new WarningList();
         TaskId[] ids = before.Hash == after.Hash ? [] : [.. state.Tasks.Calendars.TasksOf(after.Name).Except(leftOut)];
@@ -102,7 +103,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         };
     }
 
-    private IEnumerable<string> OfDebts(TaskRecord task, ScheduleTerms terms, CalendarPlanner planner)
+    private IEnumerable<Wording> OfDebts(TaskRecord task, ScheduleTerms terms, CalendarPlanner planner)
     {
         var account = state.AccountOf(task);
         if (account.DebtCount == 0 || task.Ordering.SendsEveryTime)

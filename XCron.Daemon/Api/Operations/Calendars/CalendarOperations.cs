@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 
@@ -25,7 +26,7 @@ internal sealed class SetCalendarOperation(StateAccess state, ApiSettings settin
 
         // Afterwards, the owners would already be planning the tasks again.
         var after = new StoredCalendar(request.Calendar);
-        string[] warnings = [];
+        Wording[] warnings = [];
         var effect = before is null ? null : new CalendarForecast(state, settings).Of(before, after, [], out warnings);
         if (!request.IsDryRun)
         {

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -36,12 +37,12 @@ internal static class CalendarPresenter
     }
 
     /// <summary>About a calendar that replaces another, or is new.</summary>
-    public static IEnumerable<string> WarningsOf(StoredCalendar calendar, StoredCalendar? before, StateAccess state)
+    public static IEnumerable<Wording> WarningsOf(StoredCalendar calendar, StoredCalendar? before, StateAccess state)
     {
         // This day has ended in every time zone.
         var past = DateOnly.FromDateTime(state.Time.GetUtcNow().UtcDateTime.AddHours(-36));
         if (calendar.Through <= past)
-            yield return $"through is {calendar.Through:O}, which has passed, so only weekdays count.";
+            yield return ChangeWarnings.CalendarEnded(calendar.Through);
         if (before is null || state.Tasks.Calendars.CountTasks(calendar.Name) == 0)
             yield break;
 
@@ -49,8 +50,7 @@ internal static class CalendarPresenter
             .Where(date => calendar.Days.IsWorkingDay(date) != before.Days.IsWorkingDay(date));
         foreach (var date in changed.Take(1))
         {
-            yield return $"This changes {date:O}, which has passed. A run that now falls on a past day counts as "
-                + "late, and the misfire of its task decides. A task with in_order sends it.";
+            yield return ChangeWarnings.ChangesPastDay(date);
         }
     }
 }

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Encodings;
 
@@ -36,9 +37,8 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
         ];
     }
 
-    public string? Warning(long lastRunMs) => parsed.Zone.DateOf(lastRunMs) > calendar.Through
-        ? $"The calendar \"{calendar.Name}\" has dates only through {calendar.Through:O}. After that, only its "
-            + "weekdays count, so later runs can change when you extend it."
+    public Wording? Warning(long lastRunMs) => parsed.Zone.DateOf(lastRunMs) > calendar.Through
+        ? ChangeWarnings.CalendarEnds(calendar.Name, calendar.Through)
         : null;
 
     private IEnumerable<DateOnly> DueDates(long afterMs)

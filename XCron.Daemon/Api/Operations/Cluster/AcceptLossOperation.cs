@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 
@@ -37,7 +38,7 @@ internal sealed class AcceptLossOperation(StateAccess state, IClusterView cluste
         {
             return new ApiError(
                 ApiCode.Conflict,
-                $"this is no lost cluster; status names {(lost.Length == 0 ? "none" : string.Join(", ", lost))}");
+                NodeRefusals.NotLost(lost.Length == 0 ? "none" : string.Join(", ", lost)));
         }
 
         caller.Audit?.Purpose = request.Cluster;

@@ -2,6 +2,7 @@ using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
@@ -123,16 +124,13 @@ internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
         },
         1, int.MaxValue, static (request, address) => request.Address = address);
 
-    private static readonly ApiError TooMany = new(
-        ApiCode.Overloaded, "this address can take 10 test messages per minute; try again later");
+    private static readonly ApiError TooMany = new(ApiCode.Overloaded, ActionRefusals.TooManyTestAlerts);
 
     public static FieldTable Fields => Reader.Fields;
 
     private ApiError NoTarget => new(
         ApiCode.Conflict,
-        prefix is null
-            ? "no alert address is configured; add one to [alerts] to"
-            : $"no alert address is limited to {prefix}; add one that ends with #prefix={prefix} to [alerts] to");
+        prefix is null ? ActionRefusals.NoAlertAddress : ActionRefusals.NoAlertAddressFor(prefix));
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request) =>
         Reader.ReadDocument(body, request = new TestAlertRequest());

@@ -4,6 +4,7 @@ using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -20,13 +21,12 @@ internal sealed class MemberOperation(
     // A leader may have made the change before its connection broke, and a removal may have drained its node.
     private static readonly ApiError NoLeader = new(
         ApiCode.NoLeader,
-        "no leader responded within request_timeout; the outcome is unknown, and you can safely repeat the call",
+        NodeRefusals.LeaderSilent,
         ApiReason.OutcomeUnknown);
 
     private static readonly ApiError Unknown = new(
         ApiCode.NoLeader,
-        "the leader has not confirmed the change; the outcome is unknown. GET /xcron/cluster shows the "
-        + "result, and you can safely repeat the call",
+        NodeRefusals.MemberChangeUnconfirmed,
         ApiReason.OutcomeUnknown);
 
     public static FieldTable Fields => Reader.Fields;
@@ -64,7 +64,7 @@ internal sealed class MemberOperation(
         return new MemberChangeResponse
         {
             Host = request.Host,
-            Warnings = isRecorded ? null : ["the change was made, but it could not be written to the journal"],
+            Warnings = isRecorded ? null : [ChangeWarnings.NotInJournal],
         };
     }
 
@@ -109,7 +109,7 @@ internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
         if (request.FindIn(figures) is not { } member)
         {
             var hosts = string.Join(", ", figures.Members.Select(static one => one.Host));
-            return new ApiError(ApiCode.Conflict, $"{request.Host} is not a member; the members are {hosts}");
+            return new ApiError(ApiCode.Conflict, NodeRefusals.NotAMember(request.Host, hosts));
         }
 
         var command = request.CommandOf(
@@ -123,7 +123,7 @@ internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
         return new MemberChangeResponse
         {
             Host = request.Host,
-            Warnings = stillSends ? [$"{request.Host} keeps sending until another node can take its work"] : null,
+            Warnings = stillSends ? [ChangeWarnings.KeepsSending(request.Host)] : null,
         };
     }
 }
@@ -131,14 +131,12 @@ internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
 /// <summary>The body of a call about one member.</summary>
 internal sealed class MemberBody
 {
-    private const string ExpectedHost = "host:port at which the other nodes reach the node, such as \"10.0.0.1:8899\"";
-
     public string Host { get; private set; } = "";
 
     public bool IsDrained { get; set; } = true;
 
     public static ObjectReader<MemberBody> NewReader() => new ObjectReader<MemberBody>().Add(
-        new("host", FieldType.Text, ExpectedHost) { IsRequired = true, Doc = "The node's address." }, ReadHost);
+        new("host", FieldType.Text, FieldRefusals.Host) { IsRequired = true, Doc = "The node's address." }, ReadHost);
 
     public MemberFigures? FindIn(ClusterFigures cluster) =>
         cluster.Members.FirstOrDefault(member => member.Host.Equals(Host, StringComparison.OrdinalIgnoreCase));
@@ -153,7 +151,7 @@ internal sealed class MemberBody
 
     private static bool ReadHost(ref StrictJson json, FieldTable table, int field, MemberBody body) =>
         json.String(table, field, out var text) && (IsHost(body.Host = text.ToLowerInvariant())
-            || json.Fail(ApiError.BadRequest($"host is {Shown.Text(body.Host)}; must be {ExpectedHost}")));
+            || json.Fail(ApiError.BadRequest(FieldRefusals.WrongHost(Shown.Text(body.Host), FieldRefusals.Host))));
 
     private static bool IsHost(string text)
     {

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -50,7 +51,7 @@ internal sealed class ChangeEffects
     private bool KeepsDebts => _state.Tasks.Version.Has(Rule.FollowersKeepDebts);
 
     /// <summary>For a request that changes one task.</summary>
-    public static string[] OfOnly(StateAccess state, PlannedTask change) =>
+    public static Wording[] OfOnly(StateAccess state, PlannedTask change) =>
     [
         .. new ChangeEffects(
             state, state.Tasks.Calendars, name => change.After?.Definition.Name == name ? change : null).Of(change),
@@ -60,7 +61,7 @@ internal sealed class ChangeEffects
     ];
 
     /// <summary>For a task with a free name. It may have been stored by now.</summary>
-    public static string[] OfCreate(StateAccess state, TaskId id, EncodedDefinition definition) =>
+    public static Wording[] OfCreate(StateAccess state, TaskId id, EncodedDefinition definition) =>
         definition.Type != TaskType.Periodic
             ? []
             :
@@ -72,7 +73,7 @@ internal sealed class ChangeEffects
             ];
 
     /// <summary>Call this in the order of the steps, in which a task comes after its new predecessor.</summary>
-    public string[] Of(PlannedTask change)
+    public Wording[] Of(PlannedTask change)
     {
         if (change.Before is not { } task)
             return AdvisesBackfills ? OfPastStart(change.After!.Definition, _state.NowMs) : [];
@@ -93,7 +94,7 @@ internal sealed class ChangeEffects
     }
 
     /// <summary>The part of <see cref="Of"/> that depends only on when the runs are due.</summary>
-    public IEnumerable<string> OfRuns(TaskRecord task, TaskRecord after, bool isWatched)
+    public IEnumerable<Wording> OfRuns(TaskRecord task, TaskRecord after, bool isWatched)
     {
         if (_before.Of(task) is not { } old || _after.Of(after) is not { } next)
             return [];
@@ -106,12 +107,12 @@ internal sealed class ChangeEffects
         return
         [
             .. new RunComparison(task, after, old, next, _schedules, _state).Warnings(isWatched),
-            .. needs.Where(_comparedNeeds.Add).Select(need => OfNeed(need.Task, need.Needed)).OfType<string>()
+            .. needs.Where(_comparedNeeds.Add).Select(need => OfNeed(need.Task, need.Needed)).OfType<Wording>()
                 .Take(MaxNamed),
         ];
     }
 
-    private static string[] OfPastStart(EncodedDefinition definition, long nowMs)
+    private static Wording[] OfPastStart(EncodedDefinition definition, long nowMs)
     {
         if (definition.Watch.WithinMs == 0 || definition.Terms is not { StartAtMs: not 0 } terms
             || ScheduleParser.Parse(terms.Format, terms.Timezone, terms.StartAtMs) is not ScheduleParse.Parsed parsed
@@ -122,14 +123,14 @@ internal sealed class ChangeEffects
             parsed.Zone.EndOf(parsed.Zone.DateOf(lastMs)) + 1, again: false, parsed.Zone);
         return
         [
-            "start_at has passed, but a new task sends nothing from before now, and done_within does not report it. "
-            + (parsed.Schedule is IntervalSchedule
-                ? "backfill can send past runs only for a cron expression."
-                : $"To send those runs: {command}"),
+            ChangeWarnings.StartHasPassed(
+                parsed.Schedule is IntervalSchedule
+                    ? ChangeWarnings.BackfillNeedsCron
+                    : ChangeWarnings.BackfillWith(command)),
         ];
     }
 
-    private static string[] OfRestart(TaskRecord task, TaskRecord after) =>
+    private static Wording[] OfRestart(TaskRecord task, TaskRecord after) =>
         task is { IsFinished: true, RunCount: > 0 } && task.Definition.Type == TaskType.Periodic
         && after.Definition.Type == TaskType.Periodic
             ?
@@ -140,7 +141,7 @@ internal sealed class ChangeEffects
             ]
             : [];
 
-    private static IEnumerable<string> OfLostOptions(TaskRecord task, TaskRecord after)
+    private static IEnumerable<Wording> OfLostOptions(TaskRecord task, TaskRecord after)
     {
         using var values = new FieldValues();
         var (old, next, plain) =
@@ -160,15 +161,14 @@ internal sealed class ChangeEffects
     }
 
     /// <summary>A month that ran after the night of its day now runs before it.</summary>
-    private string? OfNeed(TaskId id, string needed)
+    private Wording? OfNeed(TaskId id, string needed)
     {
         if (_state.Tasks.Find(id) is not { } task || !task.Definition.Needs.Contains(needed))
             return null;
         var after = _after.Find(task.Definition.Name) ?? task;
         return after.Definition.Needs.Contains(needed) && FindUnawaited(_before, task, needed) is null
             && FindUnawaited(_after, after, needed) is { } late
-                ? $"After this change, {DebtWarnings.NameOf(task)} no longer waits for the run of {needed} on its own "
-                    + $"day. It runs at {late.Own}, and {needed} only at {late.Needed}."
+                ? ChangeWarnings.RunsBeforeNeeded(DebtWarnings.NameOf(task), needed, late.Own, late.Needed)
                 : null;
     }
 
@@ -188,7 +188,7 @@ internal sealed class ChangeEffects
         return null;
     }
 
-    private IEnumerable<string> OfWaitingRuns(TaskRecord task)
+    private IEnumerable<Wording> OfWaitingRuns(TaskRecord task)
     {
         // Deleting a one-time task is how its run is called off, and a pause alone makes no run wait.
         var due = task.Ordering.SendsEveryTime || task.Phase != TaskPhase.Paused
@@ -198,11 +198,10 @@ internal sealed class ChangeEffects
         List<long> times = [.. due.Union(open).Order()];
         return task.Definition.Type == TaskType.OneShot || times.Count == 0
             ? []
-            : [$"This ends {WaitingTimes.Name(times, task, _state.Tasks)} that {DebtWarnings.NameOf(task)} has yet "
-                + "to send."];
+            : [ChangeWarnings.EndsWaiting(WaitingTimes.Name(times, task, _state.Tasks), DebtWarnings.NameOf(task))];
     }
 
-    private IEnumerable<string> OfOpenRuns(PlannedTask change, TaskRecord task, TaskRecord after)
+    private IEnumerable<Wording> OfOpenRuns(PlannedTask change, TaskRecord task, TaskRecord after)
     {
         var zone = _state.Tasks.ZoneOf(task) ?? Zone.Utc;
         if (task.IsFollower && after.Definition.After is null && task.Runs.FindWaitingOfChain() is not null)
@@ -210,23 +209,21 @@ internal sealed class ChangeEffects
             var runs = task.Runs
                 .Where(static run => run is { State: RunState.NotBegun, IsByHand: false })
                 .OrderBy(static run => run.ScheduledMs)
-                .Select(run => $"{RunId.Format(task.Id, run.Sequence)} for {DebtCauses.Format(run.ScheduledMs, zone)}");
-            yield return "The waiting runs from its chain will still be sent"
-                + $"{(change.IsPaused ? " when the task is resumed" : "")}: {string.Join(", ", runs)}. To drop a run, "
-                + "cancel it.";
+                .Select(run => ChangeWarnings.RunFor(
+                    RunId.Format(task.Id, run.Sequence), DebtCauses.Format(run.ScheduledMs, zone)));
+            yield return ChangeWarnings.ChainRunsStay(change.IsPaused, Wording.Join(", ", "、", runs));
         }
 
         if (!task.Definition.Body.SequenceEqual(after.Definition.Body)
             && after.Runs.FirstOrDefault(run => OrderRules.HasFormerBody(after, run)) is { } kept)
         {
-            yield return $"The run of {DebtCauses.Format(kept.ScheduledMs, zone)} has begun, and its attempts keep "
-                + "sending the old body. To send the new one"
-                + $"{(_state.Tasks.Version.Has(Rule.RetriesTakeNewBodies) ? "" : " once all nodes have xcron 0.6")}: "
-                + $"xcron retry {RunId.Format(task.Id, kept.Sequence)}";
+            yield return ChangeWarnings.KeepsOldBody(
+                DebtCauses.Format(kept.ScheduledMs, zone), _state.Tasks.Version.Has(Rule.RetriesTakeNewBodies),
+                RunId.Format(task.Id, kept.Sequence));
         }
     }
 
-    private IEnumerable<string> OfBacklog(PlannedTask change, TaskRecord task, TaskRecord after)
+    private IEnumerable<Wording> OfBacklog(PlannedTask change, TaskRecord task, TaskRecord after)
     {
         var isInOrder = after.Definition.IsInOrder;
         if (!isInOrder && !task.IsInOrder)
@@ -242,7 +239,7 @@ internal sealed class ChangeEffects
     }
 
     /// <summary>Without a watch, the chain has no first task, and stays as it is.</summary>
-    private IEnumerable<string> OfDebts(PlannedTask change, TaskRecord task, WatchTerms? watch)
+    private IEnumerable<Wording> OfDebts(PlannedTask change, TaskRecord task, WatchTerms? watch)
     {
         List<TaskRecord> concerned = watch is { WithinMs: 0 } or { OnlyLatest: true } ? WithFollowers(task) : [task];
         var isRenewed = change.IsNew || (!KeepsDebts && !task.IsFollower && change.Definition.View.After is not null);
@@ -262,7 +259,7 @@ internal sealed class ChangeEffects
         }
 
         if (others > 0)
-            yield return DebtWarnings.OfEnded(others, "other followers");
+            yield return DebtWarnings.OfEnded(others, ChangeWarnings.OtherFollowers);
     }
 
     /// <summary>The task and those that inherit its watch. Before 0.5, one that leaves in a later step does.</summary>

@@ -1,4 +1,4 @@
-using System.Globalization;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
@@ -25,32 +25,32 @@ internal sealed class RunComparison(
     /// </summary>
     private static readonly Period[] Periods =
     [
-        new(1, static day => new(day.Year, 1, 1), static day => day.AddYears(1), "'in' yyyy"),
-        new(12, static day => new(day.Year, day.Month, 1), static day => day.AddMonths(1), "'in' yyyy-MM"),
+        new(1, static day => new(day.Year, 1, 1), static day => day.AddYears(1), ChangeWarnings.InYear),
+        new(12, static day => new(day.Year, day.Month, 1), static day => day.AddMonths(1), ChangeWarnings.InMonth),
         new(
             53, static day => day.AddDays(-(((int)day.DayOfWeek + 6) % 7)), static day => day.AddDays(7),
-            "'in the week of' yyyy-MM-dd"),
-        new(366, static day => day, static day => day.AddDays(1), "'on' yyyy-MM-dd"),
+            ChangeWarnings.InWeek),
+        new(366, static day => day, static day => day.AddDays(1), ChangeWarnings.OnDay),
     ];
 
     private string Name => DebtWarnings.NameOf(task);
 
     /// <param name="isWatched">Whether the task has done_within before and after the change.</param>
-    public IEnumerable<string> Warnings(bool isWatched)
+    public IEnumerable<Wording> Warnings(bool isWatched)
     {
         if (ReferenceEquals(old.Schedule, next.Schedule))
             return [];
         var (before, after) = (schedules.Count(old.Schedule), schedules.Count(next.Schedule));
         var period = Array.Find(
             Periods, one => Math.Max(before, after) <= (one.MaxRunsInYear * Timetables.Shared.CountedYears) + 1);
-        IEnumerable<string?> all =
+        IEnumerable<Wording?> all =
         [
             isWatched ? OfRarer(before, after) : null,
             OfMoreOften(before, after),
             .. period is null ? [] : Around(period).Select(first => Of(period, first, isWatched)),
             OfDismissals(),
         ];
-        return all.OfType<string>();
+        return all.OfType<Wording>();
     }
 
     private static string Format(long timeMs, Timetable table) => DebtCauses.Format(timeMs, table.Zone);
@@ -63,32 +63,31 @@ internal sealed class RunComparison(
             yield return first;
     }
 
-    private string? Of(Period period, DateOnly first, bool isWatched)
+    private Wording? Of(Period period, DateOnly first, bool isWatched)
     {
         var (oldStartMs, oldEndMs) = (old.Zone.StartOf(first), old.Zone.StartOf(period.After(first)) - 1);
         var (startMs, endMs) = (next.Zone.StartOf(first), next.Zone.StartOf(period.After(first)) - 1);
         var (had, coming) = (Used(changed, next, first, period), next.CountComing(startMs, endMs));
         var before = Used(task, old, first, period).Count + old.CountComing(oldStartMs, oldEndMs);
         var usual = next.Schedule.Count(startMs - 1, endMs);
-        var when = first.ToString(period.Words, CultureInfo.InvariantCulture);
+        var when = period.Words(first);
         if (had.Count + coming == 0 && isWatched && (usual > 0 || period != Periods[^1]))
         {
-            var gap = $"After this change, {Name} has no run {when}, and done_within will not report that.";
+            var gap = ChangeWarnings.Gap(Name, when);
             if (before > 0)
-                return $"{gap} It would have run at {Format(old.ComingAfter(oldStartMs - 1), old)}.";
+                return ChangeWarnings.GapAtOldTime(gap, Format(old.ComingAfter(oldStartMs - 1), old));
 
             // For example, a day off has become a working day after its hour.
             if (next.Schedule.NextAfter(startMs - 1) is var passedMs && usual > 0 && passedMs <= schedules.NowMs
                 && old.Schedule.Count(oldStartMs - 1, oldEndMs) == 0
                 && Math.Max(task.CreateTimeMs, changed.Definition.Terms.StartAtMs) < passedMs)
-                return $"{gap} Its time, {Format(passedMs, next)}, has passed.";
+                return ChangeWarnings.GapAtPastTime(gap, Format(passedMs, next));
         }
 
         return had.Count == 0 || coming == 0 || had.Count + coming <= Math.Max(before, usual)
             ? null
-            : $"After this change, {Name} runs a second time {when}, at "
-                + $"{Format(next.ComingAfter(startMs - 1), next)} and with another run id. It has had its run of "
-                + $"{Format(had[^1], old)}. To avoid that, set start_at to \"{period.After(first):O} 00:00\".";
+            : ChangeWarnings.SecondRun(
+                Name, when, Format(next.ComingAfter(startMs - 1), next), Format(had[^1], old), period.After(first));
     }
 
     /// <summary>
@@ -137,39 +136,35 @@ internal sealed class RunComparison(
         return zones;
     }
 
-    private string? OfRarer(long before, long after)
+    private Wording? OfRarer(long before, long after)
     {
         // Rounding and daylight saving time must not make exactly half look like less.
         const double Tolerance = 0.99;
         const int Years = Timetables.Shared.CountedYears;
-        return (2 * after) + 1 >= before * Tolerance
-            ? null
-            : $"After this change, {Name} runs less than half as often. Its runs in a year fall from about "
-                + $"{before / Years} to {after / Years}, and done_within reports only times that are due.";
+        return (2 * after) + 1 >= before * Tolerance ? null : ChangeWarnings.Rarer(Name, before / Years, after / Years);
     }
 
     /// <summary>A slip such as "* 1 * * *" for "0 1 * * *" gives a daily job sixty runs a day.</summary>
-    private string? OfMoreOften(long before, long after)
+    private Wording? OfMoreOften(long before, long after)
     {
         const int Factor = 10;
         const int Years = Timetables.Shared.CountedYears;
         var daily = Periods[^1].MaxRunsInYear * Years;
         return before is 0 || before > daily + 1 || after <= Math.Max(daily + 1, Factor * before)
             ? null
-            : $"After this change, {Name} runs much more often, and several times a day. Its runs in a year rise from "
-                + $"about {before / Years} to {after / Years}. Each has its own run id.";
+            : ChangeWarnings.MoreOften(Name, before / Years, after / Years);
     }
 
     /// <summary>A dismissal names one time, and does not move with the schedule.</summary>
-    private string? OfDismissals() => new RecordAccount(changed).Debts.FirstOrDefault(debt =>
+    private Wording? OfDismissals() => new RecordAccount(changed).Debts.FirstOrDefault(debt =>
             debt.State == DebtState.Dismissed && debt.ScheduledMs > schedules.NowMs
             && old.ComingAfter(debt.ScheduledMs - 1) == debt.ScheduledMs
             && next.ComingAfter(debt.ScheduledMs - 1) is not 0 and var dueMs && dueMs != debt.ScheduledMs)
         is { ScheduledMs: not 0 and var dismissedMs }
-        ? $"The run of {Format(dismissedMs, old)} is dismissed, and {Name} no longer has that time. The new times "
-            + "are not dismissed."
+        ? ChangeWarnings.DismissalLost(Format(dismissedMs, old), Name)
         : null;
 
     private sealed record Period(
-        int MaxRunsInYear, Func<DateOnly, DateOnly> FirstDayOf, Func<DateOnly, DateOnly> After, string Words);
+        int MaxRunsInYear, Func<DateOnly, DateOnly> FirstDayOf, Func<DateOnly, DateOnly> After,
+        Func<DateOnly, Wording> Words);
 }

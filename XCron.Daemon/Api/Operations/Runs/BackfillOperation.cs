@@ -2,6 +2,7 @@ using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
@@ -47,8 +48,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
 
     private static readonly ApiError OtherPlan = new(
         ApiCode.Conflict,
-        "plan is not that of this request, or the chain has changed since its dry run; nothing was started. Make a "
-        + "new dry run, with exact times as since and until",
+        ActionRefusals.OtherPlan,
         ApiReason.ConcurrentChange);
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
@@ -61,10 +61,9 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         ?? TaskKey.Read(request.Id, request.Name, out request.Key) ?? request switch
         {
             { Cancels: true } => null,
-            { SinceMs: 0 } or { UntilMs: 0 } => ApiError.BadRequest(
-                $"{(request.SinceMs == 0 ? "since" : "until")} is missing; give since and until, or cancel"),
+            { SinceMs: 0 } or { UntilMs: 0 } => ApiError.BadRequest(ActionRefusals.RangeMissing(request.SinceMs == 0)),
             _ when request.SinceMs >= request.UntilMs => ApiError.BadRequest(
-                $"until is {UnixTime.Format(request.UntilMs)}; must be later than since, because it is not included"),
+                ActionRefusals.RangeReversed(UnixTime.Format(request.UntilMs))),
             { Again: true, IsDryRun: false, Plan: null } => ApiError.BadRequest(
                 "plan is missing; again does the work a second time, so first make a dry run, and send its plan"),
             _ => null,
@@ -126,8 +125,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
             return response;
         if (known.Steps.Any(step => state.Tasks.Find(new TaskId(step.TaskId)) is null))
         {
-            return new ApiError(
-                ApiCode.Conflict, "a step of this backfill is missing; restore it, or cancel the backfill");
+            return new ApiError(ApiCode.Conflict, ActionRefusals.StepMissing);
         }
 
         var start =
@@ -152,7 +150,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         {
             return task.Backfill is { All: [.., var last] }
                 ? ResponseOf(request, task, last) with { Existing = true, Backfill = ProgressOf(task.Id, request) }
-                : new ApiError(ApiCode.Conflict, "the task is no step of a backfill, so there is nothing to cancel");
+                : new ApiError(ApiCode.Conflict, ActionRefusals.NotInBackfill);
         }
 
         var active = first.Backfill!.Active!;
@@ -175,17 +173,16 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         };
     }
 
-    private string[] WarningsOfCancel(TaskRecord first, Backfill active)
+    private Wording[] WarningsOfCancel(TaskRecord first, Backfill active)
     {
         var step = state.Tasks.Find(new TaskId(active.Steps[active.Step].TaskId));
-        var name = step is null ? "a later step" : DebtWarnings.NameOf(step);
+        var name = step is null ? RunWarnings.LaterStep : DebtWarnings.NameOf(step);
         return
         [
-            $"The backfill leaves {WaitingTimes.Name([.. active.Times], first, state.Tasks)} undone."
-            + (active.Step == 0 ? "" : $" The first of them has passed the steps before {name}."),
-            .. step?.Runs.OfBackfill is { IsUnderWay: true }
-                ? (string[])[$"An attempt of {name} is in progress. It goes on, but starts no further step."]
-                : [],
+            RunWarnings.LeavesUndone(
+                WaitingTimes.Name([.. active.Times], first, state.Tasks),
+                active.Step == 0 ? "" : RunWarnings.PassedSteps(name)),
+            .. step?.Runs.OfBackfill is { IsUnderWay: true } ? (Wording[])[RunWarnings.AttemptGoesOn(name)] : [],
         ];
     }
 

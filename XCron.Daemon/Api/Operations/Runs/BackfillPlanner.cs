@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -27,9 +28,9 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private readonly long _nowMs = state.NowMs;
     private readonly List<TaskRecord> _earlier = [.. state.Tasks.Order.Up(task).Skip(1)];
     private readonly List<Step> _steps = [];
-    private readonly List<string> _warnings = [];
+    private readonly List<Wording> _warnings = [];
 
-    public IReadOnlyList<string> Warnings => _warnings;
+    public IReadOnlyList<Wording> Warnings => _warnings;
 
     /// <summary>The tasks from which it is planned.</summary>
     public IEnumerable<ExpectedTask> Expected =>
@@ -60,8 +61,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             TaskId = step.Task.Id.Value, Depth = step.Depth, LeftOut = { times.Where(step.LeftOut.Contains) },
         }));
         if (backfill.Steps.Sum(static step => step.LeftOut.Count) > BackfillState.MaxLeftOut)
-            return Limit(
-                $"the range has more than {BackfillState.MaxLeftOut} runs that are left out; use a shorter one");
+            return Limit(ActionRefusals.TooManyLeftOut(BackfillState.MaxLeftOut));
 
         // A number that a step has reached since the dry run gives another plan.
         var leastSequence = _steps.Max(static step => step.Task.RunSequence) + 1;
@@ -76,7 +76,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         return null;
     }
 
-    private static ApiError Limit(string message) => new(ApiCode.Conflict, message, ApiReason.LimitReached);
+    private static ApiError Limit(Wording message) => new(ApiCode.Conflict, message, ApiReason.LimitReached);
 
     private static string NameOf(TaskRecord task) => DebtWarnings.NameOf(task);
 
@@ -92,8 +92,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         for (var next = new Stack<Step>([new(DaysOf(task), null, 0)]); next.TryPop(out var step);)
         {
             if (_steps.Count == BackfillState.MaxSteps)
-                return Limit(
-                    $"the chain has more than {BackfillState.MaxSteps} steps, which is the limit of a backfill");
+                return Limit(ActionRefusals.TooManySteps(BackfillState.MaxSteps));
             _steps.Add(step);
             foreach (var id in step.Task.Followers.Reverse())
             {
@@ -106,24 +105,23 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
         return _earlier.TrueForAll(step => state.Shows(step.Id)) ? null : Unseen();
 
-        static ApiError Unseen() =>
-            new(ApiCode.NotAllowed, $"the chain has {StateErrors.UnseenTasks}; use a key that sees all its steps");
+        static ApiError Unseen() => new(ApiCode.NotAllowed, ActionRefusals.ChainHas(ActionRefusals.UnseenTasks));
     }
 
     private ApiError? RefuseChain()
     {
         var head = Head;
         var skipping = _steps.Find(static step => step.Task.Definition.Overlap == Overlap.Skip);
-        var why = head.Definition.Type != TaskType.Periodic ? "is a one-time task; use retryRun or runTask"
-            : head.Definition.After is not null ? "follows a task that is missing; restore that task first"
+        var why = head.Definition.Type != TaskType.Periodic ? ActionRefusals.IsOneTime
+            : head.Definition.After is not null ? ActionRefusals.PredecessorMissing
             : head.Definition.IsManual || head.Definition.DelayMs != 0
                 || ScheduleParser.CountsFromStart(head.Definition.Format)
-                ? "has no cron expression, so its past times are not known; use runTask with scheduled_time"
-            : head.Definition.Watch.OnlyLatest ? "has only_latest, so one run makes up for all; use runTask"
-            : skipping is not null ? "has overlap \"skip\", so a backfill would make it skip runs; set \"queue\""
+                ? ActionRefusals.HasNoCron
+            : head.Definition.Watch.OnlyLatest ? ActionRefusals.OneRunIsEnough
+            : skipping is not null ? ActionRefusals.WouldSkip
             : null;
         return why is not null
-            ? ApiError.BadRequest($"backfill is not possible, because {NameOf(skipping?.Task ?? head)} {why}")
+            ? ApiError.BadRequest(ActionRefusals.NoBackfill(NameOf(skipping?.Task ?? head), why))
             : state.Tasks.Order.FindBackfill(task) is null ? null
             : state.ErrorOf(ResultCode.InBackfill, default(Subject));
     }
@@ -133,7 +131,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         var head = CalendarPlanner.AsReplanned(Head, state.Tasks.Calendars, _nowMs);
         var terms = head.Definition.Terms;
         if (new ScheduleCache().FindWithCalendar(head, state.Tasks.Calendars, _nowMs) is not { } schedule)
-            return new ApiError(ApiCode.Conflict, $"this node does not have the time zone {terms.Timezone}");
+            return new ApiError(ApiCode.Conflict, ActionRefusals.ZoneMissing(terms.Timezone));
 
         // After a change of the hour, today's run can be still to come at the old one.
         var due = new DueTimes(schedule, 0, 0, terms.EndAtMs, 0);
@@ -147,24 +145,21 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         var usedMs = Math.Min(pastMs, comingMs - 1);
         var lastMs = again ? usedMs : Math.Min(usedMs, beganMs);
         if (CountAfter(sinceMs - 1, lastMs) is > BackfillState.MaxTimes and var count)
-            return Limit($"the range has {count} times; must have at most {BackfillState.MaxTimes}, so split it");
+            return Limit(ActionRefusals.TooManyTimes(count, BackfillState.MaxTimes));
         for (var timeMs = due.NextAfter(sinceMs - 1); timeMs != 0 && timeMs <= lastMs; timeMs = due.NextAfter(timeMs))
             times.Add(_steps.Select(step => step.Days.FindRun(timeMs)).FirstOrDefault(ms => ms is not null) ?? timeMs);
 
         if (CountAfter(lastMs, usedMs) is > 0 and var later)
         {
-            _warnings.Add(
-                $"Left out: {Phrase.Count(later, "run", "runs")} from after the task began. xcron retry --all sends "
-                + "those that are owed, and again repeats all.");
+            _warnings.Add(RunWarnings.LeftOutLater(Phrase.Count(later, "run", "runs"), later));
             WarnOfUnowed(due, Math.Max(lastMs, sinceMs - 1), usedMs);
         }
 
         if (CountAfter(usedMs, pastMs) is > 0 and var coming)
-            _warnings.Add($"Left out: {Phrase.Count(coming, "run", "runs")} that the schedule has yet to send.");
+            _warnings.Add(RunWarnings.LeftOutComing(Phrase.Count(coming, "run", "runs"), coming));
         return times.Count > 0 ? null : new ApiError(
             ApiCode.NoSuchTask,
-            $"the range has no past time that a backfill can send; nothing was started. {string.Join(' ', _warnings)}"
-                .TrimEnd(' ', '.'),
+            Wording.Sentences([ActionRefusals.NothingToBackfill, .. _warnings]),
             ApiReason.NoSuchTime);
 
         long CountAfter(long afterMs, long upToMs) =>
@@ -185,7 +180,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         }
 
         if (unowed.Count > 0)
-            _warnings.Add($"These have had no run and are not owed: {Name(unowed)}. xcron retry --at sends one.");
+            _warnings.Add(RunWarnings.NeverOwed(Name(unowed)));
     }
 
     private ApiError? RefuseOpenRuns(List<long> times)
@@ -197,7 +192,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         {
             return open is null ? null : new ApiError(
                 ApiCode.Conflict,
-                $"{NameOf(open)} has an open run in this range; wait until it has ended, or cancel it",
+                ActionRefusals.OpenRunInRange(NameOf(open)),
                 ApiReason.RunInProgress);
         }
 
@@ -205,9 +200,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             ?? _earlier.Find(step => new RecordAccount(step).FirstUnsettledMs <= times[^1]);
         return (earlier ?? open) is not { } cause ? null : new ApiError(
             ApiCode.Conflict,
-            $"the chain is in order, and {NameOf(cause)} has "
-            + $"{(earlier is null ? "an open run in this range" : "an earlier run that is not done")}; wait for it, or "
-            + "retry or dismiss it",
+            ActionRefusals.ChainWaits(NameOf(cause), earlier is null),
             ApiReason.EarlierTimeOpen);
     }
 
@@ -217,7 +210,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         var before = _earlier.ConvertAll(DaysOf);
         var early = times.FindAll(timeMs => before.Exists(step => TimeOf(step, timeMs).IsUnsettled));
         if (times.RemoveAll(early.Contains) > 0)
-            _warnings.Add($"Left out: {Name(early)} for which an earlier step is not done.");
+            _warnings.Add(RunWarnings.LeftOutEarly(Name(early)));
 
         List<(long TimeMs, Verdict Verdict)> verdicts = [];
         foreach (var step in _steps)
@@ -265,54 +258,52 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             : Verdict.Send;
     }
 
-    private static string WarningOf(Verdict verdict, string times) => verdict switch
+    private static Wording WarningOf(Verdict verdict, Wording times) => verdict switch
     {
-        Verdict.Dismissed => $"Dismissed steps and those after them are left out, in {times}.",
-        Verdict.Done => $"Steps that are done are left out, in {times}.",
-        Verdict.AtOtherHour => $"Steps that have a run at another hour of the day are left out, in {times}. Retry it.",
-        _ => $"It is unknown whether steps were done, because xcron has forgotten it, in {times}. They and the steps "
-            + "after them are left out. Ask the service, and then use again, or xcron retry --at.",
+        Verdict.Dismissed => RunWarnings.LeftOutDismissed(times),
+        Verdict.Done => RunWarnings.LeftOutDone(times),
+        Verdict.AtOtherHour => RunWarnings.LeftOutOtherHour(times),
+        _ => RunWarnings.LeftOutForgotten(times),
     };
 
     private ApiError InDoubt(TaskRecord step, long timeMs) => new(
         ApiCode.Conflict,
-        $"{NameOf(step)} may have done the run of {DebtCauses.Format(timeMs, Zone)}, and has max_attempts 1; ask the "
-        + "service, and then retry or dismiss that run",
+        ActionRefusals.StepMayBeDone(NameOf(step), DebtCauses.Format(timeMs, Zone)),
         ApiReason.RunInDoubt);
 
-    private string Name(List<long> times) => WaitingTimes.Name(times, task, state.Tasks);
+    private Wording Name(List<long> times) => WaitingTimes.Name(times, task, state.Tasks);
 
     private void WarnOfChain(List<long> times)
     {
         var tasks = _steps.ConvertAll(static step => step.Task);
         if (tasks.FindAll(one => one.Definition is { Needs: [_, ..] } or { Terms.DeadlineMs: not 0 }
             || one.Definition.Terms.StartAtMs > times[0]) is [_, ..] limited)
-            _warnings.Add($"A backfill ignores start_at, deadline and needs. This concerns {Names(limited)}.");
+            _warnings.Add(RunWarnings.IgnoresLimits(Names(limited)));
         if (tasks.FindAll(static one => one.Phase == TaskPhase.Paused) is [_, ..] paused)
-            _warnings.Add($"The backfill also sends the runs of paused tasks: {Names(paused)}.");
+            _warnings.Add(RunWarnings.SendsPaused(Names(paused)));
         if (again && _steps.Exists(step => times.Exists(step.Days.IsForgotten)))
-            _warnings.Add("The chain has forgotten runs of this range. Some may have been dismissed.");
+            _warnings.Add(RunWarnings.RangeForgotten);
         if (times.FindAll(timeMs => _steps.Exists(step => step.Days.HasExtraRun(timeMs))) is [_, ..] extra)
-            _warnings.Add($"There was an extra run on the day of {Name(extra)}. It may have done that work.");
+            _warnings.Add(RunWarnings.ExtraRun(Name(extra)));
         if (again && task.Backfill?.All.LastOrDefault(one =>
             one.FirstSequence != 0 && one.SinceMs <= times[^1] && times[0] <= one.DoneUntilMs) is { } former)
-            _warnings.Add(
-                $"A backfill has already repeated runs of this range, at {DebtCauses.Format(former.BeganMs, Zone)}.");
+            _warnings.Add(RunWarnings.RepeatedBefore(DebtCauses.Format(former.BeganMs, Zone)));
 
         var needers = tasks.SelectMany(one => state.Tasks.Needs.Of(one.Definition.Name)).Distinct()
             .Select(state.Tasks.Find).OfType<TaskRecord>().ExceptBy(tasks.Select(static one => one.Id), one => one.Id);
-        _warnings.AddRange(needers.Select(needer => WarningOf(needer, times[0])).OfType<string>().Take(MaxNamed));
+        _warnings.AddRange(needers.Select(needer => WarningOf(needer, times[0])).OfType<Wording>().Take(MaxNamed));
     }
 
-    private string? WarningOf(TaskRecord needer, long firstMs)
+    private Wording? WarningOf(TaskRecord needer, long firstMs)
     {
         List<long> ran =
         [
             .. new RecordAccount(needer).Rows.Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
                 .Select(static row => row.ScheduledMs).Distinct().Order(),
         ];
-        return ran.Count == 0 ? null : $"{NameOf(needer)} needs this chain, and has already done "
-            + $"{WaitingTimes.Name(ran, needer, state.Tasks)}. The backfill does not repeat it.";
+        return ran.Count == 0
+            ? null
+            : RunWarnings.NeederIsDone(NameOf(needer), WaitingTimes.Name(ran, needer, state.Tasks));
     }
 
     /// <summary>Scheduled runs outside the range do not change it. An edit of a step does.</summary>

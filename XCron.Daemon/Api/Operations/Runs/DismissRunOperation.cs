@@ -1,5 +1,6 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
@@ -60,7 +61,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             (0, 0) => ApiError.BadRequest("scheduled_time and until are both missing; one of them is required"),
             (not 0, not 0) => ApiError.BadRequest("scheduled_time and until are both given; use only one of them"),
             var (timeMs, _) when request.Followers == Run && (timeMs == 0 || timeMs > request.NowMs) =>
-                ApiError.BadRequest("followers is \"run\", so scheduled_time must be given, and must have passed"),
+                ApiError.BadRequest(ActionRefusals.FollowersNeedPastTime),
             _ => null,
         };
     }
@@ -70,7 +71,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         caller.Audit?.AddTask(request.Key, state.Tasks);
         caller.Audit?.Purpose = (request.UntilMs != 0 ? "until " : "scheduled_time ")
             + UnixTime.Format(Math.Max(request.UntilMs, request.ScheduledMs));
-        if (request.Followers == Run && caller.Role.Lacks(ApiRole.Write, "\"followers\": \"run\"") is { } refusal)
+        if (request.Followers == Run
+            && caller.Role.Lacks(ApiRole.Write, ActionRefusals.RunningFollowers) is { } refusal)
             return refusal;
         return await (request.Followers == Dismiss
             ? DismissStepsAsync(request, caller.Aborted)
@@ -91,12 +93,10 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             state.Shows(step.Id) && (step.Id == first.Id || step.IsWatched || step.HasAnyFailure));
         if (steps.Count > MaxSteps)
         {
-            return new ApiError(
-                ApiCode.Conflict, $"the chain has more than {MaxSteps} steps, which is the limit of followers",
-                ApiReason.LimitReached);
+            return new ApiError(ApiCode.Conflict, ActionRefusals.TooManyToDismiss(MaxSteps), ApiReason.LimitReached);
         }
 
-        var (done, warnings) = (new List<DismissedStep>(), new List<string>());
+        var (done, warnings) = (new List<DismissedStep>(), new List<Wording>());
         foreach (var step in steps)
         {
             // A later step cannot have had an attempt for a time that the one before it has not done.
@@ -111,12 +111,12 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             {
                 return done.TrueForAll(static one => one.Dismissed == 0) ? error : error.AfterEarlierWrites() with
                 {
-                    Message = $"the steps before {DebtWarnings.NameOf(step)} are dismissed; repeat the call for the "
-                        + $"others. It stopped at: {error.Message}",
+                    Text = ActionRefusals.SomeDismissed(DebtWarnings.NameOf(step), error.Text),
                 };
             }
 
-            warnings.AddRange((response!.Warnings ?? []).Select(text => $"{DebtWarnings.NameOf(step)}: {text}"));
+            warnings.AddRange((response!.Warnings ?? []).Select(text =>
+                FieldRefusals.At(DebtWarnings.NameOf(step), text)));
             done.Add(new DismissedStep
             {
                 TaskId = response.TaskId,
@@ -129,15 +129,13 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         var order = state.Tasks.Order;
         if (order.Down(first).Exists(step => !state.Shows(step.Id) && order.OwesDismissed(step)))
         {
-            warnings.Add(
-                "A later step belongs to another team, so it is not dismissed. It still has to do these times, and "
-                + "other runs wait for it. Ask its owner to retry or dismiss them.");
+            warnings.Add(RunWarnings.StepOfOtherTeam);
         }
 
         var dismissed = done.Sum(static step => step.Dismissed);
         if (dismissed == 0 && request.UntilMs == 0
             && state.AccountOf(first).At(request.ScheduledMs).Standing != Standing.Dismissed)
-            warnings.Add(DismissalCheck.NothingDismissed);
+            warnings.Add(RunWarnings.NothingDismissed);
         return new DismissResponse
         {
             TaskId = first.Id.ToString(),
@@ -157,16 +155,15 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             && !(request.Skips && task.IsFollower))
         {
             return ApiError.BadRequest(
-                $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}, which has not come yet; "
-                + (task.IsWatched
-                    ? "to dismiss future runs, use until"
-                    : "the task has no done_within, so pause it to leave out a run"));
+                ActionRefusals.NotDueYet(
+                    UnixTime.Format(request.ScheduledMs),
+                    task.IsWatched ? ActionRefusals.DismissUntil : ActionRefusals.PauseInstead));
         }
 
         if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null })
             return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
         if (!task.IsWatched && await state.RefuseUntilUpgradedAsync(
-            Rule.StoredDismissals, "dismissing a run without done_within", aborted) is { } tooOld)
+            Rule.StoredDismissals, ActionRefusals.DismissingUnwatched, aborted) is { } tooOld)
             return task.HasAnyFailure ? tooOld : state.ErrorOf(ResultCode.NotWatched, request.Key)!;
 
         // A time of a paused task is not named before its deadline, and can be dismissed all the same.

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -11,9 +12,6 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// </summary>
 internal sealed class DismissalCheck(StateAccess state, TaskAccount account, DismissRun command)
 {
-    public const string NothingDismissed =
-        "Nothing was dismissed: this run is done or was already dismissed, or the task has no run at this time.";
-
     private const int MaxNamed = 10;
 
     private readonly TaskRecord _task = account.Task;
@@ -35,23 +33,20 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         if (command.Ahead && account.Debts.Count >= Ledger.MaxDebts - 1 && account.At(_lastMs).Debt is null)
         {
             return new ApiError(
-                ApiCode.Conflict, $"the task lists {Ledger.MaxDebts} runs, which is the limit; use until",
+                ApiCode.Conflict, ActionRefusals.TooManyListed(Ledger.MaxDebts),
                 ApiReason.LimitReached);
         }
 
         if (!_task.Ordering.DismissalStopsSending)
         {
-            return skips && !_task.IsFollower && IsComing
-                ? ApiError.BadRequest("skip is true, but without in_order the time would still be sent; leave skip out")
-                : null;
+            return skips && !_task.IsFollower && IsComing ? ApiError.BadRequest(ActionRefusals.SkipWithoutOrder) : null;
         }
 
         if (account.Runs.Find(run => Covers(run.ScheduledMs) && run.Open is { } open && IsAtWork(open)) is { } busy)
         {
             return new ApiError(
                 ApiCode.Conflict,
-                $"run {RunId.Format(_task.Id, busy.Sequence)} has an attempt in progress; pause the task and wait for "
-                + "the end of that attempt, or cancel the run",
+                ActionRefusals.AttemptInProgress(RunId.Format(_task.Id, busy.Sequence)),
                 ApiReason.RunInProgress);
         }
 
@@ -60,20 +55,19 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
                 && (time.Latest is { } run ? run.Attempt == 0 : time.Standing is Standing.Coming or Standing.Skipped));
         return skips || !isUntried ? null : new ApiError(
             ApiCode.Conflict,
-            "this would dismiss a run that has had no attempt, so that it is never sent; to do that, add "
-            + "\"skip\": true",
+            ActionRefusals.NeverAttempted,
             ApiReason.SkipRequired);
     }
 
-    public string[] WarningsOf(long dismissed)
+    public Wording[] WarningsOf(long dismissed)
     {
-        string?[] warnings = [OfTask(dismissed), dismissed == 0 && !_task.IsInOrder ? null : OfFollowers()];
-        return [.. warnings.OfType<string>()];
+        Wording?[] warnings = [OfTask(dismissed), dismissed == 0 && !_task.IsInOrder ? null : OfFollowers()];
+        return [.. warnings.OfType<Wording>()];
     }
 
     /// <summary>For a call that says what the followers do. One step of many can have nothing to dismiss.</summary>
-    public string[] WarningsOfStep(long dismissed) => OfTask(dismissed) is { } warning
-        && (warning != NothingDismissed
+    public Wording[] WarningsOfStep(long dismissed) => OfTask(dismissed) is { } warning
+        && (warning != RunWarnings.NothingDismissed
             || (command.RunsFollowers && account.At(_lastMs).Standing != Standing.Dismissed))
             ? [warning]
             : [];
@@ -83,53 +77,49 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     private bool IsAtWork(OpenRun run) =>
         run.CanExpire || (run.State == RunState.Claimed && state.Tasks.Ownership.IsAlive(run.ClaimedBy));
 
-    private string? OfFollowers()
+    private Wording? OfFollowers()
     {
         var owing = _task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>()
             .Where(task => state.Tasks.Order.OwesDismissed(task) && !task.Skips(_lastMs)
                 && (IsComing || new RecordAccount(task).FirstUnsettledMs <= _lastMs))
             .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
-        return owing.Count == 0 ? null : "The next step must still do each dismissed run, and others wait for it: "
-            + $"{string.Join(", ", owing)}. To start it or to dismiss it there too, repeat the call with followers.";
+        return owing.Count == 0 ? null : RunWarnings.NextStepOwes(string.Join(", ", owing));
     }
 
     /// <summary>A repeated call is no error, but a wrong time must not look like a success.</summary>
-    private string? OfTask(long dismissed)
+    private Wording? OfTask(long dismissed)
     {
         var (task, lastMs) = (_task, _lastMs);
         if (dismissed == 0 && account.OlderDebts.UntilMs is var olderMs && lastMs <= olderMs)
         {
-            return $"Nothing was dismissed. The runs up to {UnixTime.Format(olderMs)} are only counted, and "
-                + "end together: set until to that time or a later one.";
+            return RunWarnings.OnlyCounted(UnixTime.Format(olderMs));
         }
 
         if (dismissed == 0 && command.ScheduledMs != 0)
-            return NothingDismissed;
+            return RunWarnings.NothingDismissed;
 
         if (task.Ordering.DismissalStopsSending)
             return null;
         if (task.RetriesForTime)
         {
             return task.Runs.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork)
-                ? "An attempt is in progress, and may still do the work. No further attempt follows."
+                ? RunWarnings.MayStillWork
                 : null;
         }
 
         var open = account.Runs.Find(run => run.Open is { State: not RunState.Stopping } && Covers(run.ScheduledMs));
         if (open is not null)
         {
-            return $"Run {RunId.Format(task.Id, open.Sequence)} is still open, and xcron will still send or retry it. "
-                + "To stop that, cancel the run.";
+            return RunWarnings.StillOpen(RunId.Format(task.Id, open.Sequence));
         }
 
         if (!task.IsWatched)
-            return lastMs > command.NowMs ? "The task has no done_within, so future runs are not dismissed." : null;
+            return lastMs > command.NowMs ? RunWarnings.FutureNotDismissed : null;
 
         var isPaused = task.Phase == TaskPhase.Paused;
         return (task.IsStillDue(lastMs) || Covers(task.QueuedDueMs))
             && !(isPaused && task.Definition.Terms.Misfire == Misfire.Skip)
-            ? $"The schedule will still send a dismissed run{(isPaused ? " after the resume" : "")}, as set by "
-                + "misfire. To stop that, pause the task, and set misfire \"skip\" before the resume."
+            ? RunWarnings.StillSent(isPaused)
             : null;
     }
 }

@@ -2,6 +2,7 @@ using System.Globalization;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
@@ -25,8 +26,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
 
     private static readonly ApiError Busy = new(
         ApiCode.Overloaded,
-        $"the history is busy or slow: a node runs {HistoryReader.MaxSearches} searches at once; try again, or ask "
-        + "another node");
+        NodeRefusals.HistoryBusy(HistoryReader.MaxSearches));
 
     public static readonly FieldTable Parameters = new(
         "",

@@ -48,7 +48,7 @@ internal sealed class ReportRunOperation(
             _ => new ReportResponse
             {
                 Stop = code == ResultCode.Stop,
-                Warnings = caller.HasSentQuery ? [.. request.Warnings, IgnoredQuery] : request.Warnings,
+                Warnings = caller.HasSentQuery ? [.. request.Warnings, IgnoredQuery] : [.. request.Warnings],
             },
         };
     }

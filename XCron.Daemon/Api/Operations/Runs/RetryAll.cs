@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
@@ -55,7 +56,7 @@ internal sealed class RetryAll(StateAccess state, SendCheck check, TaskAccount a
 
     private static ApiError After(ApiError error, int started) => error.AfterEarlierWrites() with
     {
-        Message = $"{started} runs were started; repeat the call for the others. It stopped at: {error.Message}",
+        Text = ActionRefusals.SomeStarted(started, error.Text),
     };
 
     /// <summary>In order, the run that blocks the others gets its next attempt now. A pause keeps holding it.</summary>

@@ -1,5 +1,6 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -126,19 +127,18 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         };
     }
 
-    private string? WarningOf(TaskAccount account, TimeAccount time) => time.Standing switch
+    private Wording? WarningOf(TaskAccount account, TimeAccount time) => time.Standing switch
     {
-        Standing.Dismissed => "This time was dismissed, so its work may have been done in another way.",
+        Standing.Dismissed => RunWarnings.WasDismissed,
         _ when time is { IsUnsettled: false, Latest: null } && state.Tasks.Find(account.Task.Predecessor) is { } earlier
             && account.Task.Definition.After?.When == AfterWhen.Succeeds
             && state.AccountOf(earlier).At(time.ScheduledMs).IsUnsettled =>
-            "The task before this one has not succeeded for this time. Its success would start this one.",
+            RunWarnings.PredecessorOpen,
         _ when time.IsForgotten || (account.Task.Settled is null && time.Standing == Standing.Unknown
             && time.ScheduledMs <= account.ForgottenUntilMs) =>
-            "The task has forgotten this run (keep_runs). It may have succeeded or have been dismissed.",
-        Standing.NotOwed when account.Task.Settled is null || time.Result is not null =>
-            "This run is not needed. It may be done, or have been dismissed.",
-        Standing.NotOwed => "This time has had no run, and the task does not owe it.",
+            RunWarnings.NoLongerKept,
+        Standing.NotOwed when account.Task.Settled is null || time.Result is not null => RunWarnings.NotNeeded,
+        Standing.NotOwed => RunWarnings.NotOwed,
         _ => null,
     };
 

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -75,8 +76,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             tally.Refuse(run, why);
         return error is null || tally.Started == 0 ? error : error.AfterEarlierWrites() with
         {
-            Message = $"{tally.Started} runs were started; send the same request again for the others. The call ended "
-                + $"at a run with this error: {error.Message}",
+            Text = ActionRefusals.SomeFailedStarted(tally.Started, error.Text),
         };
     }
 
@@ -252,7 +252,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             if (Errors.Count == MostErrors)
                 return;
             var id = RunId.Format(run.Task, run.Ended!.Sequence);
-            Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Message });
+            Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Text });
         }
 
         private void Wait(TaskRun run, ApiError why)

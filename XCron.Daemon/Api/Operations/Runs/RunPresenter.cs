@@ -1,5 +1,6 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -15,9 +16,6 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
     public const string Running = "running";
     public const string Waiting = "waiting";
     public const string Due = "due";
-
-    public const string HungUp =
-        "xcron hung up, because the response was still open at the timeout; this may have ended the work";
 
     /// <summary>A run with the fields of its task, and with those of the attempts that came before its last.</summary>
     /// <param name="run">The run.</param>
@@ -71,7 +69,7 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
         ErrorKind = StoredErrors.KindOf(run.Error),
         Address = ResponseValue.OrNull(run.Address),
         Answer = ResponseValue.OrNull(run.Answer),
-        Warning = run.HasHungUp ? HungUp : null,
+        Warning = run.HasHungUp ? RunWarnings.HungUp : null,
         Node = NameOf(new NodeId(run.NodeId)),
         Progress = run.Progress,
         Message = ResponseValue.OrNull(run.Message),

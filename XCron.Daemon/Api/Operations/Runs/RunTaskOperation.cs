@@ -4,6 +4,7 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -40,7 +41,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             },
             static (request, runId) => request.Again = runId)
         .Add(
-            new("body", FieldType.ObjectOrArray, $"a JSON object or array of at most {OwnBodies.MaxBodyBytes} bytes")
+            new("body", FieldType.ObjectOrArray, FieldRefusals.OwnBody(OwnBodies.MaxBodyBytes))
             {
                 Doc = "For a periodic task: an extra run sends this in place of the task's body. It counts for no due "
                     + "time. Not with scheduled_time or again.",
@@ -70,7 +71,8 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     {
         var (key, body) = (request.Key, request.Body);
         if (!body.IsEmpty
-            && await state.RefuseUntilUpgradedAsync(Rule.OwnBodies, "a run with a body", caller.Aborted) is { } tooOld)
+            && await state.RefuseUntilUpgradedAsync(Rule.OwnBodies, ActionRefusals.RunWithBody, caller.Aborted)
+                is { } tooOld)
             return tooOld;
 
         // The run of a day may be known under another time.
@@ -136,7 +138,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             : null;
 
     /// <summary>A follower of successes runs once for each time, however often the step before it does.</summary>
-    private string[]? WarningsOf(TaskRecord task, Request request)
+    private Wording[]? WarningsOf(TaskRecord task, Request request)
     {
         const int MaxNamed = 10;
         if (task.Followers.IsEmpty || RepeatedIn(task, request) is not { HasOwnBody: false, ScheduledMs: var timeMs })
@@ -147,10 +149,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         var command = CommandLines.RepeatDays(
             CommandLines.TargetOf(task.Definition.Name, task.Id.ToString()), timeMs, timeMs,
             state.Tasks.ZoneOf(task) ?? Zone.Utc);
-        return done.Count == 0
-            ? null
-            : [$"Its followers keep their old results: {string.Join(", ", done)}. To repeat a day with all its steps: "
-                + $"{command}"];
+        return done.Count == 0 ? null : [RunWarnings.FollowersKeepResults(string.Join(", ", done), command)];
     }
 
     private static bool TrySetBody(ref StrictJson json, Request request, string name, ReadOnlyMemory<byte> stored)
@@ -159,14 +158,13 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             return json.Fail(ApiError.BadRequest("body and text are both given; leave one of them out"));
         request.Body = ByteString.CopyFrom(stored.Span);
         return stored.Length <= OwnBodies.MaxBodyBytes || json.Fail(new ApiError(
-            ApiCode.TooLarge, $"{name} has {stored.Length} bytes as JSON; must have at most {OwnBodies.MaxBodyBytes}"));
+            ApiCode.TooLarge, FieldRefusals.OwnBodyTooLarge(name, stored.Length, OwnBodies.MaxBodyBytes)));
     }
 
     private static ApiError? RefuseFuture(Request request) => request.ScheduledMs <= request.NowMs
         ? null
         : ApiError.BadRequest(
-            $"scheduled_time is {UnixTime.Format(request.ScheduledMs)}; must not be later than now, "
-            + UnixTime.Format(request.NowMs));
+            ActionRefusals.TimeToCome(UnixTime.Format(request.ScheduledMs), UnixTime.Format(request.NowMs)));
 
     /// <summary>
     /// Whether the time is after the next due time of a task that is behind, for example a paused one, and is not one

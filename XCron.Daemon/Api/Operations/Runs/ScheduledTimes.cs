@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
@@ -69,8 +70,11 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
             .OrderBy(timeMs => Math.Abs(timeMs - givenMs)).Take(2).Order().Select(Show).ToList();
         return new ApiError(
             ApiCode.NoSuchTask,
-            $"scheduled_time is {Show(givenMs)}, which is not a scheduled time of the task; nothing was changed"
-            + (nearest.Count == 0 ? "" : $". Nearest: {string.Join(" and ", nearest)}"),
+            ActionRefusals.NotScheduled(
+                Show(givenMs),
+                nearest.Count == 0
+                    ? ""
+                    : ActionRefusals.Nearest(string.Join(" and ", nearest), string.Join('、', nearest))),
             ApiReason.NoSuchTime);
 
         string Show(long timeMs) => $"{UnixTime.Format(timeMs)} ({DebtCauses.Format(timeMs, zone)})";

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
@@ -17,20 +18,11 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// </summary>
 internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole role)
 {
-    private static readonly ApiError InDoubt = new(
-        ApiCode.Conflict,
-        "this run may have been sent and done; to repeat it anyway, select it by error or id",
-        ApiReason.RunInDoubt);
+    private static readonly ApiError InDoubt = new(ApiCode.Conflict, ActionRefusals.MayBeDone, ApiReason.RunInDoubt);
 
-    private static readonly ApiError Forgotten = new(
-        ApiCode.Conflict,
-        "it is unknown whether this run is done, because the task has forgotten it; nothing was sent. Ask the service, "
-        + "and then repeat the call without unless_settled",
-        ApiReason.TimeSettled);
+    private static readonly ApiError Forgotten = new(ApiCode.Conflict, ActionRefusals.Forgotten, ApiReason.TimeSettled);
 
-    private static readonly ApiError PastDeadline = new(
-        ApiCode.Conflict,
-        "this failure is older than completed_retention, and its deadline has passed; to send it anyway, name the run");
+    private static readonly ApiError PastDeadline = new(ApiCode.Conflict, ActionRefusals.PastDeadline);
 
     /// <summary>Whether a success or a dismissal stops the call, also one that comes first in the log.</summary>
     public bool UnlessSettled { get; init; }
@@ -73,7 +65,7 @@ internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole 
         {
             SendVerdict.Known => new(SendOutcome.Known),
             SendVerdict.Refused { Code: not ResultCode.TooManyRuns } refused => Refuse(task, refused.Code),
-            _ when opens && !time.IsUnsettled && role.Lacks(ApiRole.Write, "a run that needs no repair") is { } more =>
+            _ when opens && !time.IsUnsettled && role.Lacks(ApiRole.Write, ActionRefusals.NeedlessRun) is { } more =>
                 new(SendOutcome.Refused) { Error = more },
             _ when opens && !IsChosen && Repair.IsInDoubt(task, time, KeepsIds) =>
                 new(SendOutcome.InDoubt) { Error = InDoubt },
@@ -87,7 +79,7 @@ internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole 
 
     /// <summary>A new id makes the service do the work again, which is more than a repair.</summary>
     public ApiError? RefuseRole() =>
-        KeepsIds ? null : role.Lacks(ApiRole.Write, $"runFailed without {RunFilter.SameId}");
+        KeepsIds ? null : role.Lacks(ApiRole.Write, ActionRefusals.RetryWithNewIds(RunFilter.SameId));
 
     /// <summary>Null if the task can open a run for this time, after so many others.</summary>
     public SendPlan? RefuseRoom(TaskRecord task, long timeMs, int opening) =>
@@ -103,11 +95,7 @@ internal sealed class SendCheck(StateAccess state, MemoryBudget budget, ApiRole 
     public ApiError? RefuseEarly(TaskRecord task, long timeMs) =>
         task.IsInOrder && state.Tasks.Order.Up(task).Skip(1).Any(step => step.NextDueMs == timeMs
             || step.Runs.FindAt(timeMs) is { HasOwnBody: false } || new RecordAccount(step).Owes(timeMs))
-            ? new ApiError(
-                ApiCode.Conflict,
-                "the task is in order, and an earlier step is not done for this time; its success starts this one. "
-                + "If you did that step by hand, dismiss it with \"followers\": \"run\"",
-                ApiReason.EarlierTimeOpen)
+            ? new ApiError(ApiCode.Conflict, ActionRefusals.EarlierStepOpen, ApiReason.EarlierTimeOpen)
             : null;
 
     private SendPlan Refuse(TaskRecord task, long code)

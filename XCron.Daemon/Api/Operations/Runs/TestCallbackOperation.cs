@@ -4,6 +4,7 @@ using System.Text;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 
@@ -23,9 +24,7 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
             .Add(TaskFields.Name.Describe(FieldUse.Create) with { Doc = NameDoc }, ReadName)
             .Flag("all_nodes", "Every node sends it once.", static (request, value) => request.IsForAll = value);
 
-    private static readonly ApiError TooMany = new(
-        ApiCode.Overloaded,
-        $"this node is already sending {MostAtOnce} test callbacks for this API key, which is the limit");
+    private static readonly ApiError TooMany = new(ApiCode.Overloaded, ActionRefusals.TooManyTests(MostAtOnce));
 
     // The number of tests in progress for each API key.
     private readonly ConcurrentDictionary<string, int> _underWay = new();
@@ -109,6 +108,6 @@ internal sealed record CallbackTest(bool IsOk, int HttpStatus, string Error, Tim
         Error = ResponseValue.OrNull(Error),
         Duration = ResponseValue.Seconds((long)Duration.TotalMilliseconds),
         Answer = ResponseValue.OrNull(Answer),
-        Warning = HasHungUp ? RunPresenter.HungUp : null,
+        Warning = HasHungUp ? RunWarnings.HungUp : null,
     };
 }

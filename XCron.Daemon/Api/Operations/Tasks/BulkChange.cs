@@ -1,5 +1,6 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
@@ -25,12 +26,11 @@ internal sealed class BulkChange(
 
     private static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.Most / ListedBytes);
 
-    private static readonly ApiError TooMany = new(
-        ApiCode.TooLarge, $"this node lists at most {MaxListed} tasks, and more match; use narrower filters");
+    private static readonly ApiError TooMany = new(ApiCode.TooLarge, ActionRefusals.TooManyMatch(MaxListed));
 
     private static readonly ApiError Edited = new(
         ApiCode.Conflict,
-        "the task was edited, paused or resumed after it was shown, so it was left alone",
+        ActionRefusals.ChangedMeanwhile,
         ApiReason.ConcurrentChange);
 
     private readonly List<BulkStep> _steps = [];
@@ -75,7 +75,7 @@ internal sealed class BulkChange(
             await state.AwaitRecalls(CancellationToken.None);
         return error is null || isDryRun || _changed == 0 ? error : error.AfterEarlierWrites() with
         {
-            Message = $"{_changed} tasks were changed; repeat the call for the others. It stopped at: {error.Message}",
+            Text = ActionRefusals.SomeChanged(_changed, error.Text),
         };
     }
 
@@ -88,7 +88,9 @@ internal sealed class BulkChange(
         RunsNow = _runsNow,
         Tasks = _changedTasks,
         Errors = _refusedTasks,
-        Warnings = _endedDebts == 0 ? _warnings.ToArray() : [DebtWarnings.OfEnded(_endedDebts, "these tasks")],
+        Warnings = _endedDebts == 0
+            ? _warnings.ToArray()
+            : [DebtWarnings.OfEnded(_endedDebts, ChangeWarnings.TheseTasks)],
         TaskIds = ListsIds && _listed.Count == _changed ? _listed.Select(static task => task.ToString()) : null,
     };
 
@@ -165,7 +167,7 @@ internal sealed class BulkChange(
             _listed.Add(ListedTask.Of(task));
 
         if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.TakesEnd(task))
-            _warnings.Add(DebtWarnings.NameOf(task), [PauseEnd.NotTaken]);
+            _warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
         else if (PauseEnd.WarningsOf(task, UntilMs, state) is { } held)
             _warnings.Add(DebtWarnings.NameOf(task), held);
         if (code == ResultCode.Ok && action == BulkAction.Resume)
@@ -244,7 +246,7 @@ internal sealed class BulkChange(
             var why = code == ResultCode.Changed && state.Tasks.Find(id) is { } task && IsEdited(task)
                 ? Edited
                 : state.ErrorOf(code, new TaskKey(id, null))!;
-            _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Message });
+            _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Text });
         }
         else
         {

@@ -1,6 +1,7 @@
 using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -71,7 +72,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkChange request, ICaller caller)
     {
-        if (request.Deletes && caller.Role.Lacks(ApiRole.Write, "the action delete") is { } refusal)
+        if (request.Deletes && caller.Role.Lacks(ApiRole.Write, ActionRefusals.Deleting) is { } refusal)
             return refusal;
         var (rule, what) = request.UntilMs == 0 ? (Rule.Batches, "changeTasks") : (Rule.Backfills, "until");
         if (await state.RefuseUntilUpgradedAsync(rule, what, caller.Aborted) is { } tooOld)

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
@@ -12,15 +13,11 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// <param name="Error">The reason why it was not created, or null.</param>
 internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiError? Error)
 {
-    private const string HasFinished =
-        "The task with this name has already finished, so nothing will run. For another run, call runTask, use another "
-        + "name, or send a new time with \"if_exists\": \"replace\".";
-
     /// <summary>Whether the task was created, and its id is all that there is to say.</summary>
     public bool IsPlain => this is { Error: null, Warnings: null or [], IsExisting: false, IsReplaced: false };
 
     /// <summary>Those of the task, or null if there is no task.</summary>
-    public string[]? Warnings { get; init; }
+    public Wording[]? Warnings { get; init; }
 
     /// <summary>The state of the existing task.</summary>
     public string? State { get; private init; }
@@ -79,13 +76,14 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         return this with
         {
             State = task is null ? null : TaskStates.Of(task, state.Time),
-            Warnings = task is { IsFinished: true, Runs.IsEmpty: true } ? [HasFinished, .. warnings] : warnings,
+            Warnings = task is { IsFinished: true, Runs.IsEmpty: true }
+                ? [ChangeWarnings.HasFinished, .. warnings]
+                : warnings,
         };
     }
 
     private static ApiError NameTaken(TaskId holder) => new(
         ApiCode.Conflict,
-        $"name belongs to task {holder}, which has different content; choose another name, or send the same content. "
-        + "To change that task, add \"if_exists\": \"replace\"",
+        TaskRefusals.NameOfOtherContent(holder),
         ApiReason.NameTaken);
 }

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
@@ -69,8 +70,7 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
 
     public ApiError ErrorOf(TaskField field) => new(
         ApiCode.Conflict,
-        $"{field.Path} cannot change like this now, because the task is in order and has yet to do "
-        + $"{WaitingTimes.Name(times, record, state)}; let it catch up, or dismiss these runs with skip",
+        TaskRefusals.HasBacklog(field.Path, WaitingTimes.Name(times, record, state)),
         ApiReason.EarlierTimeOpen);
 
     /// <summary>Leaves the next due time where it is. The owner then plans it by the calendar.</summary>

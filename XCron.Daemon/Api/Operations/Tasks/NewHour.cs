@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -27,10 +28,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
 
     private const int SecondsPerDay = 86_400;
 
-    private static readonly ApiError HasNoDayLeft = new(
-        ApiCode.BadExpression,
-        "format: today has had its run, and the expression does not fire between tomorrow and end_at; use a later "
-        + "end_at");
+    private static readonly ApiError HasNoDayLeft = new(ApiCode.BadExpression, ScheduleRefusals.NotAfterToday);
 
     /// <summary>Corrects an update that replaces the next due time. Returns the error, or null.</summary>
     public ApiError? KeepDay(UpdateTask update)
@@ -86,8 +84,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
             .Concat(ledgers.Select(static step => step.DismissedUntilMs)).Max();
         return lastMs < record.NextDueMs ? null : new ApiError(
             ApiCode.Conflict,
-            $"format cannot get another hour now, because runs up to {DebtCauses.Format(lastMs, zone)} are dismissed, "
-            + "and would be sent at the new hour; change it after that time",
+            ScheduleRefusals.DismissedAtOldHour(DebtCauses.Format(lastMs, zone)),
             ApiReason.TimeSettled);
     }
 

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -16,9 +17,6 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// <param name="hasTurn">Whether this node does it.</param>
 internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<bool> hasTurn)
 {
-    public const string NotTaken =
-        "The task was paused already, without an end, so until does not apply. It stays paused until you resume it.";
-
     /// <summary>One small command follows another, so that claims and results pass between them.</summary>
     private const int MaxTasks = 500;
 
@@ -28,19 +26,18 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
 
     public static bool Read(ref StrictJson json, FieldTable table, int field, long nowMs, out long untilMs) =>
         json.Time(table, field, nowMs, out untilMs) && (untilMs > nowMs || json.Fail(ApiError.BadRequest(
-            $"until is {UnixTime.Format(untilMs)}, which has passed; must be later than now, such as \"+2h\"")));
+            ActionRefusals.PauseEndHasPassed(UnixTime.Format(untilMs)))));
 
     /// <summary>Says which owed times fall into a pause. One of them is no surprise.</summary>
-    public static string[]? WarningsOf(TaskRecord? task, long untilMs, StateAccess state)
+    public static Wording[]? WarningsOf(TaskRecord? task, long untilMs, StateAccess state)
     {
         if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false }
             || WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
             return null;
-        var fate = task.IsInOrder ? "All are sent" : "The option misfire decides which are sent";
+        var fate = task.IsInOrder ? ChangeWarnings.AllAreSent : ChangeWarnings.SomeAreSent;
         return
         [
-            $"The pause holds back {WaitingTimes.Name(times, task, state.Tasks)}. {fate} when it ends. Each "
-                + "becomes outstanding after done_within. If they are not needed, dismiss them with until.",
+            ChangeWarnings.PauseHoldsBack(WaitingTimes.Name(times, task, state.Tasks), fate),
         ];
     }
 

@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Calendars;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Encodings;
 
@@ -23,7 +24,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
     public static readonly FieldTable Parameters = new(
         "",
         [
-            new(Format, FieldType.Text, "a crontab expression") { IsRequired = true },
+            new(Format, FieldType.Text, FieldRefusals.Expression) { IsRequired = true },
             new(Timezone, FieldType.Text, TaskFields.Timezone.Expected)
             {
                 Doc = "By default the node's default_timezone.",
@@ -32,7 +33,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             Field.OfTime(After, "Shows the runs after this time. By default now."),
             new(TaskFields.Calendar.Name, FieldType.Text, TaskFields.Calendar.Expected),
             new(TaskFields.DayOff.Name, FieldType.Text, TaskFields.DayOff.Expected) { Doc = TaskFields.DayOff.Doc },
-            new(TaskFields.WorkingDays.Name, FieldType.Text, $"a list such as 1,-1, with {WorkingDaysField.Positions}")
+            new(TaskFields.WorkingDays.Name, FieldType.Text, FieldRefusals.WorkingDayList(WorkingDaysField.Positions))
             {
                 Doc = TaskFields.WorkingDays.Doc,
             },
@@ -88,7 +89,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
         var schedule = calendar?.Schedule ?? parsed.Schedule;
         var times = TimesOf(schedule, afterMs, count);
         if (times.Count == 0 && parsed.Schedule is not (AfterSchedule or ManualSchedule))
-            return new ApiError(ApiCode.BadExpression, "format: the expression never fires again");
+            return new ApiError(ApiCode.BadExpression, ScheduleRefusals.NeverAgain);
 
         response = new PreviewResponse
         {
@@ -98,7 +99,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             Description = schedule.Describe(language),
             Readings = ReadingsOf(ambiguity, language),
             DaysOff = calendar?.DaysOff(afterMs, times[^1]) is [_, ..] days ? days : null,
-            Warnings = [.. new[] { ambiguity?.Warning, calendar?.Warning(times[^1]) }.OfType<string>()],
+            Warnings = [.. new[] { ambiguity?.Warning, calendar?.Warning(times[^1]) }.OfType<Wording>()],
         };
         return null;
     }

@@ -2,6 +2,7 @@ using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
@@ -84,7 +85,9 @@ internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
             && key.FindIn(state.Tasks) is { Phase: TaskPhase.Paused } and not { Pause.UntilMs: not 0 };
         return state.ResultOf(
             key, outcome,
-            isEndless ? [PauseEnd.NotTaken] : PauseEnd.WarningsOf(key.FindIn(state.Tasks), request.UntilMs, state));
+            isEndless
+                ? [ChangeWarnings.AlreadyPaused]
+                : PauseEnd.WarningsOf(key.FindIn(state.Tasks), request.UntilMs, state));
     }
 }
 

@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
@@ -99,7 +100,7 @@ internal sealed class TaskReplacement(
     private CreateOutcome OfUnchanged(PlannedTask planned) =>
         CreateOutcome.OfExisting(planned.Before!.Id).WithWarnings(state, warningLog, planned.Definition.Span);
 
-    private CreateOutcome OfChanged(PlannedTask planned, TaskId newId, string[] effects)
+    private CreateOutcome OfChanged(PlannedTask planned, TaskId newId, Wording[] effects)
     {
         var id = planned.IsNew ? newId : planned.Before!.Id;
         return new CreateOutcome(id, false, null)

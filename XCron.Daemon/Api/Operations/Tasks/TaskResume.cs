@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
@@ -15,7 +16,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long RunsNowMs = 0)
 {
     /// <summary>What a task in order will send, and what stays undone; or null.</summary>
-    public string[]? Warnings { get; private init; }
+    public Wording[]? Warnings { get; private init; }
 
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
     public static TaskResume Make(TaskRecord record, StateAccess state, ApiSettings settings)

@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -35,9 +36,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         var fields = task.NamedFields - (task.Has(TaskFields.DryRun) ? 1 : 0);
         if (rewinds && fields > 2)
             return ApiError.BadRequest("rewind is true; must be the only field besides task_id or name");
-        return fields > 1
-            ? null
-            : ApiError.BadRequest("the request has no field to change; must have at least one besides task_id or name");
+        return fields > 1 ? null : ApiError.BadRequest(TaskRefusals.NothingToChange);
     }
 
     /// <summary>The command, or null: nothing is to be written, as the error says or since nothing changes.</summary>
@@ -138,9 +137,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         TaskValidator.CompleteType(ref task);
         if (task.Type != before.Type)
         {
-            return ApiError.BadRequest(
-                $"type and format are those of a task of type {(int)task.Type}; must be of type "
-                + $"{(int)before.Type}, because you cannot change the type of a task");
+            return ApiError.BadRequest(TaskRefusals.OtherType((int)task.Type, (int)before.Type));
         }
 
         if (before.IsSet(TaskFields.Timezone) && !BringsZone(in task, in before))
@@ -228,9 +225,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         // The due time that waits for the open run is a run to come that is promised already.
         var runs = record.CountedRuns + (record.QueuedDueMs != 0 && isSameGrid ? 1 : 0);
         var maxRuns = task.Number(TaskFields.MaxRuns);
-        return maxRuns == 0 || maxRuns > runs
-            ? null
-            : ApiError.BadRequest($"max_runs is {maxRuns}; must be more than the {runs} runs so far");
+        return maxRuns == 0 || maxRuns > runs ? null : ApiError.BadRequest(TaskRefusals.MaxRunsReached(maxRuns, runs));
     }
 
     /// <summary>The same expression keeps its next due time, even if that has passed.</summary>

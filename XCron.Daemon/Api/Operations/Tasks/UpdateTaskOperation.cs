@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
@@ -85,7 +86,7 @@ internal sealed class UpdateTaskOperation(
             return null;
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
             audit?.AddUpdate(record, update.Definition.Memory);
-        string[]? warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
+        Wording[]? warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
             ? [.. effects, .. warningLog.Report(record.Id, update.Definition.Span, record.Definition)]
             : null;
         return state.ResultOf(new() { Task = request.Key, Definition = update.Definition.Memory }, outcome, warnings);
@@ -95,7 +96,7 @@ internal sealed class UpdateTaskOperation(
         new(record, UpdateTaskHandler.Preview(record, update, state.Tasks.Version), [new() { Update = update }]);
 
     /// <summary>Asks the checks that the command would meet on its way into the log, and there.</summary>
-    private async Task<ApiResult<ChangeResponse>?> PreviewAsync(TaskKey key, PlannedTask planned, string[] warnings)
+    private async Task<ApiResult<ChangeResponse>?> PreviewAsync(TaskKey key, PlannedTask planned, Wording[] warnings)
     {
         var (record, update) = (planned.Before!, planned.Steps[0].Update);
         var error = state.Guard?.RefuseTask(update.Definition.Span, record.Definition)

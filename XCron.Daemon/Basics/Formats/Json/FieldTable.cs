@@ -2,6 +2,7 @@ using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Formats.Times;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Formats.Json;
 
@@ -38,7 +39,7 @@ internal sealed class FieldTable
     public string Path(int field) => Prefix + _fields[field].Name;
 
     /// <summary>The allowed values, as a text after "must be".</summary>
-    public string Expected(int field) => _fields[field].Expected;
+    public Wording Expected(int field) => _fields[field].Expected;
 
     /// <summary>The number of the field of this name, or -1.</summary>
     public int Find(ReadOnlySpan<byte> utf8Name)
@@ -54,8 +55,7 @@ internal sealed class FieldTable
 
     public ApiError Duplicate(int field) => ApiError.BadRequest($"field \"{Path(field)}\" is given twice");
 
-    public ApiError Missing(int field) =>
-        ApiError.BadRequest($"field \"{Path(field)}\" is missing; must be {Expected(field)}");
+    public ApiError Missing(int field) => ApiError.BadRequest(FieldRefusals.Missing(Path(field), Expected(field)));
 
     /// <summary>The error for the first required field whose bit is not in <paramref name="seen"/>, or null.</summary>
     public ApiError? FirstMissing(ulong seen)
@@ -88,7 +88,7 @@ internal sealed class FieldTable
 /// <param name="Name">The name in JSON.</param>
 /// <param name="Type">The type in JSON.</param>
 /// <param name="Expected">The allowed values, as a text after "must be". Empty in a response.</param>
-internal sealed record Field(string Name, FieldType Type, string Expected)
+internal sealed record Field(string Name, FieldType Type, Wording Expected)
 {
     public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(Name);
 

@@ -1,5 +1,6 @@
 using System.Globalization;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Formats.Json;
 
@@ -82,7 +83,7 @@ internal sealed class LineTable<T>(string prefix)
         (ref json, table, field, target) => json.Boolean(table, field, out var value) && Set(set, target, value));
 
     /// <summary>A string. <paramref name="trySet"/> returns false if it is not what is expected.</summary>
-    public LineTable<T> Text(string name, string expected, Func<T, string> get, Func<T, string, bool> trySet) => Add(
+    public LineTable<T> Text(string name, Wording expected, Func<T, string> get, Func<T, string, bool> trySet) => Add(
         new(name, FieldType.Text, expected),
         target => get(target).Length > 0,
         (line, target) => line.Json.WriteString(name, get(target)),

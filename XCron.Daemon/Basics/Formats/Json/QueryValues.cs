@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Formats.Times;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Formats.Json;
 
@@ -21,7 +22,7 @@ internal readonly partial struct QueryValues(FieldTable table)
 
     /// <summary>The error for an invalid value.</summary>
     public ApiError Refuse(string parameter, string value) =>
-        ApiError.BadRequest($"{parameter} is {Shown.Text(value)}; must be {table.Expected(IndexOf(parameter))}");
+        ApiError.BadRequest(FieldRefusals.Wrong(parameter, Shown.Text(value), table.Expected(IndexOf(parameter))));
 
     /// <summary>Reads a time, if the parameter is given. Returns the error, or null.</summary>
     public ApiError? ReadTime(string parameter, long nowMs, ref long unixMs, string? timezone = null)

@@ -5,6 +5,7 @@ using System.Text.Json;
 using System.Text.Unicode;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Times;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Formats.Json;
 
@@ -223,7 +224,7 @@ internal ref struct StrictJson
         if (!PassValue())
         {
             return Fail(ApiError.BadRequest(
-                $"{table.Path(field)} is nested deeper than {MaxObjectDepth}; must be {table.Expected(field)}"));
+                FieldRefusals.TooDeep(table.Path(field), MaxObjectDepth, table.Expected(field))));
         }
 
         raw = _json[start..(int)_reader.BytesConsumed];
@@ -242,17 +243,17 @@ internal ref struct StrictJson
 
     /// <summary>Rejects the current value. The error names the field, the value and what is allowed.</summary>
     public bool Refuse(FieldTable table, int field) =>
-        Fail(ApiError.BadRequest($"{table.Path(field)} is {ShownValue()}; must be {table.Expected(field)}"));
+        Fail(ApiError.BadRequest(FieldRefusals.Wrong(table.Path(field), ShownValue(), table.Expected(field))));
 
     /// <summary>Rejects an entry of an object with arbitrary names.</summary>
-    public bool RefuseEntry(FieldTable table, int field, ReadOnlySpan<byte> name, string why) =>
-        Fail(ApiError.BadRequest($"{table.Path(field)} has \"{Shown(name)}\": {why}"));
+    public bool RefuseEntry(FieldTable table, int field, ReadOnlySpan<byte> name, Wording why) =>
+        Fail(ApiError.BadRequest(FieldRefusals.WrongEntry(table.Path(field), Shown(name), why)));
 
     /// <summary>The current value for an error message.</summary>
-    public readonly string ShownValue() => _reader.TokenType switch
+    public readonly Wording ShownValue() => _reader.TokenType switch
     {
-        JsonTokenType.StartObject => "an object",
-        JsonTokenType.StartArray => "an array",
+        JsonTokenType.StartObject => FieldRefusals.AnObject,
+        JsonTokenType.StartArray => FieldRefusals.AnArray,
         JsonTokenType.String => $"\"{Shown(_reader.ValueSpan)}\"",
         _ => Shown(_reader.ValueSpan),
     };

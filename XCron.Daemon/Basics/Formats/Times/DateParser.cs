@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Formats.Times;
 
@@ -39,17 +40,17 @@ internal static partial class DateParser
         if (parts["year"].Captures.Count != 1)
             return default;
         if (!parts["hour"].Success)
-            return ParsedTime.Wrong("has no time of day; must be a date and time such as \"2030-12-24T08:00+08:00\"");
+            return ParsedTime.Wrong(FieldRefusals.NoTimeOfDay);
 
         var (either, other) = (Number(parts["either"]), Number(parts["other"]));
         if (either != other && Math.Max(either, other) <= 12)
-            return ParsedTime.Wrong("could have the day or the month first; write the date as year-month-day");
+            return ParsedTime.Wrong(FieldRefusals.DayOrMonthFirst);
         var (month, day) = parts["either"].Success
             ? (Math.Min(either, other), Math.Max(either, other))
             : (MonthOf(parts), Number(parts["day"]));
         return WallMs(parts, month, day) is { } wallMs
             ? WithZone(parts, wallMs)
-            : ParsedTime.Wrong("does not exist; must be a date and time such as \"2030-12-24T08:00+08:00\"");
+            : ParsedTime.Wrong(FieldRefusals.NoSuchTime);
     }
 
     private static int Number(Group digits) =>
@@ -84,20 +85,20 @@ internal static partial class DateParser
         if (!parts["sign"].Success && !parts["utc"].Success)
         {
             if (parts["label"] is { Success: true, Value: var label })
-                return ParsedTime.Wrong($"has {label} as its zone, and that can mean several; use an offset instead");
+                return ParsedTime.Wrong(FieldRefusals.AmbiguousZone(label));
             var local = ParsedTime.Of(TimeForm.LocalDate, wallMs);
             return zone is null ? local : local.InZone(zone);
         }
 
         var (hours, minutes) = (Number(parts["hours"]), Number(parts["minutes"]));
         if (hours > MaxOffsetHours || minutes >= 60)
-            return ParsedTime.Wrong($"has an impossible offset; must be at most {MaxOffsetHours} hours");
+            return ParsedTime.Wrong(FieldRefusals.ImpossibleOffset(MaxOffsetHours));
         var offset = new TimeSpan(hours, minutes, 0) * (parts["sign"].ValueSpan is "-" ? -1 : 1);
         var time = ParsedTime.Of(TimeForm.Date, wallMs - (long)offset.TotalMilliseconds) with { Offset = offset };
 
         // RFC 9557: an offset must agree with the zone, but Z says nothing about the local time.
         return parts["sign"].Success && zone is not null && time.HasOffsetOf(zone) == false
-            ? ParsedTime.Wrong($"has an offset that {zone} does not have at that time; give only one of the two")
+            ? ParsedTime.Wrong(FieldRefusals.OtherOffset(zone))
             : time;
     }
 

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Formats.Times;
 
@@ -33,13 +34,11 @@ internal static partial class DurationParser
     }
 
     /// <summary>Why a text that resembles a duration is ambiguous, as a text after "which". Otherwise null.</summary>
-    public static string? WhyNot(string text)
+    public static Wording? WhyNot(string text)
     {
         if (MonthsOrYears().IsMatch(text))
-            return "counts months or years, whose length varies; use days such as \"P30D\", or \"PT30M\" for minutes";
-        return ClockOnly().IsMatch(text)
-            ? "could be a time of day or a delay; write a date and time, or a delay such as \"+1d2h30m\""
-            : null;
+            return FieldRefusals.MonthsOrYears;
+        return ClockOnly().IsMatch(text) ? FieldRefusals.ClockOrDelay : null;
     }
 
     private static bool TryParseUnits(ReadOnlySpan<byte> text, out decimal milliseconds)

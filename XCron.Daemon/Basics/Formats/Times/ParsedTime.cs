@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 
 namespace XCron.Daemon.Basics.Formats.Times;
@@ -20,7 +21,7 @@ internal readonly record struct ParsedTime
     public TimeSpan? Offset { get; init; }
 
     /// <summary>What is wrong and what to do, as a text after "which". Null if the text is like no time.</summary>
-    public string? Problem { get; private init; }
+    public Wording? Problem { get; private init; }
 
     /// <summary>The error if a time zone is unknown, or null.</summary>
     public ApiError? ZoneError { get; private init; }
@@ -30,7 +31,7 @@ internal readonly record struct ParsedTime
     public static ParsedTime Of(TimeForm form, decimal unixMs) =>
         new() { Form = form, UnixMs = (long)decimal.Floor(unixMs), IsRounded = !decimal.IsInteger(unixMs) };
 
-    public static ParsedTime Wrong(string problem) => new() { Problem = problem };
+    public static ParsedTime Wrong(Wording problem) => new() { Problem = problem };
 
     /// <summary>Turns a local date and time into a moment, and returns other forms as they are.</summary>
     public ParsedTime InZone(string? timezone)
@@ -38,9 +39,9 @@ internal readonly record struct ParsedTime
         if (Form != TimeForm.LocalDate)
             return this;
         if (timezone is null)
-            return Wrong("has no offset; add one such as Z or +08:00, or a time zone such as [Asia/Shanghai]");
+            return Wrong(FieldRefusals.NoOffset);
         if (!ZoneCatalog.TryFind(timezone, out var zone))
-            return new() { ZoneError = new(ApiCode.UnknownTimezone, ScheduleParser.RefuseTimezone(timezone).Message) };
+            return new() { ZoneError = new(ApiCode.UnknownTimezone, ScheduleParser.RefuseTimezone(timezone).Text) };
 
         // As in cron: a time that the clock skips is due when the gap ends, and one that it repeats the first time. A
         // time that is out of range stays so in every zone.
@@ -61,12 +62,13 @@ internal readonly record struct ParsedTime
     /// <param name="shown">The value as a message shows it.</param>
     /// <param name="expected">The allowed values, as a text after "must be".</param>
     /// <param name="code">The code of the error.</param>
-    public ApiError Refusal(string path, string shown, string expected, int code)
+    public ApiError Refusal(string path, Wording shown, Wording expected, int code)
     {
-        var value = $"{path} is {shown}";
+        var value = FieldRefusals.WrongValue(path, shown);
         if (ZoneError is { } error)
-            return code == ApiCode.BadRequest ? ApiError.BadRequest($"{value}: {error.Message}") : error;
-        return new ApiError(code, Problem is null ? $"{value}; must be {expected}" : $"{value}, which {Problem}");
+            return code == ApiCode.BadRequest ? ApiError.BadRequest(FieldRefusals.At(value, error.Text)) : error;
+        return new ApiError(
+            code, Problem is null ? FieldRefusals.MustBe(value, expected) : FieldRefusals.Which(value, Problem));
     }
 }
 

@@ -2,6 +2,7 @@ using System.Buffers.Text;
 using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Formats.Times;
 
@@ -9,9 +10,7 @@ namespace XCron.Daemon.Basics.Formats.Times;
 internal static class TimeParser
 {
     /// <summary>The allowed values, as a text after "must be".</summary>
-    public const string Expected =
-        "unix seconds such as \"1581823751\" or \"1581823751.042\", a date and time such as "
-        + "\"2030-12-24T08:00:00+08:00\", or a time from now such as \"+30m\" or \"-1h\"";
+    public static readonly Wording Expected = FieldRefusals.Time;
 
     private const int MaxBytes = 128;
     private const long MsPerSecond = 1000;
@@ -53,7 +52,7 @@ internal static class TimeParser
         var time = Parse(text, nowMs).InZone(timezone);
         unixMs = time.UnixMs;
         if (time.Form != TimeForm.None && unixMs is < 0 or > UnixTime.LastMs)
-            time = ParsedTime.Wrong("is out of range; must be from 1970 to the unix time 9999999999");
+            time = ParsedTime.Wrong(FieldRefusals.TimeOutOfRange);
         return time.Form == TimeForm.None ? time.Refusal(path, Shown.Text(text), Expected, ApiCode.BadRequest) : null;
     }
 
@@ -67,7 +66,7 @@ internal static class TimeParser
             if (seconds / perSecond is >= LeastWithTenDigits and < 10 * LeastWithTenDigits)
             {
                 var meant = UnixTime.Format((long)(seconds * MsPerSecond / perSecond));
-                return ParsedTime.Wrong($"looks like {name}; must be seconds, so send \"{meant}\"");
+                return ParsedTime.Wrong(FieldRefusals.NotSeconds(name, meant));
             }
         }
 

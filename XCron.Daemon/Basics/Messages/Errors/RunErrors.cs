@@ -144,7 +144,7 @@ internal static class RunErrors
         new("expect", "* is *; expected *", "{0} 是 {1}，应为 {2}");
 
     public static readonly RunError BeforeRestore =
-        new("restore", "its predecessor ran between the backup and the restore", "它的前序任务在备份之后、恢复之前执行过");
+        new("restore", "its predecessor ran between the backup and the restore", "它的前置任务在备份之后、恢复之前执行过");
 
     public static readonly RunError HttpStatus = new("http", "HTTP *", "HTTP {0}");
 
