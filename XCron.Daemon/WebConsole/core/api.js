@@ -13,12 +13,14 @@ const RememberedPlace = KeyPlace + prefix;
 
 /** What the API refused, in its own words. */
 export class ApiError extends Error {
-  /** @param {number} code @param {string} message @param {any} data Some refusals have details. */
-  constructor(code, message, data, reason = '') {
+  /** @param {any} envelope Some refusals have details as their data. */
+  constructor({ code, message, data, reason = '', field = '', form_message = message }) {
     super(message);
     this.code = code;
     this.data = data;
     this.reason = reason;
+    this.field = field;
+    this.formMessage = form_message;
   }
 }
 
@@ -112,7 +114,7 @@ async function ask(path, request) {
   const answer = await response.text().then(fromJson).catch(() => {
     throw new NodeGone(); // a proxy's own page, or half an answer
   });
-  if (answer.code !== 0) throw new ApiError(answer.code, answer.message, answer.data, answer.reason);
+  if (answer.code !== 0) throw new ApiError(answer);
   return answer.data;
 }
 
@@ -131,8 +133,8 @@ export class Question {
   /** @type {Answers[Call] | null} */
   data = null;
   error = '';
-  /** @type {Answers[Call] | undefined} The data that came with the error. */
-  refused;
+  /** @type {ApiError | undefined} All that came with the error. */
+  refusal;
   #asked = 0;
   #restsUntil = 0;
   #took = 0;
@@ -195,7 +197,7 @@ export class Question {
     } catch (failure) {
       // If the node is gone, the frame says so.
       if (turn === this.#asked && failure instanceof ApiError) {
-        Object.assign(this, { error: failure.message, refused: failure.data });
+        Object.assign(this, { error: failure.message, refusal: failure });
       }
     }
     const ended = performance.now();

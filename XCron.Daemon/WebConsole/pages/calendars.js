@@ -8,6 +8,7 @@ import { redraw } from '../core/router.js';
 import { attempt, firstOf } from '../parts/actions.js';
 import { addDays, Draft, weekdayOf, Weekdays } from '../parts/calendar-draft.js';
 import { describeEffect } from '../parts/calendar-effect.js';
+import { checkControls, errorOf, input, mistakeAt, reveal } from '../parts/form.js';
 import { linkTo } from '../parts/runs.js';
 import { moment } from '../parts/task-request.js';
 import { words } from '../texts/calendars.js';
@@ -35,25 +36,26 @@ export function open() {
   /** @type {Map<string, Draft>} By name; '' is a new calendar. Changes stay while one looks at another calendar. */
   const drafts = new Map();
   let chosen = new URLSearchParams(location.search).get('name');
-  let problem = '';
+  /** @type {import('../parts/form.js').Form['error']} */
+  let problem = null;
 
   /** The one day that Tab stops at. Its year is shown. */
   let focused = today();
 
   /** @param {string | null} name Null: the first calendar. */
   const choose = name => {
-    [chosen, problem] = [name, ''];
+    [chosen, problem] = [name, null];
     history.replaceState(null, '', name ? `?name=${encodeURIComponent(name)}` : location.pathname);
     redraw();
   };
 
   /** @param {(event: any) => unknown} action @returns {(event: any) => Promise<void>} */
   const act = action => async event => {
-    problem = '';
+    problem = null;
     try {
       await action(event);
     } catch (failure) {
-      problem = /** @type {Error} */ (failure).message;
+      problem = reveal(errorOf(failure, path => path === 'name' ? 'calendar_name' : path));
     }
     redraw();
   };
@@ -62,7 +64,7 @@ export function open() {
   const save = async draft => {
     const { request, stored } = draft;
     if (!stored.name && question.data?.calendars.some(({ name }) => name === request.name)) {
-      throw new Error(words.taken(request.name));
+      throw mistakeAt('calendar_name', words.taken(request.name));
     }
     if (stored.tasks > 0 && !await confirmSave(draft, request)) return;
     const { warnings } = await post('setCalendar', request);
@@ -82,10 +84,10 @@ export function open() {
     say(text.done.removed(name));
   };
 
-  /** @param {Draft} draft @param {HTMLInputElement} input */
-  const load = async (draft, input) => {
-    const files = [...input.files ?? []];
-    input.value = '';
+  /** @param {Draft} draft @param {HTMLInputElement} chooser */
+  const load = async (draft, chooser) => {
+    const files = [...chooser.files ?? []];
+    chooser.value = '';
     const read = await draft.load(files);
     const dates = read.flatMap(({ days }) => days.map(([date]) => date));
     focused = dates.sort().at(-1) ?? focused;
@@ -112,20 +114,24 @@ export function open() {
   /** @param {Draft} draft */
   const drawSettings = draft => {
     const { name, weekdays, through } = draft.request;
+    /** @type {import('../parts/form.js').Form} */
+    const form = {
+      values: { calendar_name: name, through: through ?? '' },
+      error: problem,
+      set(field, value) {
+        Object.assign(draft.settings, field === 'through' ? { through: value || null } : { name: value });
+        problem = null;
+        redraw();
+      },
+    };
     return h('fieldset', { class: 'settings', disabled: !may.changeCalendars },
-      !draft.stored.name && h('label', { key: 'name', class: 'field' }, h('span', {}, text.tasks.name), h('input', {
-        required: true, placeholder: 'cn', value: name, autocomplete: 'off',
-        oninput: act(({ target }) => { draft.settings.name = target.value; }),
-      })),
+      !draft.stored.name && input(form, 'calendar_name', { required: true, placeholder: 'cn' }),
       h('div', { class: 'field' }, h('span', { id: 'weekdays' }, words.weekdays),
         h('div', { class: 'choice', role: 'group', 'aria-labelledby': 'weekdays' }, Weekdays.map((weekday, place) =>
           h('label', {}, h('input', {
             type: 'checkbox', checked: weekdays.includes(weekday), onchange: act(() => toggleWeekday(draft, weekday)),
           }), weekdayName(place, 'short'))))),
-      h('label', { class: 'field' }, h('span', {}, words.through), h('input', {
-        type: 'date', value: through ?? '',
-        oninput: act(({ target }) => { draft.settings.through = target.value || null; }),
-      })),
+      input(form, 'through', { type: 'date' }),
       may.changeCalendars && h('label', { class: 'field' }, h('span', {}, words.load), h('input', {
         type: 'file', multiple: true, onchange: act(({ target }) => load(draft, target)),
       }), h('small', {}, words.files)));
@@ -187,14 +193,15 @@ export function open() {
     const isIgnored = [...request.off, ...request.on].some(date => request.through && date > request.through);
     const submit = act(event => {
       event.preventDefault();
+      checkControls(event);
       return save(draft);
     });
-    return h('form', { key: `editor ${stored.name}`, class: 'editor', onsubmit: submit },
+    return h('form', { key: `editor ${stored.name}`, class: 'editor', novalidate: true, onsubmit: submit },
       stored.name && drawUse(stored, () => remove(stored.name)),
       drawSettings(draft),
       drawYear(draft),
       (draft.hasChanges || !stored.name || problem) && h('div', { key: 'save', class: 'selection' },
-        problem ? h('span', { class: 'error', role: 'alert' }, problem)
+        problem && !problem.field ? h('span', { class: 'error', role: 'alert' }, problem.message)
           : isIgnored ? h('span', { class: 'status late' }, words.ignored)
             : h('span', {}, words.unsaved(changed.length)),
         h('button', { class: 'primary' }, text.action.save),

@@ -6,28 +6,23 @@ import { duration, now, text, zone } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { navigate, redraw } from '../core/router.js';
 import { curlLine, drawCode } from '../parts/curl.js';
-import { choice, input, select, textArea } from '../parts/form.js';
+import { checkControls, choice, errorOf, input, reveal, select, textArea } from '../parts/form.js';
 import { Explained, partsOf, ScheduleForm, withFormat } from '../parts/schedule-form.js';
-import { applies, changesOf, moment, requestOf, valuesOf } from '../parts/task-request.js';
+import { applies, changesOf, moment, nameAt, requestOf, Unreadable, valuesOf } from '../parts/task-request.js';
 import { words } from '../texts/edit.js';
-import { fields } from '../texts/fields.js';
+import { mistakes } from '../texts/fields.js';
 
 const Once = 2;
 const FirstSchedule = '*/5 * * * *';
 
-/**
- * An error of the node begins with the field, which the reader knows by its label.
- * @param {string} error @returns {{ field?: string, message: string }}
- */
-function errorOf(error) {
-  const [path = '', last = ''] = error.match(/^(?:\w+\.)?(\w+)(?= (?:is|has) )/) ?? [];
-  const name = path === 'async.timeout' ? 'job_timeout' : path === 'retry.for' ? 'retry_for' : last;
-  if (!fields[name]) return { message: error };
-  const message = `“${fields[name].label}”${error.slice(path.length)}`;
-  const control = document.getElementById(name);
-  control?.closest('details')?.setAttribute('open', '');
-  control?.focus();
-  return control ? { field: name, message } : { message };
+/** @param {unknown} failure @param {Form} form */
+function explain(failure, { values: { kind } }) {
+  if (failure instanceof Unreadable) {
+    const { field } = failure;
+    return { field, message: mistakes[field === 'body' || field === 'expect' ? field : 'pairs'] };
+  }
+  const format = kind === 'once' ? 'when' : kind === 'after' ? 'after' : 'format';
+  return errorOf(failure, path => path === 'format' ? format : nameAt(path));
 }
 
 /** A deadline that suits most jobs, until the reader types another. */
@@ -94,7 +89,7 @@ export function open(id) {
     return schedule.explain();
   });
 
-  /** What is to be sent. @throws {SyntaxError} A field cannot be read. */
+  /** What is to be sent. @throws {Unreadable} */
   const request = () => {
     const [before, after] = [saved, form.values].map(values => requestOf(withFormat(values), stored));
     return id
@@ -106,12 +101,13 @@ export function open(id) {
   const save = async event => {
     event.preventDefault();
     try {
+      checkControls(event);
       const { call, body } = request();
       const answer = await post(call, body);
       if (answer.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
       navigate(`/tasks/${id ?? answer.task_id}`);
     } catch (failure) {
-      form.error = errorOf(/** @type {Error} */ (failure).message);
+      form.error = reveal(explain(failure, form));
       redraw();
     }
   };
@@ -126,7 +122,8 @@ export function open(id) {
       const { name, callback = {} } = requestOf(form.values, stored);
       tried = await post('testCallback', { name, callback });
     } catch (failure) {
-      tried = { status: 'failed', error: /** @type {Error} */ (failure).message };
+      tried = null;
+      form.error = reveal(explain(failure, form));
     }
     redraw();
   };
@@ -136,7 +133,7 @@ export function open(id) {
       const { call, body } = request();
       return drawCode(words.request, curlLine(call, body));
     } catch (failure) {
-      return h('p', { class: 'error' }, /** @type {Error} */ (failure).message);
+      return h('p', { class: 'error' }, explain(failure, form).message);
     }
   };
 
@@ -145,7 +142,7 @@ export function open(id) {
     refresh: () => loaded,
     // Nobody can type into the form before it is filled.
     draw: () => !may.write ? h('h1', {}, text.readOnly)
-      : isLoaded && h('form', { class: 'beside edit', onsubmit: save },
+      : isLoaded && h('form', { class: 'beside edit', novalidate: true, onsubmit: save },
       h('div', {},
         h('h1', {}, id ? words.change : words.title),
         id && stored?.set && h('p', { class: 'warning' }, text.task.managed(stored.set)),
@@ -161,7 +158,8 @@ export function open(id) {
         applies('retry_for', withFormat(form.values)) && input(form, 'retry_for'),
         applies('done_within', withFormat(form.values))
           && [drawPromise(form), drawWatch(form, Boolean(saved.done_within || form.values.promise))],
-        applies('in_order', withFormat(form.values)) && drawOrder(form, saved.in_order === 'true'),
+        applies('in_order', withFormat(form.values))
+          && drawOrder(form, saved.in_order === 'true' || form.values.promise === 'each'),
         drawSuccess(form, Boolean(saved.expect || saved.ok_status || saved.job_timeout)),
         drawOptions(form, queues.data?.queues ?? [], !id),
         h('div', { key: 'buttons', class: 'buttons' },
@@ -178,7 +176,8 @@ export function open(id) {
 
 /** What the target answered. @param {any} tried */
 const drawTest = tried => [
-  h('span', { class: `status ${tried.status}` }, tried.error ?? tried.http_status ?? text.outcome.running), ' ',
+  h('span', { class: `status ${tried.status}` },
+    tried.error_text ?? tried.error ?? tried.http_status ?? text.outcome.running), ' ',
   tried.duration !== undefined && h('small', {}, duration(tried.duration)),
   tried.warning && h('p', { class: 'error' }, tried.warning),
   tried.answer && h('pre', { tabindex: 0 }, tried.answer),
@@ -186,9 +185,9 @@ const drawTest = tried => [
 
 const Seconds = { type: 'number', min: 0, step: 'any' };
 
-/** One question in place of three options. The answer follows from the options, and sets them. @param {Form} form */
+/** One question in place of some options. The answer follows from the options, and sets them. @param {Form} form */
 function drawPromise(form) {
-  const { done_within, only_latest } = form.values;
+  const { done_within, only_latest, in_order } = form.values;
   const promise = !done_within ? 'none' : only_latest === 'true' ? 'latest' : 'each';
   /** @type {Form['set']} */
   const set = (name, answer) => {
@@ -196,12 +195,16 @@ function drawPromise(form) {
     form.set('done_within', answer === 'none' ? '' : done_within || UsualDeadline);
     form.set('only_latest', String(answer === 'latest'));
     form.set('misfire', answer === 'each' ? 'fire_all' : 'fire_once');
-    if (answer !== 'each') form.set('in_order', 'false');
+    form.set('in_order', String(answer === 'each'));
+
+    // The API refuses options that drop runs of a task in order, and needs without order.
+    const fitting = answer === 'each' ? { overlap: 'queue', deadline: '' } : { needs: '' };
+    for (const [option, value] of Object.entries(fitting)) form.set(option, value);
   };
   return h('div', { key: 'promise', class: 'field' },
     h('span', { 'aria-hidden': 'true' }, words.promise),
     choice({ values: { promise }, set }, 'promise', words.promise, words.promises),
-    h('small', {}, words.promiseEffects[promise]));
+    h('small', {}, words.promiseEffects[promise === 'each' && in_order !== 'true' ? 'unordered' : promise]));
 }
 
 /** @param {Form} form @param {boolean} isInUse */

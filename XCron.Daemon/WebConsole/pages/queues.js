@@ -6,7 +6,7 @@ import { number, text } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { holdStill, redraw } from '../core/router.js';
 import { attempt } from '../parts/actions.js';
-import { input } from '../parts/form.js';
+import { checkControls, errorOf, input, reveal } from '../parts/form.js';
 import { drawStatus } from '../parts/runs.js';
 import { words } from '../texts/queues.js';
 
@@ -21,18 +21,18 @@ export function open() {
   let form = null;
   let isNew = false;
   let isUnused = false;
-  let problem = '';
 
   /** @param {Queue} [queue] None to make a new one. */
   const edit = queue => {
     const values = queue ? valuesOf(queue) : { queue_name: may.names };
     isNew = !queue;
     isUnused = queue?.tasks === 0;
-    problem = '';
+    /** @type {import('../parts/form.js').Form} */
     const opened = form = {
       values,
       set(name, value) {
         opened.values = { ...opened.values, [name]: value };
+        opened.error = null;
         redraw();
       },
     };
@@ -50,13 +50,13 @@ export function open() {
     event.preventDefault();
     const { queue_name: name, max_per_second, max_concurrent } = form?.values ?? {};
     try {
-      await post('setQueue', {
-        name, max_per_second: Number(max_per_second) || null, max_concurrent: Number(max_concurrent) || null,
-      });
+      checkControls(event);
+      const limit = (/** @type {string} */ typed) => typed ? Number(typed) : null;
+      await post('setQueue', { name, max_per_second: limit(max_per_second), max_concurrent: limit(max_concurrent) });
       form = null;
       await question.ask();
     } catch (failure) {
-      problem = /** @type {Error} */ (failure).message;
+      if (form) form.error = reveal(errorOf(failure, path => path === 'name' ? 'queue_name' : path));
       redraw();
     }
   };
@@ -95,12 +95,12 @@ export function open() {
         queue.paused ? text.action.resume : text.action.pause),
       h('button', { onclick: () => edit(queue) }, text.action.edit))));
 
-  const drawForm = () => form && h('form', { class: 'queue', onsubmit: save },
+  const drawForm = () => form && h('form', { class: 'queue', novalidate: true, onsubmit: save },
     h('div', { class: 'options' },
       input(form, 'queue_name', { required: true, readonly: !isNew, placeholder: 'payments' }),
       input(form, 'max_per_second', { type: 'number', min: 0.01, step: 'any' }),
       input(form, 'max_concurrent', { type: 'number', min: 1, step: 1 })),
-    problem && h('p', { class: 'error', role: 'alert' }, problem),
+    form.error && !form.error.field && h('p', { class: 'error', role: 'alert' }, form.error.message),
     h('div', { class: 'buttons' },
       h('button', { class: 'primary' }, text.action.save),
       isUnused && h('button', { type: 'button', onclick: remove }, text.action.remove),

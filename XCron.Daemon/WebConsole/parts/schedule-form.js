@@ -4,7 +4,7 @@ import { Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, dateAndClock, day, duration, now, number, text, time, zone } from '../core/language.js';
 import { words } from '../texts/edit.js';
-import { choice, input, select } from './form.js';
+import { choice, errorOf, input, select } from './form.js';
 import { isManual } from './runs.js';
 import { moment, numbers, takesCalendar } from './task-request.js';
 
@@ -81,14 +81,21 @@ export class ScheduleForm {
 
   #drawRepeating() {
     const { form } = this;
-    const { error, refused, data } = this.#preview;
-    const preview = error ? refused : data;
+    const { error, refusal, data } = this.#preview;
+    /** @type {typeof data} */
+    const preview = error ? refusal?.data : data;
+    const mistake = error ? errorOf(refusal) : null;
+
+    // After a refused save, the same text already stands at its field.
+    const meaning = mistake ? mistake.message !== form.error?.message && mistake.message : preview?.description;
+    const marks = (/** @type {string} */ name) =>
+      mistake && (mistake.field || 'format') === name && { 'aria-invalid': 'true', 'aria-describedby': 'meaning' };
     const readings = preview?.readings;
     const names = this.#calendars.data?.calendars.map(({ name }) => name) ?? [];
     return [
       h('div', { key: 'format', class: 'pair' },
-        input(form, 'format', { class: 'code-input', required: true, 'aria-invalid': error !== '' && 'true' }),
-        input(form, 'timezone', { list: 'zones', placeholder: zone() }),
+        input(form, 'format', { class: 'code-input', required: true, ...marks('format') }),
+        input(form, 'timezone', { list: 'zones', placeholder: zone(), ...marks('timezone') }),
         this.#zones),
       h('p', { class: 'suggestions' }, Object.entries(words.schedules).map(([schedule, name]) => h('button', {
         type: 'button', onclick: () => form.set('format', schedule),
@@ -96,7 +103,7 @@ export class ScheduleForm {
       }, name))),
       names.length > 0 && takesCalendar(withFormat(form.values)) && drawRule(form, names),
       readings ? drawReadings(form, readings) : h('div', { key: 'meaning', class: 'meaning' },
-        h('p', { class: error && 'error', 'aria-live': 'polite' }, error || preview?.description),
+        h('p', { id: 'meaning', class: error && 'error', 'aria-live': 'polite' }, meaning),
         h('ol', {}, preview?.times.map(unix => h('li', { key: unix },
           time(unix, dateAndClock), h('small', { class: 'wide-only' }, ahead(unix)))))),
       !readings && preview?.days_off && drawDaysOff(preview.days_off),
@@ -123,7 +130,7 @@ const drawRule = (form, calendars) => h('div', { key: 'rule', class: 'rule' },
 
 /** @param {Form} form @param {Reading[]} readings */
 const drawReadings = (form, readings) => h('fieldset', { key: 'readings', class: 'readings' },
-  h('legend', {}, words.ambiguous),
+  h('legend', { id: 'meaning' }, words.ambiguous),
   readings.map(({ dialect, format, description }) => h('button', {
     type: 'button', onclick: () => form.set('format', format),
   }, description, h('small', {}, words.dialects[dialect] ?? dialect, ' · ', h('code', {}, format)))));

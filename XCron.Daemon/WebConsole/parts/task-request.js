@@ -41,7 +41,7 @@ const names = { ...numbers, read: (/** @type {string} */ text) => text.split(/[,
 const pairs = {
   read: (text, stored = {}) => Object.fromEntries(text.split('\n').filter(line => line.trim()).map(line => {
     const colon = line.indexOf(':');
-    if (colon < 1) throw new SyntaxError(`"${line}": name: value`);
+    if (colon < 1) throw new SyntaxError(line);
     return Object.entries(stored).find(pair => pair.join(': ') === line)
       ?? [line.slice(0, colon).trim(), line.slice(colon + 1).trim()];
   })),
@@ -125,6 +125,19 @@ const Fields = {
 /** Whether a task with these values can have the field. @param {string} name @param {Values} values */
 export const applies = (name, values) => Fields[name].applies?.(values) ?? true;
 
+/** The name in the form for a path in the request, such as "callback.url". @param {string} path */
+export const nameAt = path =>
+  Object.entries(Fields).find(([name, { within, as = name }]) => path === `${within}.${as}`)?.[0] ?? path;
+
+/** The text of a field is not in the syntax of its kind. */
+export class Unreadable extends Error {
+  /** @param {string} field */
+  constructor(field) {
+    super(field);
+    this.field = field;
+  }
+}
+
 /** @param {any} task Or a request. @param {string} name */
 function valueIn(task, name) {
   const { within, as = name } = Fields[name];
@@ -151,7 +164,7 @@ export const valuesOf = task => ({
  * @param {Values} values
  * @param {any} [task] The task that the values came from. A field that was not edited has its exact value, because a
  * control cannot show everything: milliseconds, for example, or an hour that the clock repeats.
- * @returns {any} @throws {SyntaxError} A field cannot be read.
+ * @returns {any} @throws {Unreadable}
  */
 export function requestOf(values, task = {}) {
   const request = {};
@@ -159,7 +172,11 @@ export function requestOf(values, task = {}) {
     const [value, stored] = [values[name], valueIn(task, name)];
     const isUsual = kind !== exactText && [usual, ''].includes(value.trim());
     if (isUsual || !applies(name, values)) continue;
-    put(request, name, stored !== undefined && value === kind.show(stored) ? stored : kind.read(value, stored));
+    try {
+      put(request, name, stored !== undefined && value === kind.show(stored) ? stored : kind.read(value, stored));
+    } catch {
+      throw new Unreadable(name);
+    }
   }
   return request;
 }

@@ -30,7 +30,8 @@ const english = {
   promises: { none: 'Neither', each: 'Every run', latest: 'The latest' },
   promiseEffects: {
     none: 'A failure sends an alert. Nobody is told if a run does not take place.',
-    each: 'As for a settlement. A run that is not done in time stays outstanding until it succeeds or is dismissed.',
+    each: 'As for a settlement. Runs go in order, and none is skipped. Each is retried until it succeeds.',
+    unordered: 'Not in order. A run that is not done in time stays outstanding until it succeeds or is dismissed.',
     latest: 'As for a cache refresh. A later success makes up for earlier failures.',
   },
   watch: 'Alert if it is not done in time',
@@ -77,7 +78,8 @@ const chinese = {
   promises: { none: '都不要求', each: '每一次', latest: '最近一次' },
   promiseEffects: {
     none: '失败时会告警。执行没有发生时不会通知任何人。',
-    each: '适合结算。未按时完成的执行会一直逾期，直到成功或被忽略。',
+    each: '适合结算。按顺序执行，一次也不跳过，每次都重试到成功为止。',
+    unordered: '未按顺序执行。未按时完成的执行会一直逾期，直到成功或被忽略。',
     latest: '适合刷新缓存。之后的一次成功即可弥补之前的失败。',
   },
   watch: '未按时完成时告警',

@@ -31,7 +31,7 @@ const english = {
   },
   only_latest: { label: 'What must succeed' },
   in_order: {
-    label: 'In order', hint: 'Each run is retried until it succeeds, and later ones wait. Requires done_within',
+    label: 'In order', hint: 'Each run is retried until it succeeds, and later ones wait. Requires “Done within”',
   },
   needs: { label: 'Needs', hint: 'Up to 16 tasks. A run waits until their runs up to its own are done or dismissed' },
   keep_runs: { label: 'Runs to keep', hint: 'Older runs are forgotten' },
@@ -58,6 +58,8 @@ const english = {
   tags: { label: 'Tags', hint: 'One per line' },
   alert: { label: 'If it fails', hint: 'Recipients are set in the configuration' },
   queue: { label: 'Queue', hint: 'Its limits apply to this task' },
+  calendar_name: { label: 'Name' },
+  through: { label: 'Known through' },
   queue_name: { label: 'Name' },
   max_per_second: { label: 'Callbacks per second', hint: 'Empty for no limit' },
   max_concurrent: { label: 'Callbacks at once', hint: 'Empty for no limit' },
@@ -106,9 +108,33 @@ const chinese = {
   tags: { label: '标签', hint: '每行一个' },
   alert: { label: '执行失败时', hint: '告警发往哪里，由配置决定' },
   queue: { label: '队列', hint: '此任务的回调受该队列的限制' },
+  calendar_name: { label: '名称' },
+  through: { label: '有效期至' },
   queue_name: { label: '名称' },
   max_per_second: { label: '每秒回调数', hint: '不填则不限制' },
   max_concurrent: { label: '同时进行的回调数', hint: '不填则不限制' },
 };
 
 export const fields = language === 'zh' ? chinese : english;
+
+const englishMistakes = {
+  /** Within a sentence. @param {string} before A space, or none. @param {string} label @param {string} after */
+  label: (before, label, after) => `${before}“${label}”${after}`,
+  missing: 'Fill in this field.',
+  incomplete: 'This is not a complete number or date.',
+  body: 'The body cannot be read. Check its brackets, quotes and commas, or choose “Text”.',
+  expect: 'The expected response cannot be read. Check its brackets, quotes and commas.',
+  pairs: 'Write each line as “name: value”.',
+};
+
+/** @type {typeof englishMistakes} */
+const chineseMistakes = {
+  label: (_, label) => `“${label}”`,
+  missing: '请填写此项。',
+  incomplete: '数字或日期不完整。',
+  body: '无法识别请求体。请检查括号、引号和逗号，或改选“文本”。',
+  expect: '无法识别预期的响应。请检查括号、引号和逗号。',
+  pairs: '每行请写成“名称: 值”，使用半角冒号。',
+};
+
+export const mistakes = language === 'zh' ? chineseMistakes : englishMistakes;

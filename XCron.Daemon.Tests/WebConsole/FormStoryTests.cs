@@ -1,0 +1,87 @@
+using System.Net;
+using System.Text.RegularExpressions;
+using static Microsoft.Playwright.Assertions;
+
+namespace XCron.Daemon.Tests.WebConsole;
+
+[Category("EndToEnd")]
+[Category("Slow")]
+internal sealed partial class FormStoryTests() : StoryFixture(HttpStatusCode.OK)
+{
+    [Test]
+    public async Task Each_error_stands_at_its_field_in_chinese()
+    {
+        (string Page, string Field, string Typed, string Error)[] mistakes =
+        [
+            ("/new", "name", "日结", "“名称”不能是 \"日结\"。请填写：1 到 128 个字符"),
+            ("/new", "url", "", "请填写此项"),
+            ("/new", "url", "ftp://shop", "协议不受支持"),
+            ("/new", "format", "61 * * * *", "分钟字段中的 '61' 超出范围"),
+            ("/new", "timezone", "火星", "找不到“时区”"),
+            ("/new", "body", "{订单", "无法识别请求体"),
+            ("/new", "headers", "令牌", "每行请写成"),
+            ("/new", "done_within", "五小时", "“完成时限”不能是"),
+            ("/new", "max_backoff", "0", "且不小于“首次等待”"),
+            ("/new", "job_timeout", "0.1", "“长任务的时限”不能是 0.1"),
+            ("/new", "queue", "bank", "不存在。请先创建它"),
+            ("/queues", "queue_name", "支付", "“名称”不能是"),
+            ("/calendars", "calendar_name", "中国", "“名称”不能是"),
+        ];
+        await using var tab = await Browser.OpenAsync(Server.HttpAddress, "zh-CN");
+        tab.ExpectedError = "400";
+
+        foreach (var (page, field, typed, error) in mistakes)
+        {
+            await tab.GoToAsync(page);
+            await (page == "/new"
+                ? tab.Page.Locator("#url").FillAsync(Receiver.Url)
+                : tab.Page.Locator("header.title button").ClickAsync());
+            var (control, message) = (tab.Page.Locator($"#{field}"), tab.Page.Locator($"#{field}-error"));
+            await control.EvaluateAsync("control => control.closest('details')?.setAttribute('open', '')");
+            await control.FillAsync(typed);
+            await control.EvaluateAsync("control => control.closest('details')?.removeAttribute('open')");
+            await tab.Page.Locator("main form button.primary").PressAsync("Enter");
+
+            await Expect(message).ToContainTextAsync(error);
+            await Expect(message).ToBeVisibleAsync();
+            await Expect(control).ToBeFocusedAsync();
+            await Expect(control).ToHaveAttributeAsync("aria-invalid", "true");
+            await Expect(control).ToHaveAttributeAsync("aria-describedby", $"{field}-error");
+            Assert.That(await message.InnerTextAsync(), Does.Not.Match("JSON|«|[a-z][ ._][a-z]"));
+        }
+    }
+
+    [Test]
+    public async Task Only_the_choice_for_a_settlement_puts_a_task_in_order()
+    {
+        await Tab.GoToAsync("/new");
+        await Tab.Page.Locator("#url").FillAsync(Receiver.Url);
+        await Tab.Page.Locator("#name").FillAsync("settle");
+        await Tab.Page.GetByText("More options").ClickAsync();
+        await Tab.Page.Locator("#overlap").SelectOptionAsync("skip");
+        await Tab.Page.Locator("#deadline").FillAsync("60");
+        await Tab.Page.Locator("[name=promise]").Nth(1).CheckAsync();
+        Assert.That(await SavesInOrderAsync(), Is.True);
+
+        var edit = $"{Tab.Page.Url}/edit";
+        await Tab.GoToAsync(edit);
+        await Tab.Page.Locator("#in_order").SelectOptionAsync("false");
+        Assert.That(await SavesInOrderAsync(), Is.False);
+
+        await Tab.GoToAsync(edit);
+        await Tab.SeesAsync("Not in order.");
+        await Tab.Page.Locator("#title").FillAsync("Settlement");
+        Assert.That(await SavesInOrderAsync(), Is.False);
+    }
+
+    [GeneratedRegex(@"/tasks/\d+$")]
+    private static partial Regex TaskPage();
+
+    private async Task<bool> SavesInOrderAsync()
+    {
+        await Tab.Page.Locator("main form button.primary").PressAsync("Enter");
+        await Expect(Tab.Page).ToHaveURLAsync(TaskPage());
+        var task = (await Server.GetAsync("/xcron/queryTask?name=settle")).GetProperty("data");
+        return task.TryGetProperty("in_order", out var inOrder) && inOrder.GetBoolean();
+    }
+}
