@@ -27,13 +27,13 @@ const english = {
   must_report: { label: 'A long job succeeds by', hint: 'With only a report, the 200 of a login page is a failure' },
   done_within: {
     label: 'Done within',
-    hint: 'After the time of a run, such as 5h or 90m. A run that is not done by then is outstanding',
+    hint: 'After the time of a run, such as 5h or 90m. A run that has not succeeded by then is outstanding',
   },
   only_latest: { label: 'What must succeed' },
   in_order: {
     label: 'In order', hint: 'Each run is retried until it succeeds, and later ones wait. Requires “Done within”',
   },
-  needs: { label: 'Needs', hint: 'Up to 16 tasks. A run waits until their runs up to its own are done or dismissed' },
+  needs: { label: 'Needs', hint: 'Up to 16 tasks. A run waits until their runs up to its own succeed or are dismissed' },
   keep_runs: { label: 'Runs to keep', hint: 'Older runs are forgotten' },
   paused: { label: 'Starts as' },
   name: { label: 'Name', hint: 'Optional. Sending the same request again then creates no second task.' },

@@ -12,7 +12,7 @@ const english = {
   bodyToday: 'This is the body that the task has now.',
   sentBy: (node = '') => `Sent by xcron ${node}`,
   before: 'The run that it follows',
-  needsNothing: 'This run needs no retry. It is done or dismissed, or there is a newer run of its time.',
+  needsNothing: 'This run needs no retry. It succeeded or was dismissed, or there is a newer run of its time.',
   taskGone: 'Its task no longer exists. ',
   unknown: 'xcron does not know this run, or has forgotten it.',
 };

@@ -24,12 +24,12 @@ internal static class ActionRefusals
         "任务没有完成时限，这个时间也没有失败的执行，无需忽略。一起跳过的多次执行只能一起忽略");
 
     public static readonly Wording EarlierRunOpen = new(
-        "the task is in order, and an earlier run is not done; wait for it, or retry or dismiss the next_repair of "
+        "the task is in order, and an earlier run is unresolved; wait for it, or retry or dismiss the next_repair of "
         + "queryTask",
-        "任务按顺序执行，而之前的执行尚未完成。请等待，或先重试、忽略那次执行");
+        "任务按顺序执行，而之前的执行尚未成功。请等待，或先重试、忽略那次执行");
 
     public static readonly Wording Settled = new(
-        "this run is done, was dismissed or is no longer needed; nothing was sent",
+        "this run has succeeded, was dismissed or is no longer needed; nothing was sent",
         "这次执行已成功、已忽略或不再需要，没有发送");
 
     public static readonly Wording BodyForgotten = new(
@@ -140,10 +140,10 @@ internal static class ActionRefusals
 
     public static readonly Wording MayBeDone = new(
         "this run may have been sent and done; to repeat it anyway, select it by error or id",
-        "这次执行可能已经发出并完成。仍要重做，请按错误或执行编号选中它");
+        "这次执行可能已经发出并完成。仍要重做，请按错误或执行 ID 选中它");
 
     public static readonly Wording Forgotten = new(
-        "it is unknown whether this run is done, because the task has forgotten it; nothing was sent. Ask the "
+        "it is unknown whether this run has succeeded, because the task has forgotten it; nothing was sent. Ask the "
         + "service, and then repeat the call without unless_settled",
         "这次执行已不再保留，无法确定是否完成，没有发送。请先向服务核实，再去掉 unless_settled 重试");
 
@@ -158,9 +158,9 @@ internal static class ActionRefusals
         new("runFailed without {0}", "不带 {0} 的批量重试", option);
 
     public static readonly Wording EarlierStepOpen = new(
-        "the task is in order, and an earlier step is not done for this time; its success starts this one. If you "
+        "the task is in order, and an earlier step has not succeeded for this time; its success starts this one. If you "
         + "did that step by hand, dismiss it with \"followers\": \"run\"",
-        "任务按顺序执行，而前面的步骤尚未完成；它成功后会启动这一步。如果已手工完成那一步，"
+        "任务按顺序执行，而前面的步骤尚未成功；它成功后会启动这一步。如果已手工完成那一步，"
         + "请忽略它并选择继续执行后续任务");
 
     public static readonly Wording RunWithBody = new("a run with a body", "自带请求体的执行");
@@ -262,7 +262,7 @@ internal static class ActionRefusals
         task,
         isInRange
             ? new Wording("an open run in this range", "在此范围内还有未结束的执行")
-            : new Wording("an earlier run that is not done", "之前的执行尚未完成"));
+            : new Wording("an earlier run that is unresolved", "之前的执行尚未成功"));
 
     public static Wording StepMayBeDone(object? task, object? time) => new(
         "{0} may have done the run of {1}, and has max_attempts 1; ask the service, and then retry or dismiss that "

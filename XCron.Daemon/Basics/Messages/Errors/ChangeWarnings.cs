@@ -69,13 +69,13 @@ internal static class ChangeWarnings
         isCut ? new Wording(" and later ones", " 等") : "");
 
     public static Wording EndsDebt(object? task) => new(
-        "1 run of {0} is not done. After this change, done_within no longer reports it.",
-        "{0} 有 1 次执行未完成，修改后不再报告它逾期。",
+        "1 run of {0} is unresolved. After this change, done_within no longer reports it.",
+        "{0} 有 1 次执行未解决，修改后不再报告它逾期。",
         task);
 
     public static Wording EndsDebts(object? count, object? task) => new(
-        "{0} runs of {1} are not done. After this change, done_within no longer reports them.",
-        "{1} 有 {0} 次执行未完成，修改后不再报告它们逾期。",
+        "{0} runs of {1} are unresolved. After this change, done_within no longer reports them.",
+        "{1} 有 {0} 次执行未解决，修改后不再报告它们逾期。",
         count, task);
 
     public static readonly Wording TheseTasks = new("these tasks", "这些任务");
@@ -203,7 +203,7 @@ internal static class ChangeWarnings
         object? task, object? period, object? time, object? earlier, object? nextDay) => new(
         "After this change, {0} runs a second time {1}, at {2} and with another run id. It has had its run of {3}. "
         + "To avoid that, set start_at to \"{4:O} 00:00\".",
-        "修改后，{0} 在 {1}会于 {2} 以新的执行编号再执行一次，而它已在 {3} 执行过。要避免重复，"
+        "修改后，{0} 在 {1}会于 {2} 以新的执行 ID 再执行一次，而它已在 {3} 执行过。要避免重复，"
         + "请把开始时间设为 {4:O} 00:00。",
         task, period, time, earlier, nextDay);
 
@@ -216,7 +216,7 @@ internal static class ChangeWarnings
     public static Wording MoreOften(object? task, object? before, object? after) => new(
         "After this change, {0} runs much more often, and several times a day. Its runs in a year rise from about "
         + "{1} to {2}. Each has its own run id.",
-        "修改后，{0} 每天会执行多次，从每年约 {1} 次增加到 {2} 次，每次都有自己的执行编号。",
+        "修改后，{0} 每天会执行多次，从每年约 {1} 次增加到 {2} 次，每次都有自己的执行 ID。",
         task, before, after);
 
     public static Wording DismissalLost(object? time, object? task) => new(

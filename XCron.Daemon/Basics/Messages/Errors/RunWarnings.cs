@@ -16,7 +16,7 @@ internal static class RunWarnings
         "这次执行已不再保留，它可能已成功或已忽略。");
 
     public static readonly Wording NotNeeded = new(
-        "This run is not needed. It may be done, or have been dismissed.",
+        "This run is not needed. It may have succeeded, or have been dismissed.",
         "不需要这次执行，它可能已成功或已忽略。");
 
     public static readonly Wording NotOwed =
@@ -42,7 +42,7 @@ internal static class RunWarnings
         runs);
 
     public static Wording LeftOutEarly(object? runs) =>
-        new("Left out: {0} for which an earlier step is not done.", "已排除前面步骤尚未完成的 {0}。", runs);
+        new("Left out: {0} for which an earlier step is unresolved.", "已排除前面步骤尚未成功的 {0}。", runs);
 
     public static Wording LeftOutDismissed(object? runs) => new(
         "Dismissed steps and those after them are left out, in {0}.",
@@ -50,7 +50,7 @@ internal static class RunWarnings
         runs);
 
     public static Wording LeftOutDone(object? runs) =>
-        new("Steps that are done are left out, in {0}.", "在 {0}中，已成功的步骤已排除。", runs);
+        new("Steps that have succeeded are left out, in {0}.", "在 {0}中，已成功的步骤已排除。", runs);
 
     public static Wording LeftOutOtherHour(object? runs) => new(
         "Steps that have a run at another hour of the day are left out, in {0}. Retry it.",
@@ -110,7 +110,7 @@ internal static class RunWarnings
         "有一个后续步骤属于其他团队，没有被忽略。它仍须完成这些执行，其他执行也在等它。请联系其负责人重试或忽略。");
 
     public static readonly Wording NothingDismissed = new(
-        "Nothing was dismissed: this run is done or was already dismissed, or the task has no run at this time.",
+        "Nothing was dismissed: this run has succeeded or was already dismissed, or the task has no run at this time.",
         "没有忽略任何执行：这次执行已成功或已忽略，或任务在这个时间没有执行。");
 
     public static Wording NextStepOwes(object? steps) => new(

@@ -224,7 +224,7 @@ internal static class TaskRefusals
     public static readonly Wording Unwatched = new("has no «done_within»", "没有设置 «done_within»");
 
     public static readonly Wording HasOnlyLatest =
-        new("has «only_latest», so not each of its runs must be done", "的 «only_latest» 只要求最近一次成功");
+        new("has «only_latest», so not each of its runs must succeed", "的 «only_latest» 只要求最近一次成功");
 
     public static readonly Wording MovesToNextDay = new(
         "runs with «day_off» \"next\", so a day can move past the run that needs it",
