@@ -109,6 +109,26 @@ internal sealed class SignInStoryTests : DaemonFixture
         await tab.Button("Sign out").WaitForAsync();
     }
 
+    [Test]
+    public async Task The_provider_is_told_the_audience_and_a_token_that_is_too_long_is_explained()
+    {
+        await StartNodeAsync("read");
+        await using var tab = _tab;
+        await using var provider = await StartProviderAsync("first", seconds: 600);
+        tab.ExpectedError += "|431";
+        await tab.Page.RouteAsync("**/token", static route => route.FulfillAsync(new()
+        {
+            Headers = [new("Access-Control-Allow-Origin", "*")],
+            Json = new { access_token = new string('a', 70 * 1024), expires_in = 600 },
+        }));
+        await tab.GoToAsync("/");
+
+        await SignInAsync();
+
+        await tab.SeesAsync("Your token has 70 KB");
+        Assert.That(_urls, Has.Some.Match("[?&]audience=xcron(&|$)"));
+    }
+
     private async Task StartNodeAsync(string role)
     {
         _port = FreePorts.Take(1)[0];

@@ -22,11 +22,11 @@ internal sealed class SignInSetup(SenderOptions sender, TimeProvider time, ILogg
 
     /// <summary>Null without [auth.oidc].</summary>
     public SignIn? Of(XCronOptions options) =>
-        _last = options.Oidc is { } oidc ? Of(oidc, options.Get(Settings.OidcRoles)) : null;
+        _last = options.Oidc is { } oidc ? Of(oidc, options.Get(Settings.OidcRoles), options.RaftDir) : null;
 
     public void Dispose() => _http?.Dispose();
 
-    private SignIn Of(OidcOptions oidc, IReadOnlyList<RoleRule> roles)
+    private SignIn Of(OidcOptions oidc, IReadOnlyList<RoleRule> roles, string directory)
     {
         // The operator has chosen the issuer, so it need not be in [callback] allow.
         _http ??= new HttpClient(CallbackSender.CreateHandler(
@@ -38,7 +38,10 @@ internal sealed class SignInSetup(SenderOptions sender, TimeProvider time, ILogg
         };
         var keys = _last?.Tokens is { } known && known.Options.Issuer == oidc.Issuer
             ? known.Keys
-            : new IssuerKeys(oidc.Issuer, _http, time, logger);
+            : new IssuerKeys(oidc.Issuer, _http, time, logger)
+            {
+                Saved = new(Path.Join(directory, SavedIssuer.FileName), time, logger),
+            };
         return new SignIn(new TokenCheck(oidc, keys, time), roles);
     }
 }

@@ -21,9 +21,19 @@ internal sealed class FakeIssuer(TimeProvider time, List<string> log) : HttpMess
 
     public int Fetches { get; private set; }
 
-    public SignIn SignInWith(params RoleRule[] roles) => new(
-        new TokenCheck(new(Url, "xcron"), new(Url, new HttpClient(this), time, new Listener<IssuerKeys>(log)), time),
-        roles);
+    /// <summary>Not null to respond with this, in place of the keys.</summary>
+    public string? KeySet { get; set; }
+
+    /// <summary>Not null to redirect the discovery there.</summary>
+    public string? MovedTo { get; set; }
+
+    public SavedIssuer? Saved { get; set; }
+
+    public SignIn SignInWith(params RoleRule[] roles)
+    {
+        var keys = new IssuerKeys(Url, new HttpClient(this), time, new Listener<IssuerKeys>(log)) { Saved = Saved };
+        return new(new TokenCheck(new(Url, "xcron"), keys, time), roles);
+    }
 
     /// <param name="claims">Members of a JSON object, which replace the usual ones. Null removes one.</param>
     /// <param name="key">Signs it.</param>
@@ -61,12 +71,21 @@ internal sealed class FakeIssuer(TimeProvider time, List<string> log) : HttpMess
     {
         var isFirst = request.RequestUri!.AbsoluteUri == $"{Url}/.well-known/openid-configuration";
         Fetches += isFirst ? 1 : 0;
+        if (isFirst && MovedTo is not null)
+        {
+            return Task.FromResult(new HttpResponseMessage(HttpStatusCode.MovedPermanently)
+            {
+                Headers = { Location = new Uri(MovedTo, UriKind.RelativeOrAbsolute) },
+            });
+        }
+
         var modulus = Base64Url.EncodeToString(Keys[Published].ExportParameters(false).Modulus);
         return Task.FromResult(new HttpResponseMessage(IsDown ? HttpStatusCode.BadGateway : HttpStatusCode.OK)
         {
-            Content = new StringContent(isFirst
+            Content = new StringContent(request.RequestUri.Segments[^1] != "keys"
                 ? $$"""{"issuer":"{{Url}}","jwks_uri":"{{Url}}/keys"}"""
-                : $$"""{"keys":[{"kty":"RSA","use":"sig","kid":"k{{Published}}","n":"{{modulus}}","e":"AQAB"}]}"""),
+                : KeySet
+                ?? $$"""{"keys":[{"kty":"RSA","use":"sig","kid":"k{{Published}}","n":"{{modulus}}","e":"AQAB"}]}"""),
         });
     }
 }

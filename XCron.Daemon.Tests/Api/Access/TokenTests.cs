@@ -168,6 +168,80 @@ internal sealed class TokenTests : IDisposable
         Assert.That((await WhoAmIAsync(token)).Code, Is.EqualTo(ApiCode.NoKey));
     }
 
+    [TestCase(""" "tokenType": "access-token" """, ApiCode.Ok)]
+    [TestCase(""" "typ": "Bearer" """, ApiCode.Ok)]
+    [TestCase(""" "tokenType": "refresh-token" """, ApiCode.NoKey)]
+    [TestCase(""" "tokenType": "access-token", "TokenType": "refresh-token" """, ApiCode.NoKey)]
+    [TestCase(""" "typ": "Offline" """, ApiCode.NoKey)]
+    public async Task A_refresh_token_is_no_access_token(string claims, int code) =>
+        Assert.That((await WhoAmIAsync(_issuer.Token(claims))).Code, Is.EqualTo(code));
+
+    [TestCase("""{"status":"error","msg":"connection refused"}""", ApiCode.Ok)]
+    [TestCase("""{"keys":null}""", ApiCode.Ok)]
+    [TestCase("[]", ApiCode.Ok)]
+    [TestCase("<html>", ApiCode.Ok)]
+    [TestCase("""{"keys":[]}""", ApiCode.NoKey)]
+    public async Task Only_a_list_of_keys_withdraws_a_key(string response, int code)
+    {
+        await WhoAmIAsync(_issuer.Token());
+        _issuer.KeySet = response;
+        _clock.Advance(300_000);
+
+        await _keys.SignIn!.Tokens.Keys.KeepFreshAsync();
+
+        Assert.That((await WhoAmIAsync(_issuer.Token())).Code, Is.EqualTo(code));
+    }
+
+    [TestCase("/index.php/discovery", ApiCode.Ok)]
+    [TestCase("https://other.test/discovery", ApiCode.NoKey)]
+    [TestCase("http://login.test/discovery", ApiCode.NoKey)]
+    [TestCase("openid-configuration", ApiCode.NoKey)]
+    public async Task The_discovery_may_move_within_its_origin(string location, int code)
+    {
+        _issuer.MovedTo = location;
+
+        Assert.That((await WhoAmIAsync(_issuer.Token())).Code, Is.EqualTo(code));
+    }
+
+    [TestCase(23, true, null, ApiCode.Ok)]
+    [TestCase(25, true, null, ApiCode.NoKey)]
+    [TestCase(0, false, null, ApiCode.NoKey)]
+    [TestCase(0, true, "", ApiCode.NoKey)]
+    [TestCase(0, true, "[]", ApiCode.NoKey)]
+    [TestCase(0, true, """{"time": 1800000000, "keys": 7}""", ApiCode.NoKey)]
+    public async Task A_restart_uses_recent_saved_keys_only_if_the_issuer_is_down(
+        int hours, bool isDown, string? damage, int code)
+    {
+        var path = Path.GetTempFileName();
+        _issuer.Saved = new(path, _clock, new Listener<SavedIssuer>(_log));
+        await _issuer.SignInWith().Tokens.Keys.KeepFreshAsync();
+        if (damage is not null)
+            await File.WriteAllTextAsync(path, damage);
+        (_issuer.IsDown, _issuer.Published) = (isDown, 1);
+        _clock.Advance(hours * 3_600_000L);
+
+        _keys.Replace([], _issuer.SignInWith(Admins));
+        var answer = await WhoAmIAsync(_issuer.Token());
+
+        File.Delete(path);
+        Assert.That(answer.Code, Is.EqualTo(code));
+    }
+
+    [Test]
+    public async Task Long_subjects_stay_different_authors()
+    {
+        foreach (var stage in (string[])["staging", "production"])
+        {
+            var token = _issuer.Token(
+                $$""" "preferred_username": null, "sub": "repo:{{new string('a', 80)}}:environment:{{stage}}" """);
+            await AskAsync(token, "POST", "/xcron/createTask", Jobs.JobWorld.TaskOf(stage, "@daily"));
+        }
+
+        Assert.That(
+            (await AskAsync(_issuer.Token(), "GET", "/xcron/listChanges")).Text,
+            Does.Contain("environment:staging").And.Contain("environment:production"));
+    }
+
     [Test]
     public async Task The_journal_has_the_verified_name_and_it_survives_a_backup()
     {

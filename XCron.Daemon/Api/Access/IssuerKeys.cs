@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 using Microsoft.IdentityModel.Tokens;
 using XCron.Daemon.Node.Diagnostics;
@@ -6,7 +7,7 @@ namespace XCron.Daemon.Api.Access;
 
 /// <summary>
 /// What the issuer has published: its signing keys and its addresses. The last good answer stays in use while the
-/// issuer is down. At most one fetch runs at a time. Thread-safe.
+/// issuer is down, also across a restart. At most one fetch runs at a time. Thread-safe.
 /// </summary>
 /// <remarks>
 /// The library's ConfigurationManager does not limit its fetches until one has succeeded. Anybody could then make this
@@ -14,6 +15,8 @@ namespace XCron.Daemon.Api.Access;
 /// </remarks>
 internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider time, ILogger logger)
 {
+    private const int MaxRedirects = 5;
+
     /// <summary>A key that the issuer has withdrawn is refused after this time.</summary>
     private static readonly TimeSpan MaxAge = TimeSpan.FromMinutes(5);
 
@@ -31,7 +34,10 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
     private volatile Published? _published;
     private volatile string? _failure;
 
-    /// <summary>Null until a fetch has succeeded.</summary>
+    /// <summary>Null if the keys are kept only in memory.</summary>
+    public SavedIssuer? Saved { get; init; }
+
+    /// <summary>Null until a fetch has succeeded, or has failed and found saved keys.</summary>
     public Published? Known => _published;
 
     /// <summary>Why the last fetch has failed, or null.</summary>
@@ -83,6 +89,7 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
                 HttpRequestException or InvalidDataException => error.GetBaseException().Message,
                 _ => "its response is not a document of OpenID Connect",
             };
+            _published ??= Saved?.Load(Parse);
         }
 
         if (failure is not null && failure != _failure)
@@ -94,14 +101,46 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
 
     private async Task<Published> ReadAsync()
     {
-        var found = new OpenIdConnectConfiguration(
-            await http.GetStringAsync(new Uri($"{issuer.TrimEnd('/')}/.well-known/openid-configuration")));
+        var discovery = await GetAsync(new Uri($"{issuer.TrimEnd('/')}/.well-known/openid-configuration"));
+        var keySet = await GetAsync(new Uri(ParseDiscovery(discovery).JwksUri));
+        var published = Parse(discovery, keySet);
+        Saved?.Save(discovery, keySet);
+        return published;
+    }
+
+    /// <summary>Another origin is somebody else, so redirects are followed only within the same one.</summary>
+    private async Task<string> GetAsync(Uri url)
+    {
+        for (var redirects = 0; redirects <= MaxRedirects; redirects++)
+        {
+            using var response = await http.GetAsync(url);
+            if ((int)response.StatusCode / 100 != 3 || response.Headers.Location is not { } location)
+                return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
+            var next = new Uri(url, location);
+            url = next.GetLeftPart(UriPartial.Authority) == url.GetLeftPart(UriPartial.Authority)
+                ? next
+                : throw new InvalidDataException($"it redirects to another origin, {next.Scheme}://{next.Authority}");
+        }
+
+        throw new InvalidDataException($"it redirects more than {MaxRedirects} times");
+    }
+
+    private OpenIdConnectConfiguration ParseDiscovery(string discovery)
+    {
+        var found = new OpenIdConnectConfiguration(discovery);
         if (found.Issuer != issuer)
             throw new InvalidDataException($"it calls itself \"{found.Issuer}\", which [auth.oidc] issuer must be too");
-        if (!OidcOptions.IsSafe(found.JwksUri))
-            throw new InvalidDataException("its jwks_uri is missing, or is not https");
+        return OidcOptions.IsSafe(found.JwksUri)
+            ? found
+            : throw new InvalidDataException("its jwks_uri is missing, or is not https");
+    }
 
-        var set = new JsonWebKeySet(await http.GetStringAsync(new Uri(found.JwksUri)));
+    private Published Parse(string discovery, string keySet)
+    {
+        // Casdoor reports errors with HTTP 200. Only a list withdraws keys, also an empty one.
+        if (JsonNode.Parse(keySet)?["keys"] is not JsonArray)
+            throw new InvalidDataException("the response of its jwks_uri has no list of keys");
+        var (found, set) = (ParseDiscovery(discovery), new JsonWebKeySet(keySet));
         SecurityKey[] keys = [.. set.GetSigningKeys().OfType<AsymmetricSecurityKey>()];
         return OidcOptions.IsSafe(found.AuthorizationEndpoint) && OidcOptions.IsSafe(found.TokenEndpoint)
             ? new(keys, new(new Uri(found.AuthorizationEndpoint), new Uri(found.TokenEndpoint)))

@@ -20,6 +20,9 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
 
     private static readonly string[] UsualNames = ["preferred_username", "email", "name"];
 
+    /// <summary>Where providers say what a token is for. Casdoor can have the first two, and they can differ.</summary>
+    private static readonly string[] KindClaims = ["tokenType", "TokenType", "token_type", "token_use", "typ"];
+
     private readonly JsonWebTokenHandler _handler = new();
 
     public OidcOptions Options => options;
@@ -75,6 +78,10 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
         return [.. from one in values where one.ValueKind == JsonValueKind.String select one.GetString()];
     }
 
+    /// <summary>Such a token can have the signature and the audience of an access token, and live for longer.</summary>
+    private static bool IsForOtherUse(string kind) =>
+        kind.ToLowerInvariant().Split('-', '_', '+')[0] is "refresh" or "offline" or "logout";
+
     private bool HasKeyOf(JsonWebToken token) =>
         token.Kid.Length > 0 && keys.Known?.Keys.Any(key => key.KeyId == token.Kid) == true;
 
@@ -102,6 +109,8 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
     private (VerifiedToken? Token, Wording Fault) Read(JsonWebToken token)
     {
         var claims = JsonElement.Parse(Base64Url.DecodeFromChars(token.EncodedPayload));
+        if (KindClaims.SelectMany(claim => TextsOf(claims, claim)).Append(token.Typ).Any(IsForOtherUse))
+            return (null, NodeRefusals.NoAccessToken);
         if (TextsOf(claims, "sub") is not [[_, ..] subject])
             return (null, NodeRefusals.NoSubject);
         var name = (options.NameClaim.Length > 0 ? [options.NameClaim] : UsualNames)

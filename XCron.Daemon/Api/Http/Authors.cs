@@ -1,3 +1,5 @@
+using System.Security.Cryptography;
+using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Operations;
@@ -59,10 +61,21 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     /// <summary>No label has a space, so nobody can pass for a key, a person or xcron itself.</summary>
     private static string? NameOf(Identity? caller) => caller switch
     {
-        { Token.Name: var name } => RunEnding.Cut($"user {name}", ApiLimits.MaxUserCharacters),
+        { Token.Name: var name } => Shorten($"user {name}"),
         { Label: TaskWords.PausedByRestore or TaskWords.PausedBy410 } => $"key {caller.Label}",
         _ => caller?.Label,
     };
+
+    /// <summary>Long subjects often differ only in their end. The hash tells apart those that differ within.</summary>
+    private static string Shorten(string name)
+    {
+        const int KeptAtEachEnd = 26;
+        if (name.Length <= ApiLimits.MaxUserCharacters)
+            return name;
+        var end = char.IsLowSurrogate(name[^KeptAtEachEnd]) ? name[^(KeptAtEachEnd - 1)..] : name[^KeptAtEachEnd..];
+        var hash = Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(name)), 0, 4);
+        return $"{RunEnding.Cut(name, KeptAtEachEnd)}…{end} #{hash}";
+    }
 
     /// <summary>Older releases know no author. A note must not be lost, so its call fails until the upgrade.</summary>
     private async ValueTask<ProposeOutcome> ProposeBeforeUpgradeAsync(ReadOnlyMemory<byte> command, Author author)

@@ -187,6 +187,9 @@ internal static partial class DaemonTrace
     [LoggerMessage(314, LogLevel.Information, "The keys of the issuer {Issuer} can be read again")]
     public static partial void IssuerIsBack(this ILogger logger, string issuer);
 
+    [LoggerMessage(315, LogLevel.Warning, "The keys of the issuer cannot be saved for a restart: {Reason}")]
+    public static partial void IssuerNotSaved(this ILogger logger, string reason);
+
     [LoggerMessage(320, LogLevel.Warning, "The mail server {Host} has refused a recipient of an alert: {Reply}")]
     public static partial void RecipientRefused(this ILogger logger, string host, string reply);
 

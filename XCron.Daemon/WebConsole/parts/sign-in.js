@@ -23,6 +23,10 @@ import { words } from '../texts/door.js';
 const AttemptPlace = 'xcron-sign-in';
 const InWindow = 'xcron-window-';
 const Channel = 'xcron-sign-in';
+const NoKey = 1060;
+
+/** Characters. Every common server and proxy takes a shorter one. */
+const LongToken = 4000;
 const redirect_uri = `${location.origin}${prefix}/`;
 
 /** Why the sign-in that has just returned has failed, or empty. */
@@ -126,6 +130,9 @@ async function prepare(kind) {
     response_type: 'code', client_id: provider.client_id, scope: provider.scope, redirect_uri, state,
     code_challenge: base64Url(new Uint8Array(challenge)), code_challenge_method: 'S256',
   }).forEach(([name, value]) => url.searchParams.set(name, value));
+
+  // Without this, Auth0 makes an opaque token. It refuses the client itself as an audience.
+  if (provider.audience !== provider.client_id) url.searchParams.set('audience', provider.audience);
   return { provider, state, verifier, url: url.href, page: location.href };
 }
 
@@ -153,8 +160,14 @@ async function getToken(provider, grant) {
 
   // Some providers make access tokens that only they can read. The audience is then that of the ID token.
   key.set([tokens.access_token, tokens.id_token].find(one => isFor(provider.audience, one)) ?? tokens.access_token);
-  const check = await send('/xcron/whoami', {});
-  if (check.status === 401) throw new Error((await check.json()).message);
+  const size = String(key.get()).length;
+  const check = await send('/xcron/whoami', {}).then(response => response.json()).catch(() => null);
+  if (check?.code === NoKey) throw new Error(check.message);
+
+  // A server or proxy refuses a long header with a page of its own, or ends the connection.
+  if (check?.uuid || size < LongToken) return;
+  key.forget();
+  throw new Error(words.tooLong(Math.round(size / 1024)));
 }
 
 /** The node checks the token. This only chooses one. @param {string} audience @param {string} token */

@@ -20,6 +20,8 @@ const english = {
   noWindow: 'The browser has blocked the window. Allow pop-ups for this site, and try again.',
   needsHttps: 'To sign in, open the console with https.',
   noProvider: 'This node cannot reach the sign-in provider. Its log says why. Try again later, or use an API key.',
+  tooLong: (size = 0) => `Your token has ${size} KB, which is more than the node or its proxy takes. `
+    + 'Ask your administrator to put only the groups for xcron into it.',
   notOurs: 'This sign-in was not started here. Try again.',
   refused: (why = '') => `The provider has refused the sign-in: ${why}`,
   noToken: (origin = '') => `The provider sent no token. It may be down, or may not allow the web origin ${origin}.`,
@@ -44,6 +46,7 @@ const chinese = {
   noWindow: '浏览器拦截了新窗口。请允许本站弹出窗口，然后重试。',
   needsHttps: '请通过 https 打开控制台后再登录。',
   noProvider: '此节点无法访问登录服务，原因见它的日志。请稍后再试，或使用 API 密钥。',
+  tooLong: size => `你的令牌有 ${size} KB，超过了节点或代理的上限。请让管理员只把 xcron 需要的组放入令牌。`,
   notOurs: '这次登录不是从本页发起的，请重试。',
   refused: why => `登录服务拒绝了登录：${why}`,
   noToken: origin => `登录服务没有返回令牌。它可能已宕机，或者不允许来源 ${origin}。`,

@@ -151,4 +151,7 @@ internal static class NodeRefusals
         "the history is busy or slow: a node runs {0} searches at once; try again, or ask another node",
         "历史查询繁忙：每个节点最多同时进行 {0} 个查询。请重试，或缩小范围",
         max);
+
+    public static readonly Wording NoAccessToken =
+        new("it is a refresh token or a logout token; send the access token", "它是刷新令牌或登出令牌，请发送访问令牌");
 }
