@@ -80,6 +80,29 @@ internal sealed class MailTests : DaemonFixture
         Assert.That(server.Lines, Is.EqualTo(["listening"]));
     }
 
+    [Test]
+    public async Task A_full_mailbox_stops_no_other_and_each_mail_has_its_own_id()
+    {
+        await using var server = await StartServerAsync("plain");
+        Receiver.Answer = static _ => HttpStatusCode.BadGateway;
+        var url = $"smtp://127.0.0.1:{_port}?from=xcron@example.com";
+        var node = await Daemons.StartOneAsync(
+            ["--alerts.to", $"{url}&to=full@example.com&to=ops@example.com,{url}&to=pay@example.com"]);
+        await node.PostAsync("/xcron/createTask", $$"""
+            {"type":2,"format":"+0s","retry":{"max_attempts":1},"callback":{"url":"{{Receiver.Url}}"} }
+            """);
+
+        await Eventually.HoldsAsync(() => Task.FromResult(server.Lines.Count > 2), () => node.Output);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(All("to"), Is.EquivalentTo(["[\"ops@example.com\"]", "[\"pay@example.com\"]"]));
+        Assert.That(All("messageId"), Is.Unique);
+        Assert.That(All("greeting"), Has.All.Match(@"^\[127\.0\.0\.1\]$|\.[a-z]"));
+
+        string[] All(string field) =>
+            [.. server.Lines.Skip(1).Take(2).Select(line => $"{JsonElement.Parse(line).GetProperty(field)}")];
+    }
+
     private Task<NodePeer> StartServerAsync(string security)
     {
         var (certificate, key) = _authority.Issue("server");

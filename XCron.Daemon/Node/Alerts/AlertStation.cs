@@ -16,7 +16,7 @@ internal sealed class AlertStation
     private const int MostTestsInMinute = 10;
 
     private readonly AlertOptions _options;
-    private readonly Func<Notice, CancellationToken, Task<CallbackAnswer>> _send;
+    private readonly DeferredMails _outbox;
     private readonly TimeProvider _time;
     private readonly ILogger _logger;
     private readonly ProblemWatch _nodes;
@@ -54,7 +54,7 @@ internal sealed class AlertStation
         TimeProvider time,
         ILogger logger)
     {
-        (_options, _send, _time, _logger) = (options, send, time, logger);
+        (_options, _outbox, _time, _logger) = (options, new(send, time), time, logger);
         _addresses = new AddressWatch(
             tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time, logger);
         _nodes = new(new NodeDetector(tasks, self, options, figures, time), tasks, replica, time);
@@ -98,7 +98,7 @@ internal sealed class AlertStation
         Guard("Watching the memory").RepeatAsync(IfUpToDate(_memory.TurnAsync), interval, stopping),
         Guard("Watching the problems").RepeatAsync(IfUpToDate(_problems.TurnAsync), 2 * interval, stopping),
         Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
-        Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
+        Guard("Reminding of incidents").RepeatAsync(() => RemindAsync(stopping), interval, stopping),
         Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),
         RunNotifiersAsync(interval, stopping));
 
@@ -110,6 +110,13 @@ internal sealed class AlertStation
             return null;
         var id = $"test-{_time.GetUtcNow().ToUnixTimeMilliseconds()}";
         return await SendAsync(to, AlertMessage.Test(_options), id, cancellationToken);
+    }
+
+    private async Task RemindAsync(CancellationToken stopping)
+    {
+        await _outbox.TurnAsync(stopping);
+        if (_isUpToDate())
+            await _reminders.TurnAsync();
     }
 
     /// <summary>Keeps a loop for each address, so that a slow address does not delay the others.</summary>
@@ -157,7 +164,7 @@ internal sealed class AlertStation
     private async Task<CallbackAnswer> SendAsync(
         AlertAddress to, AlertMessage message, string id, CancellationToken cancellationToken)
     {
-        var sent = await _send(AlertFormat.Write(to, message, id, _time.GetUtcNow()), cancellationToken);
+        var sent = await _outbox.SendAsync(AlertFormat.Write(to, message, id, _time.GetUtcNow()), cancellationToken);
         var answer = AlertFormat.Judge(to, sent);
         Interlocked.Increment(ref answer.IsOk ? ref _arrived : ref _failed);
         return answer;

@@ -4,7 +4,14 @@ using System.Text.RegularExpressions;
 namespace XCron.Daemon.Node.Callbacks;
 
 /// <summary>A mail with the same content as text and as HTML.</summary>
-internal sealed record Mail(MailAccount Account, string Subject, string Text, string Html);
+internal sealed record Mail(MailAccount Account, string Subject, string Text, string Html)
+{
+    /// <summary>Those of the account who have yet to get it.</summary>
+    public IReadOnlyList<string> Recipients { get; init; } = Account.To;
+
+    /// <summary>Called if the server has taken the mail, but has asked to try some recipients later.</summary>
+    public Action<IReadOnlyList<string>>? Deferred { get; init; }
+}
 
 /// <summary>
 /// What an address such as smtp://USER:PASSWORD@HOST:PORT?from=ADDRESS&amp;to=ADDRESS says besides its server.

@@ -1,5 +1,7 @@
+using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
+using System.Text;
 using MailKit;
 using MailKit.Net.Smtp;
 using MailKit.Security;
@@ -30,15 +32,19 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
     {
         using var late = new CancellationTokenSource(MaxTime, time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, stopping);
-        using var client = new Client(options.Tls);
+        using var client = new Client(options.Tls, mail.Recipients.Count);
         try
         {
             using var message = MessageOf(mail, id);
             await using var connection = await _connector.OpenAsync(server, either.Token);
+            client.LocalDomain = GreetingOf(connection);
             await client.ConnectAsync(connection, server.IdnHost, server.Port, SecurityOf(server, mail), either.Token);
             if (mail.Account.User.Length > 0)
                 await client.AuthenticateAsync(mail.Account.User, mail.Account.Password, either.Token);
-            await client.SendAsync(message, either.Token);
+            await client.SendAsync(
+                message, MailboxOf(mail.Account.From), mail.Recipients.Select(MailboxOf), either.Token);
+            if (client.Deferred.Count > 0)
+                mail.Deferred?.Invoke(client.Deferred);
 
             using var farewell = new CancellationTokenSource(MaxFarewell, time);
             await client.DisconnectAsync(quit: true, farewell.Token).ConfigureAwait(
@@ -68,6 +74,18 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
 
     private static bool IsPermanent(SmtpStatusCode status) => (int)status >= 500;
 
+    private static MailboxAddress MailboxOf(string address) => new("", address);
+
+    /// <summary>RFC 5321, 4.1.4: a full domain name, or else an address, which MailKit puts in brackets.</summary>
+    private static string GreetingOf(Stream connection)
+    {
+        var name = Dns.GetHostName().TrimEnd('.');
+        if (name.Contains('.') && name.All(static sign => char.IsAsciiLetterOrDigit(sign) || sign is '.' or '-'))
+            return name;
+        var own = ((connection as NetworkStream)?.Socket.LocalEndPoint as IPEndPoint)?.Address ?? IPAddress.Loopback;
+        return $"{(own.IsIPv4MappedToIPv6 ? own.MapToIPv4() : new IPAddress(own.GetAddressBytes()))}";
+    }
+
     /// <summary>A password never travels unencrypted.</summary>
     private static SecureSocketOptions SecurityOf(Uri server, Mail mail) =>
         server.Scheme == MailAccount.SecureScheme ? SecureSocketOptions.SslOnConnect
@@ -89,28 +107,35 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
     private MimeMessage MessageOf(Mail mail, string id)
     {
         var from = new MailboxAddress("xcron", mail.Account.From);
+
+        // Teams get different mails about the same events, and a mailbox drops a mail whose id it knows.
+        var hash = new ContentHash();
+        hash.Append(Encoding.UTF8.GetBytes($"{string.Join(',', mail.Account.To)}\n{mail.Text}"));
         var message = new MimeMessage
         {
             From = { from },
             Subject = mail.Subject,
             Date = time.GetUtcNow(),
-            MessageId = $"{id}@{from.Domain}",
+            MessageId = $"{id}.{(ulong)hash.Value:x16}@{from.Domain}",
             Body = new BodyBuilder { TextBody = mail.Text, HtmlBody = mail.Html }.ToMessageBody(),
         };
-        message.To.AddRange(mail.Account.To.Select(static to => new MailboxAddress("", to)));
+        message.To.AddRange(mail.Account.To.Select(MailboxOf));
 
         // RFC 3834: no reply about a holiday.
         message.Headers.Add("Auto-Submitted", "auto-generated");
         return message;
     }
 
-    private sealed class Client(CallbackTls tls) : SmtpClient
+    private sealed class Client(CallbackTls tls, int recipients) : SmtpClient
     {
         /// <summary>Why the server's certificate was not accepted, or null.</summary>
         public string? Objection { get; private set; }
 
-        /// <summary>The recipients that the server has refused for good, with its replies.</summary>
+        /// <summary>The recipients that the server has refused, with its replies.</summary>
         public List<string> Refused { get; } = [];
+
+        /// <summary>Those of them that it may take later.</summary>
+        public List<string> Deferred { get; } = [];
 
         protected override SslClientAuthenticationOptions GetSslClientAuthenticationOptions(
             string host, RemoteCertificateValidationCallback remoteCertificateValidationCallback)
@@ -122,12 +147,14 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
             return options;
         }
 
-        /// <summary>The mailbox of somebody who has left must not keep alerts from the others.</summary>
+        /// <summary>A mailbox that is full or gone must not keep alerts from the others.</summary>
         protected override void OnRecipientNotAccepted(
             MimeMessage message, MailboxAddress mailbox, SmtpResponse response)
         {
             Refused.Add($"{mailbox.Address}: SMTP {(int)response.StatusCode}: {response.Response}");
-            if (!IsPermanent(response.StatusCode) || Refused.Count == message.To.Count)
+            if (!IsPermanent(response.StatusCode))
+                Deferred.Add(mailbox.Address);
+            if (Refused.Count == recipients)
                 base.OnRecipientNotAccepted(message, mailbox, response);
         }
     }
