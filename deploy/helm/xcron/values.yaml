@@ -80,6 +80,7 @@ ingress:
   className: ""
   annotations: {}
   # Such as [{host: xcron.example.com}]. Each can have paths, such as [{path: /cron, pathType: Prefix}].
+  # One such path becomes the path_prefix of the nodes. With several, the Ingress must send X-Forwarded-Prefix.
   hosts: []
   tls: []
 

@@ -93,6 +93,9 @@ containers:
       {{- if .Values.backup.s3CredentialChain }}
       - {name: XCRON_BACKUP__S3_CREDENTIAL_CHAIN, value: "true"}
       {{- end }}
+      {{- with include "xcron.pathPrefix" . }}
+      - {name: XCRON_PATH_PREFIX, value: {{ quote . }}}
+      {{- end }}
       {{- /* quote alone would write a large number with an exponent. */}}
       {{- range $variable, $value := .Values.settings }}
       - name: {{ quote $variable }}
@@ -199,4 +202,19 @@ volumes:
 {{- end }}
 {{- end }}
 {{- required (printf "XCRON_DRAIN_TIMEOUT is %s; write it in seconds, or set terminationGracePeriodSeconds." $drain) $grace | int }}
+{{- end }}
+
+{{/* An Ingress leaves its path in each request, so the nodes must know it. Paths below /xcron are calls. */}}
+{{- define "xcron.pathPrefix" }}
+{{- $paths := list }}
+{{- range (.Values.ingress).hosts }}
+{{- range .paths }}
+{{- $path := .path | default "/" | trimSuffix "/" }}
+{{- if and (regexMatch "^(/[A-Za-z0-9._~-]+)+$" $path) (not (hasPrefix "/xcron/" $path)) }}
+{{- $paths = append $paths $path | uniq }}
+{{- end }}
+{{- end }}
+{{- end }}
+{{- $isSet := contains "XCRON_PATH_PREFIX" (list .Values.settings .Values.extraEnv | toJson) }}
+{{- if and (.Values.ingress).enabled (eq (len $paths) 1) (not $isSet) }}{{ first $paths }}{{ end }}
 {{- end }}
