@@ -106,6 +106,7 @@ internal sealed class CallbackSenderTests
                 + "webhook-timestamp: 1581823755\r\n"
                 + "Authorization: Bearer x\r\n"
                 + "User-Agent: xcron/9.9.9\r\n"
+                + "Accept: */*\r\n"
                 + $"traceparent: {TraceParent}\r\n"
                 + "Content-Type: application/json\r\n"
                 + $"Content-Length: {Body.Length}\r\n\r\n"
@@ -487,6 +488,19 @@ internal sealed class CallbackSenderTests
         release.SetResult();
         await serving;
         Assert.That(answer.IsCutOff, Is.True);
+    }
+
+    [Test]
+    public async Task A_malformed_header_does_not_hide_the_response(
+        [Values(200, 500)] int status,
+        [Values("no colon", "Two Words: a", ": a", " a", "X-\u00E9: a\r\n more", "X: a\r\nHTTP/1.1 200 OK")]
+        string line)
+    {
+        var answer = await AnswerAsync(
+            $"HTTP/1.1 {status} X\r\n{line}\r\nContent-Length: 2\r\n\r\nno",
+            TestContext.CurrentContext.CancellationToken);
+
+        Assert.That((answer.IsOk, answer.Error), Is.EqualTo(status == 200 ? (true, "") : (false, "HTTP 500")));
     }
 
     private async Task<CallbackAnswer> AnswerAsync(string response, CancellationToken token)

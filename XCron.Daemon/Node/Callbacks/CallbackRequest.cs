@@ -61,6 +61,8 @@ internal static class CallbackRequest
             Add(request, header.Name, header.Value);
         if (!headers.NonValidated.Contains("User-Agent"))
             headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
+        if (!headers.NonValidated.Contains("Accept"))
+            headers.TryAddWithoutValidation("Accept", "*/*");
         if (!headers.NonValidated.Contains("traceparent"))
             headers.TryAddWithoutValidation("traceparent", traceParent);
         if (method != HttpMethod.Get && !request.Content!.Headers.NonValidated.Contains("Content-Type"))
@@ -84,6 +86,7 @@ internal static class CallbackRequest
         NameHost(request);
         request.Content?.Headers.TryAddWithoutValidation("Content-Type", "application/json; charset=utf-8");
         request.Headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
+        request.Headers.TryAddWithoutValidation("Accept", "*/*");
         if (!notice.IsSigned)
             return request;
         var timestamp = (nowMs / 1000).ToString(CultureInfo.InvariantCulture);

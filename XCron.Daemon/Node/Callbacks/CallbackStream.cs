@@ -10,7 +10,7 @@ namespace XCron.Daemon.Node.Callbacks;
 /// <para>It never sends a request twice. If a connection closes before the first byte of the response, .NET assumes
 /// that it was idle for too long. It then sends a request without a body again, up to three times, although the target
 /// may have processed it. So a single attempt could send a GET four times. This stream reports an error instead.</para>
-/// <para>It keeps .NET from reusing a connection that the target is about to close: <see cref="ResponseHead"/>.</para>
+/// <para>It repairs the responses that .NET would misread: <see cref="ResponseHead"/>.</para>
 /// </summary>
 internal sealed class CallbackStream(Stream inner, IPAddress? address = null) : Stream
 {
@@ -64,7 +64,7 @@ internal sealed class CallbackStream(Stream inner, IPAddress? address = null) : 
             if (read == 0)
                 throw new HttpIOException(HttpRequestError.ResponseEnded, "The connection ended before the response.");
             _isAwaited = false;
-            if (!ResponseHead.MayEndConnection(buffer.Span[..read], _isLast))
+            if (!ResponseHead.MayNeedRepair(buffer.Span[..read], _isLast))
                 return read;
             _unread = await ResponseHead.ReadAsync(inner, buffer[..read], _isLast, cancellationToken);
         }

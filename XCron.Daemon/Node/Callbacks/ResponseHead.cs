@@ -1,25 +1,31 @@
+using System.Buffers;
 using System.Text;
 using System.Text.RegularExpressions;
 
 namespace XCron.Daemon.Node.Callbacks;
 
 /// <summary>
-/// Adds "Connection: close" to a response after which the target closes the connection without saying so: one in
+/// Repairs the head of a response before .NET reads it.
+/// <para>It drops a line that is no header. .NET would refuse the response, and a run that has succeeded would be sent
+/// again.</para>
+/// <para>
+/// It adds "Connection: close" to a response after which the target closes the connection without saying so: one in
 /// HTTP/1.0 without keep-alive, or one to a request that asked for it (RFC 9112, 9.3 and 9.6). .NET looks only at that
 /// header. It would send the next callback on the closing connection, where it is lost.
+/// </para>
 /// </summary>
 internal static partial class ResponseHead
 {
     /// <summary>The size of the status line and all headers.</summary>
     public const int MaxBytes = 32 * 1024;
 
+    private static readonly SearchValues<byte> NameBytes =
+        SearchValues.Create("!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"u8);
+
     /// <param name="start">The first bytes of a response.</param>
     /// <param name="isLast">Whether the request asked to close the connection.</param>
-    public static bool MayEndConnection(ReadOnlySpan<byte> start, bool isLast)
-    {
-        var version = isLast ? "HTTP/1."u8 : "HTTP/1.0"u8;
-        return start.StartsWith(version) || version.StartsWith(start);
-    }
+    public static bool MayNeedRepair(ReadOnlySpan<byte> start, bool isLast) =>
+        MayBeHttp(start) && (isLast || !start.StartsWith("HTTP/1.1"u8) || !HasWholeValidHead(start));
 
     /// <summary>Reads until the headers are complete. Returns all bytes, from the first one of the response.</summary>
     public static async Task<byte[]> ReadAsync(
@@ -27,15 +33,11 @@ internal static partial class ResponseHead
     {
         var bytes = start.ToArray();
         var length = bytes.Length;
-        while (MayEndConnection(bytes.AsSpan(0, length), isLast) && length < MaxBytes)
+        while (MayBeHttp(bytes.AsSpan(0, length)) && length < MaxBytes)
         {
             var text = Encoding.Latin1.GetString(bytes, 0, length);
             if (End().Match(text) is { Success: true, Index: var end })
-            {
-                return !isLast && KeepAlive().IsMatch(text.AsSpan(0, end))
-                    ? bytes[..length]
-                    : Encoding.Latin1.GetBytes(text.Insert(end + 1, "Connection: close\r\n"));
-            }
+                return Encoding.Latin1.GetBytes(Repair(text[..end], isLast) + text[end..]);
 
             if (length == bytes.Length)
                 Array.Resize(ref bytes, Math.Max(1024, 2 * length));
@@ -47,6 +49,36 @@ internal static partial class ResponseHead
 
         return bytes[..length];
     }
+
+    private static bool MayBeHttp(ReadOnlySpan<byte> start) =>
+        start.StartsWith("HTTP/1."u8) || "HTTP/1."u8.StartsWith(start);
+
+    private static bool HasWholeValidHead(ReadOnlySpan<byte> rest)
+    {
+        while (rest.IndexOf((byte)'\n') is >= 0 and var end)
+        {
+            rest = rest[(end + 1)..];
+            if (rest.StartsWith("\r\n"u8))
+                return true;
+            if (rest.IndexOfAnyExcept(NameBytes) is not (> 0 and var colon) || rest[colon] != ':')
+                break;
+        }
+
+        return false;
+    }
+
+    /// <summary>A dropped line may have said where the body ends, so its connection is not used again.</summary>
+    private static string Repair(string head, bool isLast)
+    {
+        var valid = NoHeader().Replace(head, "");
+        var isKept = !isLast && valid.Length == head.Length
+            && (!head.StartsWith("HTTP/1.0", StringComparison.Ordinal) || KeepAlive().IsMatch(head));
+        return isKept ? head : $"{valid}\nConnection: close\r";
+    }
+
+    /// <summary>A line without a name, and the lines that continue it. Nothing continues the status line.</summary>
+    [GeneratedRegex(@"(\n(?![ \t]|[-!#$%&'*+.^_`|~0-9A-Za-z]+ *:)|\n(?<=\A.*\n)[ \t]).*(\n[ \t].*)*")]
+    private static partial Regex NoHeader();
 
     [GeneratedRegex(@"\n\r?\n")]
     private static partial Regex End();
