@@ -58,8 +58,9 @@ internal sealed class BodyField(string name, int number) : TaskField(
             if (Ascii.EqualsIgnoreCase(header.ReadBytes(), "Content-Type"u8) && !header.AtEnd)
             {
                 header.ReadTag();
-                var isText = StoredBody.IsText(definition.Body);
-                return isText ? null : WarningOfType(header.ReadBytes());
+                var type = header.ReadBytes();
+                return (StoredBody.IsText(definition.Body) ? null : WarningOfType(type))
+                    ?? WarningOfCharset(type, definition.Body);
             }
         }
 
@@ -91,6 +92,17 @@ internal sealed class BodyField(string name, int number) : TaskField(
         var text = StoredBody.IsText(task.Bytes(this)) ? task.Bytes(this).ToArray() : null;
         base.Reset(ref task);
         task.Set(this, text.AsMemory());
+    }
+
+    /// <summary>Most charsets agree with UTF-8 as long as a text has only ASCII.</summary>
+    private static Wording? WarningOfCharset(ReadOnlySpan<byte> contentType, ReadOnlySpan<byte> body)
+    {
+        if (!contentType.Contains((byte)'=')
+            || Encoding.ASCII.GetString(contentType).ToUpperInvariant().Split("CHARSET=") is not [_, var rest])
+            return null;
+        var charset = rest.Split(';')[0].Trim(' ', '"');
+        var differs = charset.StartsWith("UTF", StringComparison.Ordinal) ? charset[^1] != '8' : !Ascii.IsValid(body);
+        return differs ? ChangeWarnings.OtherCharset(charset) : null;
     }
 
     private static Wording? WarningOfType(ReadOnlySpan<byte> contentType)

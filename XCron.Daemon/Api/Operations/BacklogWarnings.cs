@@ -6,7 +6,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>Says what a change does to the unsettled times of a task in order.</summary>
+/// <summary>Says what a change does to the unsettled times of a task in order, or of a follower.</summary>
 internal static class BacklogWarnings
 {
     public static IEnumerable<Wording> OfResume(StateAccess state, TaskRecord task, CalendarTable calendars)
@@ -18,7 +18,7 @@ internal static class BacklogWarnings
                 ended.Count == 1, task.IsInOrder);
         }
 
-        if (!task.Ordering.SendsEveryTime)
+        if (!task.Ordering.SendsEveryTime && !task.IsFollower)
             yield break;
         var open = task.Runs.Where(static run => !run.IsUnderWay)
             .Select(static run => run.ScheduledMs);

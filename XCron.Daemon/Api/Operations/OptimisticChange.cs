@@ -12,6 +12,47 @@ namespace XCron.Daemon.Api.Operations;
 /// <param name="keptChanging">The error if the state has refused all attempts.</param>
 internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiError keptChanging)
 {
+    /// <summary>The leader is closer to the log, so its line can win against another many times in a row.</summary>
+    public const int AttemptsInTurn = 256;
+
+    private readonly Lock _lock = new();
+
+    // The end of the last change in each line. It says whether that change has found a leader.
+    private readonly Dictionary<TaskKey, Task<bool>> _lines = [];
+
+    /// <summary>
+    /// Of several changes of one task at once, the state takes only one. So this makes them in the order of their
+    /// arrival, and they compete only with those on other nodes.
+    /// </summary>
+    public async Task<ApiResult<TResponse>> RunInTurnAsync<TResponse>(
+        TaskKey task, Func<Task<ApiResult<TResponse>?>> attempt, CancellationToken cancellationToken)
+    {
+        var own = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
+        Task<bool>? before;
+        lock (_lock)
+            (before, _lines[task]) = (_lines.GetValueOrDefault(task), own.Task);
+        var hasLeader = true;
+        try
+        {
+            // Without a leader, each change of a long line would wait for its own timeout.
+            var result = before is null || await before
+                ? await RunAsync(attempt, cancellationToken)
+                : WriteOutcome.OfBarrier;
+            hasLeader = result.Error?.Code != ApiCode.NoLeader || cancellationToken.IsCancellationRequested;
+            return result;
+        }
+        finally
+        {
+            lock (_lock)
+            {
+                if (_lines[task] == own.Task)
+                    _lines.Remove(task);
+            }
+
+            own.SetResult(hasLeader);
+        }
+    }
+
     /// <param name="attempt">Reads, plans and proposes. Returns null if the state has changed in between.</param>
     /// <param name="cancellationToken">Abandons the wait for the current state.</param>
     public async Task<ApiResult<TResponse>> RunAsync<TResponse>(

@@ -15,6 +15,7 @@ internal static class TaskWarnings
         AmbiguousFormat,
         BodyField.Warning,
         SilentJob,
+        LongBackoff,
     ];
 
     /// <summary>A warning about an encoded definition, in whole sentences and without secrets, or null.</summary>
@@ -36,6 +37,31 @@ internal static class TaskWarnings
         definition.Type == TaskType.Periodic
             ? ScheduleParser.FindAmbiguity(definition.Format)?.Warning
             : null;
+
+    /// <summary>Compares with the usual time between runs, which is the median of some in a row.</summary>
+    private static Wording? LongBackoff(EncodedDefinition definition)
+    {
+        const long ShortestIntervalMs = 1000;
+        if (definition.Type != TaskType.Periodic || definition.MinBackoffMs <= ShortestIntervalMs
+            || definition.IsSentAtMostOnce || definition.IsInOrder
+            || ScheduleParser.Parse(definition.Format, "UTC", 0)
+                is not ScheduleParse.Parsed { Schedule: (CrontabSchedule or IntervalSchedule) and var schedule })
+            return null;
+
+        Span<long> gapsMs = stackalloc long[9];
+        var timeMs = schedule.NextAfter(0);
+        foreach (ref var gapMs in gapsMs)
+        {
+            if (schedule.NextAfter(timeMs) is not (> 0 and var nextMs))
+                return null;
+            (gapMs, timeMs) = (nextMs - timeMs, nextMs);
+        }
+
+        gapsMs.Sort();
+        return gapsMs[gapsMs.Length / 2] is var usualMs && usualMs <= definition.MinBackoffMs
+            ? ChangeWarnings.BackoffTooLong(SecondsField.Text(definition.MinBackoffMs), SecondsField.Text(usualMs))
+            : null;
+    }
 
     private static Wording? SilentJob(EncodedDefinition definition)
     {

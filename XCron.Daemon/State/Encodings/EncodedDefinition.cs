@@ -51,6 +51,8 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     public int MaxAttempts => NumberAt(DefinitionTag.MaxAttempts);
 
+    public long MinBackoffMs => LongAt(DefinitionTag.MinBackoffMs);
+
     /// <summary>0 for a task that counts its attempts.</summary>
     public long RetryForMs => LongAt(DefinitionTag.RetryForMs);
 
@@ -331,6 +333,7 @@ internal static class DefinitionTag
     public const uint Url = (TaskDefinition.UrlFieldNumber << 3) | WireTag.Bytes;
     public const uint Body = (TaskDefinition.BodyFieldNumber << 3) | WireTag.Bytes;
     public const uint MaxAttempts = (TaskDefinition.MaxAttemptsFieldNumber << 3) | WireTag.Varint;
+    public const uint MinBackoffMs = (TaskDefinition.MinBackoffMsFieldNumber << 3) | WireTag.Varint;
     public const uint RetryForMs = (TaskDefinition.RetryForMsFieldNumber << 3) | WireTag.Varint;
     public const uint Misfire = (TaskDefinition.MisfireFieldNumber << 3) | WireTag.Varint;
     public const uint DeadlineMs = (TaskDefinition.DeadlineMsFieldNumber << 3) | WireTag.Varint;

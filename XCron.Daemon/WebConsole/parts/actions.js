@@ -72,7 +72,7 @@ export async function unedited(tasks) {
  * @param {(answers: any[]) => string} [options.effectOf] What else has happened. Such a notice stays until closed.
  * @param {(task: Known) => object} [options.fieldsOf] Further fields of the call.
  */
-export async function change(call, tasks, words, { undo, effectOf, fieldsOf } = {}) {
+export async function change(call, tasks, words, { undo, effectOf = warningsOf, fieldsOf } = {}) {
   /** @type {Known[]} */
   const done = [];
   /** @type {object[]} */
@@ -85,7 +85,7 @@ export async function change(call, tasks, words, { undo, effectOf, fieldsOf } = 
       answers.push({ ...answer, task });
     }));
   }
-  const effect = effectOf?.(answers) ?? '';
+  const effect = effectOf(answers);
   const options = /** @type {const} */ ({ kind: effect && 'warning', undo: undo && (() => undo(done)) });
   if (done.length > 0) say(words(named(done)) + effect, options);
   return done.length > 0 || tasks.length === 0;
@@ -101,7 +101,7 @@ export const isPausedByRestore = task => task.paused_by === 'restore';
  */
 export const pause = (tasks, fieldsOf) => change(
   'pauseTask', tasks.filter(task => task.state !== 'paused' || isPausedByRestore(task)), text.done.paused,
-  { undo: tasks.some(isPausedByRestore) ? undefined : resume, fieldsOf, effectOf: warningsOf });
+  { undo: tasks.some(isPausedByRestore) ? undefined : resume, fieldsOf });
 
 /** Its undo gives each task its note and its end again. @param {Known[]} tasks */
 export const resume = tasks => change('resumeTask', tasks, text.done.resumed, {

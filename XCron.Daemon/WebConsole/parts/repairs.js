@@ -79,6 +79,7 @@ export async function runAgain(task, run) {
 async function start(task, call, body) {
   const answer = (await unedited([task])).length > 0 && await attempt(call, body);
   if (answer) say(answer.existing ? words.existing : text.done.started(nameOf(task)));
+  if (call === 'runTask' && answer?.warnings) say(answer.warnings.join(' '), { kind: 'warning' });
 }
 
 /** @param {Known} task */

@@ -31,7 +31,7 @@ const english = {
   promiseEffects: {
     none: 'A failure sends an alert. Nobody is told if a run does not take place.',
     each: 'As for a settlement. Runs go in order, and none is skipped. Each is retried until it succeeds.',
-    unordered: 'Not in order. A run that has not succeeded in time stays outstanding until it succeeds or is dismissed.',
+    unordered: 'Not in order. A run that misses its deadline stays outstanding until it succeeds or is dismissed.',
     latest: 'As for a cache refresh. A later success makes up for earlier failures.',
   },
   watch: 'Alert if it has not succeeded in time',

@@ -33,7 +33,7 @@ const english = {
   in_order: {
     label: 'In order', hint: 'Each run is retried until it succeeds, and later ones wait. Requires “Done within”',
   },
-  needs: { label: 'Needs', hint: 'Up to 16 tasks. A run waits until their runs up to its own succeed or are dismissed' },
+  needs: { label: 'Needs', hint: 'Up to 16 tasks. A run waits until their runs up to its own are resolved' },
   keep_runs: { label: 'Runs to keep', hint: 'Older runs are forgotten' },
   paused: { label: 'Starts as' },
   name: { label: 'Name', hint: 'Optional. Sending the same request again then creates no second task.' },

@@ -67,6 +67,7 @@ internal sealed class ChangeEffects
             :
             [
                 .. OfPastStart(definition, state.NowMs),
+                .. definition.TryRead(out _, out _, out var isPaused) && isPaused ? OfPaused(definition) : [],
                 .. definition.IsInOrder && (definition.Needs.Length > 0 || state.Tasks.Needs.Contains(definition.Name))
                     ? OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Add(id, definition), state.Guard)
                     : [],
@@ -75,8 +76,11 @@ internal sealed class ChangeEffects
     /// <summary>Call this in the order of the steps, in which a task comes after its new predecessor.</summary>
     public Wording[] Of(PlannedTask change)
     {
+        var ofPause = change is { IsPaused: true, Before: not { IsFollower: true, Phase: TaskPhase.Paused } }
+            ? OfPaused(change.After!.Definition)
+            : [];
         if (change.Before is not { } task)
-            return AdvisesBackfills ? OfPastStart(change.After!.Definition, _state.NowMs) : [];
+            return [.. ofPause, .. AdvisesBackfills ? OfPastStart(change.After!.Definition, _state.NowMs) : []];
         _changed.Add(task.Id);
         if (change.After is not { } after)
             return [.. _warned.Add(task.Id) ? DebtWarnings.OfDelete(task) : [], .. OfWaitingRuns(task)];
@@ -84,6 +88,7 @@ internal sealed class ChangeEffects
         var watch = _after.StartOf(after)?.Watch;
         return
         [
+            .. ofPause,
             .. change.IsReplacement ? OfLostOptions(task, after) : [],
             .. change.IsNew ? OfRestart(task, after) : [],
             .. task.IsWatched ? OfDebts(change, task, watch) : [],
@@ -111,6 +116,10 @@ internal sealed class ChangeEffects
                 .Take(MaxNamed),
         ];
     }
+
+    /// <summary>In xxl-job, a parent also starts a child job that is stopped.</summary>
+    private static Wording[] OfPaused(EncodedDefinition definition) =>
+        definition.After is { } after ? [ChangeWarnings.PausedFollower(after.Name)] : [];
 
     private static Wording[] OfPastStart(EncodedDefinition definition, long nowMs)
     {
@@ -214,8 +223,18 @@ internal sealed class ChangeEffects
             yield return ChangeWarnings.ChainRunsStay(change.IsPaused, Wording.Join(", ", "、", runs));
         }
 
-        if (!task.Definition.Body.SequenceEqual(after.Definition.Body)
-            && after.Runs.FirstOrDefault(run => OrderRules.HasFormerBody(after, run)) is { } kept)
+        if (task.Definition.Body.SequenceEqual(after.Definition.Body))
+            yield break;
+
+        // A one-time task has no later run that would send the new body.
+        var only = after is { Definition.Type: TaskType.OneShot, NextDueMs: 0 }
+            ? after.Runs.FirstOrDefault(run => run.Body is { } body && !after.Definition.Body.SequenceEqual(body))
+            : null;
+        if (only is not null && !after.RetriesForTime)
+        {
+            yield return ChangeWarnings.OldBodyUntilEnd(RunId.Format(task.Id, only.Sequence));
+        }
+        else if ((only ?? after.Runs.FirstOrDefault(run => OrderRules.HasFormerBody(after, run))) is { } kept)
         {
             yield return ChangeWarnings.KeepsOldBody(
                 DebtCauses.Format(kept.ScheduledMs, zone), _state.Tasks.Version.Has(Rule.RetriesTakeNewBodies),
@@ -227,7 +246,12 @@ internal sealed class ChangeEffects
     {
         var isInOrder = after.Definition.IsInOrder;
         if (!isInOrder && !task.IsInOrder)
-            return [];
+        {
+            return after.IsFollower && change.Steps is [.., { Resume: not null }]
+                ? BacklogWarnings.OfResume(_state, after, _calendars)
+                : [];
+        }
+
         after = OrderRules.Switch(task, after);
         if (!task.IsInOrder)
             return BacklogWarnings.OfSwitchOn(_state, after, _calendars);

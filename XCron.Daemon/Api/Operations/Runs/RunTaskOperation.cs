@@ -137,8 +137,19 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             ? new RecordAccount(task).Runs.Find(one => one.Sequence == run.Sequence)
             : null;
 
-    /// <summary>A follower of successes runs once for each time, however often the step before it does.</summary>
     private Wording[]? WarningsOf(TaskRecord task, Request request)
+    {
+        if (task.Definition.Type != TaskType.OneShot || task.Runs.FindAt(request.ScheduledMs) is not null)
+            return OfFollowers(task, request);
+        if (task.NextDueMs != 0)
+            return [RunWarnings.AlsoAtItsTime(DebtCauses.Format(task.NextDueMs, Zone.Utc))];
+        return task.Runs.FindFailing() is { } retrying
+            ? [RunWarnings.SecondId(RunId.Format(task.Id, retrying.Sequence))]
+            : OfFollowers(task, request);
+    }
+
+    /// <summary>A follower of successes runs once for each time, however often the step before it does.</summary>
+    private Wording[]? OfFollowers(TaskRecord task, Request request)
     {
         const int MaxNamed = 10;
         if (task.Followers.IsEmpty || RepeatedIn(task, request) is not { HasOwnBody: false, ScheduledMs: var timeMs })

@@ -4,6 +4,7 @@ using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
@@ -76,9 +77,13 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         return this with
         {
             State = task is null ? null : TaskStates.Of(task, state.Time),
-            Warnings = task is { IsFinished: true, Runs.IsEmpty: true }
-                ? [ChangeWarnings.HasFinished, .. warnings]
-                : warnings,
+            Warnings = task switch
+            {
+                { IsFinished: true, Runs.IsEmpty: true } => [ChangeWarnings.HasFinished, .. warnings],
+                { NextDueMs: 0, Runs.IsEmpty: false, Definition.Type: TaskType.OneShot } =>
+                    [ChangeWarnings.HasBegun, .. warnings],
+                _ => warnings,
+            },
         };
     }
 

@@ -20,7 +20,7 @@ internal sealed class TaskReplacement(
     bool isDryRun)
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
-    private const int MaxAttempts = 16;
+    private const int MaxAttempts = OptimisticChange.AttemptsInTurn;
 
     /// <summary>How many tasks of one createTasks are replaced at the same time.</summary>
     private const int MaxAtOnce = 100;
@@ -36,9 +36,10 @@ internal sealed class TaskReplacement(
         {
             await Task.WhenAll(some.Select(async sameName =>
             {
-                foreach (var (place, _, json) in sameName)
+                foreach (var (place, name, json) in sameName)
                 {
-                    var (outcome, error) = await _change.RunAsync(() => TryAsync(json, audit), CancellationToken.None);
+                    var (outcome, error) = await _change.RunInTurnAsync(
+                        new TaskKey(default, name), () => TryAsync(json, audit), CancellationToken.None);
                     outcomes[place] = error is null ? outcome : CreateOutcome.Of(error);
                 }
             }));

@@ -15,7 +15,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// <param name="RunsNowMs">The scheduled time of the run that starts at once, or 0.</param>
 internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long RunsNowMs = 0)
 {
-    /// <summary>What a task in order will send, and what stays undone; or null.</summary>
+    /// <summary>What the task will send, and what stays undone; or null.</summary>
     public Wording[]? Warnings { get; private init; }
 
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
@@ -35,7 +35,9 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             resume = resume with { RunsNowMs = isFree ? timeMs : 0 };
         }
 
-        if (BacklogWarnings.OfResume(state, record, state.Tasks.Calendars).ToArray() is [_, ..] warnings)
+        Wording[] warnings =
+            [.. BacklogWarnings.OfResume(state, record, state.Tasks.Calendars), .. OfFireAll(record, resume, state)];
+        if (warnings.Length > 0)
             resume = resume with { Warnings = warnings };
 
         // A run that a restore has held back goes first, unless the next due time ends its retries.
@@ -44,6 +46,18 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             runs, run => run.IsHeld && ClaimRules.IsSentNow(record, run, state.NowMs)) is { } held
             ? resume with { RunsNowMs = held.ScheduledMs }
             : resume;
+    }
+
+    /// <summary>The run that starts at once can be the first of many.</summary>
+    private static Wording[] OfFireAll(TaskRecord record, TaskResume resume, StateAccess state)
+    {
+        if (record.IsInOrder || resume.RunsNowMs == 0 || record.NextDueMs == 0
+            || record.Definition.Terms is not { Misfire: Misfire.FireAll, Overlap: not Overlap.Skip })
+            return [];
+        var rest = record with { NextDueMs = Math.Max(record.NextDueMs, resume.RunsNowMs) };
+        return WaitingTimes.Of(rest, state.Tasks.Calendars, state.NowMs) is { Count: > 1 } all
+            ? [ChangeWarnings.ResumeSends(DebtWarnings.NameOf(record), WaitingTimes.Name(all, record, state.Tasks), "")]
+            : [];
     }
 
     private static TaskResume Plan(TaskRecord record, StateAccess state, ApiSettings settings)

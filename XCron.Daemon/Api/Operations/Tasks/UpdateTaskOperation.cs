@@ -16,7 +16,7 @@ internal sealed class UpdateTaskOperation(
     : IBodyOperation<UpdateTaskRequest, ChangeResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
-    private const int MaxAttempts = 8;
+    private const int MaxAttempts = OptimisticChange.AttemptsInTurn;
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
     private readonly TaskUpdate _update = new(validator, state.Tasks);
@@ -34,7 +34,8 @@ internal sealed class UpdateTaskOperation(
     {
         if (!request.IsDryRun)
             caller.Audit?.AddTask(request.Key, state.Tasks);
-        return await _change.RunAsync(
+        return await _change.RunInTurnAsync(
+            request.Key,
             () => request.Rewinds
                 ? TryRewindAsync(request.Key, request.IsDryRun)
                 : TryAsync(request, caller.Audit), caller.Aborted);

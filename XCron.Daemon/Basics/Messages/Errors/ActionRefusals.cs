@@ -158,8 +158,8 @@ internal static class ActionRefusals
         new("runFailed without {0}", "不带 {0} 的批量重试", option);
 
     public static readonly Wording EarlierStepOpen = new(
-        "the task is in order, and an earlier step has not succeeded for this time; its success starts this one. If you "
-        + "did that step by hand, dismiss it with \"followers\": \"run\"",
+        "the task is in order, and an earlier step has not succeeded for this time; its success starts this one. "
+        + "If you did that step by hand, dismiss it with \"followers\": \"run\"",
         "任务按顺序执行，而前面的步骤尚未成功；它成功后会启动这一步。如果已手工完成那一步，"
         + "请忽略它并选择继续执行后续任务");
 

@@ -223,4 +223,32 @@ internal static class ChangeWarnings
         "The run of {0} is dismissed, and {1} no longer has that time. The new times are not dismissed.",
         "{0} 的执行已忽略，但 {1} 不再有这个时间，新的时间没有被忽略。",
         time, task);
+
+    public static Wording OtherCharset(object? charset) => new(
+        "The callback's Content-Type says {0}, but xcron sends every body as UTF-8. Write charset=UTF-8, or use only "
+            + "ASCII, such as &#26085; in XML.",
+        "Content-Type 声明的是 {0}，但 xcron 总是按 UTF-8 发送请求体。请改为 charset=UTF-8，或只使用 ASCII（如 XML 的 &#26085;）。",
+        charset);
+
+    public static Wording BackoffTooLong(object? backoff, object? interval) => new(
+        "retry.min_backoff is {0} s, but the task runs every {1} s. Retries end when the next run is due, so a failed "
+            + "run usually gets none. Use a shorter backoff, or in_order.",
+        "首次重试要等待 {0} 秒，而任务每 {1} 秒执行一次。下一次执行到期时重试即结束，所以失败的执行通常不会重试。请缩短等待，或改为按顺序执行。",
+        backoff, interval);
+
+    public static Wording PausedFollower(object? predecessor) => new(
+        "This follower is paused, so {0} does not start it. Its runs wait, and a resume sends them. It needs no pause "
+            + "to run only after {0}.",
+        "这个后续任务已暂停，{0} 不会启动它。它的执行会等待，恢复后一并发送。后续任务本来就只在 {0} 之后执行，无需暂停。",
+        predecessor);
+
+    public static Wording OldBodyUntilEnd(object? run) => new(
+        "Run {0} has begun, and all its attempts send the old body. To send the new one, cancel the run and retry it.",
+        "执行 {0} 已经开始，它的各次尝试都发送旧的请求体。要发送新的，请先取消这次执行，再重试。",
+        run);
+
+    public static readonly Wording HasBegun = new(
+        "The run of the task with this name has already begun, so this call adds no run. For a later run, use another "
+            + "name.",
+        "同名任务已经开始执行，这次调用不会再增加执行。如需稍后再执行，请换一个名称。");
 }

@@ -147,4 +147,15 @@ internal static class RunWarnings
     public static readonly Wording HungUp = new(
         "xcron hung up, because the response was still open at the timeout; this may have ended the work",
         "超时的时候响应仍未结束，xcron 已断开连接，工作可能因此中断");
+
+    public static Wording AlsoAtItsTime(object? time) => new(
+        "This is an extra run. The task also runs at its own time, {0}, with another run id. To prevent that, delete "
+            + "it after this run.",
+        "这是一次额外的执行。任务仍会在 {0} 以另一个执行 ID 再执行一次。如不需要，请在这次执行之后删除任务。",
+        time);
+
+    public static Wording SecondId(object? run) => new(
+        "Run {0} was retrying. This run has another id, so the service cannot tell that it is the same work.",
+        "执行 {0} 此前在重试中。这次执行使用另一个 ID，服务无法识别它们是同一件事。",
+        run);
 }

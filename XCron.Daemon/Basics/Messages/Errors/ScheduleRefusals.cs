@@ -336,4 +336,7 @@ internal static class ScheduleRefusals
         "off and on have dates from {0:O} to {1:O}; must be within {2} calendar years, so leave out the past ones",
         "日期从 {0:O} 到 {1:O}，跨度不能超过 {2} 年，请去掉过去的日期",
         first, last, maxYears);
+
+    public static readonly Wording HasLineBreak = new(
+        "has a line break; write it on one line, and join several expressions with ;", "含有换行。请写成一行，多个表达式用分号连接");
 }

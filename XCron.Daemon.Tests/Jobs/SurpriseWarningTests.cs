@@ -1,0 +1,120 @@
+using System.Net;
+using System.Text.Json;
+
+namespace XCron.Daemon.Tests.Jobs;
+
+/// <summary>Calls that do what people do not expect must say so, and what they say must be true.</summary>
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Parallelizable(ParallelScope.All)]
+internal sealed class SurpriseWarningTests : IDisposable
+{
+    private const string Order = """{"name": "order"}""";
+
+    private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.OK) };
+
+    public void Dispose() => _world.Dispose();
+
+    [Test]
+    public async Task Run_now_leaves_the_time_of_a_one_time_task()
+    {
+        await _world.CreateAsync("order", "+1m");
+
+        var answer = await _world.DoAsync("runTask", Order);
+
+        await _world.PassAsync(61);
+        Assert.That(WarningsOf(answer), Does.Contain("also runs at its own time"));
+        Assert.That(_world.Calls, Has.Count.EqualTo(2));
+    }
+
+    [Test]
+    public async Task Run_now_during_a_backoff_has_a_second_id()
+    {
+        await FailOnceAsync("\"min_backoff\": 60");
+
+        var answer = await _world.DoAsync("runTask", Order);
+
+        Assert.That(WarningsOf(answer), Does.Contain($"Run {_world.Calls[0].RunId} was retrying"));
+    }
+
+    [TestCase("\"min_backoff\": 60", "cancel the run and retry it", "cancelRun retryRun")]
+    [TestCase("\"for\": 3600", "xcron retry", "retryRun")]
+    public async Task The_advice_for_a_new_body_sends_it(string retry, string advice, string calls)
+    {
+        await FailOnceAsync(retry);
+
+        var answer = await _world.DoAsync("updateTask", """{"name": "order", "callback": {"body": ["new"]}}""");
+
+        foreach (var call in calls.Split(' '))
+            await _world.DoAsync(call, $$"""{"run_id": "{{_world.Calls[0].RunId}}"}""");
+        await _world.PassAsync(1);
+        Assert.That(WarningsOf(answer), Does.Contain(advice));
+        Assert.That(_world.Calls[^1].Body, Does.Contain("new"));
+    }
+
+    [Test]
+    public async Task A_create_during_the_callback_adds_no_run()
+    {
+        await _world.CreateAsync("order", "+1s");
+        var before = await _world.CreateAsync("order", "+1s");
+        _world.Clock.Advance(1000);
+        await _world.SendAndHangAsync();
+
+        var during = await _world.PostAsync("createTask", JobWorld.TaskOf("order", "+1s"));
+
+        Assert.That(WarningsOf(before), Is.Empty);
+        Assert.That(during.Text, Does.Contain("adds no run"));
+    }
+
+    [TestCase("text/xml; charset=GBK", "日结", true)]
+    [TestCase("text/xml; charset=GBK", "day", false)]
+    [TestCase("text/xml; charset=utf-16", "day", true)]
+    [TestCase("text/xml;charset=utf-8", "日结", false)]
+    public async Task A_body_is_always_UTF_8(string type, string text, bool warns)
+    {
+        var answer = await _world.DoAsync("createTask", $$"""
+            {"type": 2, "format": "+1h",
+             "callback": {"url": "http://bank.test/", "text": "{{text}}", "headers": {"Content-Type": "{{type}}"} } }
+            """);
+
+        Assert.That(WarningsOf(answer), warns ? Does.Contain("as UTF-8") : Is.Empty);
+    }
+
+    [TestCase("* * * * *", true)]
+    [TestCase("@every 90s", true)]
+    [TestCase("* 9-17 * * *", true)]
+    [TestCase("*/5 * * * *", false)]
+    public async Task A_backoff_can_outlast_the_interval(string format, bool warns)
+    {
+        var answer = await _world.CreateAsync("sync", format, """ "retry": {"min_backoff": 120} """);
+
+        Assert.That(WarningsOf(answer), warns ? Does.Contain("usually gets none") : Is.Empty);
+    }
+
+    [Test]
+    public async Task A_paused_follower_is_not_started_and_its_resume_counts_what_it_sends()
+    {
+        await _world.CreateAsync("parent", "* * * * *");
+        var created = await _world.CreateAsync("child", "@after parent", "\"paused\": true");
+        for (var minute = 0; minute < 6; minute++)
+            await _world.PassAsync(60);
+
+        var plan = await _world.DoAsync("changeTasks", """{"action": "resume", "name_prefix": "c", "dry_run": true}""");
+
+        await _world.DoAsync("resumeTask", """{"name": "child"}""");
+        for (var second = 0; second < 10; second++)
+            await _world.PassAsync(1);
+        Assert.That(WarningsOf(created), Does.Contain("parent does not start it"));
+        Assert.That(_world.CallsOf("child"), Has.Count.EqualTo(6));
+        Assert.That(WarningsOf(plan), Does.Contain("sends 6 runs"));
+    }
+
+    private static string WarningsOf(JsonElement answer) =>
+        answer.TryGetProperty("warnings", out var all) ? string.Join('\n', all.EnumerateArray()) : "";
+
+    private async Task FailOnceAsync(string retry)
+    {
+        _world.Respond = JobWorld.Always(HttpStatusCode.InternalServerError);
+        await _world.CreateAsync("order", "+0s", $$""" "retry": { {{retry}} } """);
+        await _world.PassAsync(1);
+    }
+}
