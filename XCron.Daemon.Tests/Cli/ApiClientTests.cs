@@ -54,6 +54,18 @@ internal sealed class ApiClientTests
     [OneTimeTearDown]
     public async Task StopAsync() => await _server.DisposeAsync();
 
+    [Test]
+    public async Task A_token_that_one_node_cannot_check_goes_to_the_next()
+    {
+        var token = KeySource.Find(null, static _ => "a.signed.token", Stream.Null);
+        using var api = new ApiClient(
+            SettingsOf("keyless", "well") with { ApiKey = token }, Silent, new ManualClock(0), CancellationToken.None);
+
+        await api.SendAsync<RawJson>(ApiRequest.Post("runTask", new JsonObject(), isRepeatable: false));
+
+        Assert.That(_asked, Is.EqualTo(["keyless", "well"]));
+    }
+
     [TestCase("down", false)]
     [TestCase("leaderless", false)]
     [TestCase("reworded", false)]
@@ -358,6 +370,9 @@ internal sealed class ApiClientTests
                 break;
             case "unconfirmed":
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.Of(new ProposeOutcome.Unknown())!);
+                break;
+            case "keyless":
+                await context.Response.WriteAsJsonAsync(new { uuid = id, code = ApiCode.NoKey, message = "no issuer" });
                 break;
             case "reworded":
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier with { Text = "other words" });

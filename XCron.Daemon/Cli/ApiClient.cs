@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Authentication;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
@@ -18,6 +19,9 @@ internal sealed class ApiClient(
     private int _current;
 
     private NodeChoice Choice => field ??= new NodeChoice(settings.Nodes, _clients, time);
+
+    private string Advice => $"Name the nodes with --url or {ConnectionSettings.UrlVariable}."
+        + (settings.Doubt == AddressDoubt.MayBeCallback ? " To change what the task calls, use --callback-url." : "");
 
     /// <summary>The URL of the node that responded last.</summary>
     public string Node => settings.Nodes[_current];
@@ -102,6 +106,12 @@ internal sealed class ApiClient(
                 failures.Add($"{node}: {(mayHaveWritten ? error.Message : $"code {error.Code}")}");
                 isInDoubt |= mayHaveWritten;
             }
+            catch (ApiException error) when (error.Code == ApiCode.NoKey && settings.ApiKey is { IsToken: true })
+            {
+                // This node may lack the issuer's keys, which the others have.
+                refusal ??= error;
+                failures.Add($"{node}: {error.Message}");
+            }
             catch (ApiException) when (isInDoubt)
             {
                 terminal.Warn($"another node may have made the change before it failed. {request.HowToCheck}");
@@ -125,8 +135,7 @@ internal sealed class ApiClient(
                 { Details = [.. failures, request.HowToCheck] }
             : refusal is not null
             ? new ApiException(refusal.Envelope) { Details = failures.Count > 1 ? failures : [] }
-            : new CommandException(ExitCode.Unavailable, "cannot reach xcron")
-                { Details = [.. failures, $"Name the nodes with --url or {ConnectionSettings.UrlVariable}."] };
+            : new CommandException(ExitCode.Unavailable, "cannot reach xcron") { Details = [.. failures, Advice] };
     }
 
     private NodeWatch Watch(int index, TimeSpan maxSilence) =>
@@ -184,7 +193,9 @@ internal sealed class ApiClient(
         : error.Message.Contains("nothing was written", StringComparison.OrdinalIgnoreCase);
 
     private static HttpRequestException NotOfXCron(HttpResponseMessage response) =>
-        new($"the response is not from xcron (HTTP {(int)response.StatusCode})");
+        new(response.StatusCode == HttpStatusCode.RequestHeaderFieldsTooLarge
+            ? "the token is too long (HTTP 431); let the provider put fewer groups into it"
+            : $"the response is not from xcron (HTTP {(int)response.StatusCode})");
 
     private string Describe(Exception error) => error switch
     {

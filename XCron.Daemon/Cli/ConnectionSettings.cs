@@ -18,10 +18,12 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
     public const string ProxyVariable = "XCRON_PROXY";
 
     private const int DefaultPort = 8000;
-    private const int MaxKeyCharacters = 16 * 1024;
 
     /// <summary>Null for none.</summary>
-    public string? ApiKey { get; init; }
+    public KeySource? ApiKey { get; init; }
+
+    /// <summary>How sure it is that the nodes are those of xcron.</summary>
+    public AddressDoubt Doubt { get; init; }
 
     /// <summary>Not null if the node must show exactly this certificate, whatever its names and authority.</summary>
     public X509Certificate2? Pinned { get; init; }
@@ -67,17 +69,6 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
         };
     }
 
-    /// <summary>The option comes first, then XCRON_API_KEY, and then the file that a variable names.</summary>
-    public static string? ReadKey(string? keyFile, Func<string, string?> variable, Stream input)
-    {
-        var (source, key) = (KeyVariable, keyFile is null ? variable(KeyVariable)?.Trim() : null);
-        if (key is null or "" && (keyFile ?? variable(KeyFileVariable)) is [_, ..] path)
-            (source, key) = (path, ReadKeyFile(path, input));
-        if (key is not null && key.AsSpan().ContainsAnyExceptInRange(' ', '~'))
-            throw CommandException.Usage($"{source} has a character that is not printable ASCII");
-        return key is "" ? null : key;
-    }
-
     /// <summary>No message shows the value, which can have a password.</summary>
     public static Uri? ReadProxy(string? option, Func<string, string?> variable)
     {
@@ -92,23 +83,6 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
                 : throw CommandException.Usage(
                     $"{(option is null ? ProxyVariable : "--proxy")} is not the URL of a proxy; must be such as "
                     + "http://proxy:3128 or socks5://proxy:1080");
-    }
-
-    private static string ReadKeyFile(string path, Stream input)
-    {
-        try
-        {
-            using var reader = path == "-" ? new StreamReader(input, leaveOpen: true) : new StreamReader(path);
-            var text = new char[MaxKeyCharacters + 1];
-            return reader.ReadBlock(text) is <= MaxKeyCharacters and var count
-                && text.AsSpan(0, count).Trim() is [_, ..] key
-                ? key.ToString()
-                : throw CommandException.Usage($"{path}: must have one key of at most {MaxKeyCharacters} characters");
-        }
-        catch (Exception error) when (error is IOException or UnauthorizedAccessException)
-        {
-            throw CommandException.Usage($"{path}: the key cannot be read: {error.Message}");
-        }
     }
 
     private static string LocalNode(string scheme, string? httpPort) =>

@@ -33,10 +33,16 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     /// <summary>False with --yes, which agrees to whatever the command finds when it makes its change.</summary>
     public bool Asks => !Get(GlobalOptions.Yes);
 
+    /// <summary>Whether --url may be a mistake for --callback-url. Set it before the first call.</summary>
+    public bool MayMeanCallback { get; set; }
+
     public ApiClient Api => _api ??= new ApiClient(
         ConnectionSettings.Read(Get(GlobalOptions.Url) ?? [], Get(GlobalOptions.CaFile), shell.Variable) with
         {
-            ApiKey = ConnectionSettings.ReadKey(Get(GlobalOptions.KeyFile), shell.Variable, Terminal.Input),
+            ApiKey = KeySource.Find(Get(GlobalOptions.KeyFile), shell.Variable, Terminal.Input),
+            Doubt = Get(GlobalOptions.Url) is null or [] ? AddressDoubt.None
+                : MayMeanCallback ? AddressDoubt.MayBeCallback
+                : AddressDoubt.Typed,
             Proxy = ConnectionSettings.ReadProxy(Get(GlobalOptions.Proxy), shell.Variable),
             User = ConnectionSettings.ReadUser(shell.Variable),
             Note = Get(GlobalOptions.Note),

@@ -1,12 +1,20 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
+using System.Text.RegularExpressions;
 using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli;
 
 /// <summary>Explains what is wrong with the arguments, and what was probably meant.</summary>
-internal static class Mistakes
+internal static partial class Mistakes
 {
+    /// <summary>Words that people use for one option.</summary>
+    private static readonly string[][] Synonyms =
+    [
+        ["--from", "--since"], ["--to", "--until"], ["--schedule", "--cron", "--format"],
+        ["--timezone", "--zone", "--tz"], ["--body", "--data"], ["--attempts", "--retries"],
+    ];
+
     /// <param name="parsed">The arguments.</param>
     /// <param name="wantsHelp">Whether only a wrong command counts.</param>
     public static void ThrowIfAny(ParseResult parsed, bool wantsHelp)
@@ -21,9 +29,26 @@ internal static class Mistakes
         }
     }
 
-    /// <summary>Appends the nearest of the names to a message, if one is near.</summary>
-    public static string Suggest(string message, string written, IEnumerable<string> names) =>
-        NearestName.Find(written, names) is { } meant ? $"{message}; did you mean \"{meant}\"?" : message;
+    /// <summary>Appends a name to a message, if the written one is a slip of the fingers for it.</summary>
+    public static string Suggest(string message, string written, IEnumerable<string> names)
+    {
+        var maxSlips = written.TrimStart('-').Length < 8 ? 1 : 2;
+        var near = names.Where(name => HasNumbersOf(written, name) && HasNumbersOf(name, written)
+            && NearestName.Distance(written.ToLowerInvariant(), name.ToLowerInvariant()) <= maxSlips);
+        return NearestName.Find(written, near) is { } meant ? Ask(message, meant) : message;
+    }
+
+    public static string Ask(string message, string meant) => $"{message}; did you mean \"{meant}\"?";
+
+    /// <summary>Another number is another order or another machine, however similar it looks.</summary>
+    public static bool HasNumbersOf(string written, string name)
+    {
+        var numbers = Number().Matches(name).Select(static match => match.Value).ToList();
+        return Number().Matches(written).All(match => numbers.Remove(match.Value));
+    }
+
+    [GeneratedRegex("[0-9]+")]
+    private static partial Regex Number();
 
     private static string? Unknown(ParseResult parsed)
     {
@@ -44,7 +69,10 @@ internal static class Mistakes
         if (option is not null)
         {
             var names = command.Options.Union(GlobalOptions.All).Select(each => each.Name);
-            return Suggest($"{option} is not an option of \"{HelpText.PathOf(command)}\"", option, names);
+            var message = $"{option} is not an option of \"{HelpText.PathOf(command)}\"";
+            return Array.Find(Synonyms, same => same.Contains(option))?.Intersect(names).FirstOrDefault() is { } meant
+                ? Ask(message, meant)
+                : Suggest(message, option, names);
         }
 
         return parsed.UnmatchedTokens is not [var extra, ..] ? null

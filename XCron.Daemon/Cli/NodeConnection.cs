@@ -48,10 +48,9 @@ internal static class NodeConnection
                 shown is not null && shown.GetRawCertData().AsSpan().SequenceEqual(pinned.RawDataMemory.Span);
         }
 
-        var client = new HttpClient(handler) { Timeout = Timeout.InfiniteTimeSpan };
-        if (settings.ApiKey is { } key)
-            client.DefaultRequestHeaders.TryAddWithoutValidation("Authorization", $"Bearer {key}");
-
+        HttpMessageHandler withKey =
+            settings.ApiKey is { } key ? new KeyHandler(handler, node, key, settings.Doubt) : handler;
+        var client = new HttpClient(withKey) { Timeout = Timeout.InfiniteTimeSpan };
         if (settings.User.Length > 0)
             client.DefaultRequestHeaders.TryAddWithoutValidation(ApiLimits.UserHeader, settings.User);
 

@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using XCron.Daemon.Basics.Messages.Errors;
 using static XCron.Daemon.Basics.Schedules.ScheduleParse;
 
@@ -7,7 +8,7 @@ namespace XCron.Daemon.Basics.Schedules;
 /// Parses the "format" of a periodic task: the fields of a cron expression, the same in the wrapper of a dialect, a
 /// macro, an interval, or an <see cref="ExpressionList"/>. A time zone can be in front of it.
 /// </summary>
-internal static class ScheduleParser
+internal static partial class ScheduleParser
 {
     private const int LongestExpression = 1024;
 
@@ -43,13 +44,13 @@ internal static class ScheduleParser
             return Refuse(ScheduleRefusals.NoExpression(ScheduleRefusals.FiveFields, ScheduleRefusals.Macros));
         }
 
-        if (rest.Contains(ExpressionList.Separator))
-            return new ExpressionList(rest.ToString()).Parse(zone, startUnixMs);
-        if (rest[0] == '@')
-            return ParseMacro(rest, zone, startUnixMs);
-        return WrapperOf(rest) is { } wrapper
-            ? ParseWrapped(wrapper, rest, zone, startUnixMs)
-            : ParseBare(BareExpression.Of(rest, prefix), zone, startUnixMs);
+        var parse = ParseForm(rest, zone, startUnixMs, prefix);
+
+        // These mistakes explain whatever else was found.
+        return parse is not Refusal ? parse
+            : rest.ContainsAny('\n', '\r') ? Refuse(ScheduleRefusals.HasLineBreak)
+            : HasCommand(WordsOf(rest)) ? Refuse(ScheduleRefusals.HasCommand)
+            : parse;
     }
 
     /// <summary>Returns the meanings of an expression that other schedulers read differently; otherwise null.</summary>
@@ -121,6 +122,18 @@ internal static class ScheduleParser
 
     public static string[] WordsOf(ReadOnlySpan<char> text) =>
         text.ToString().Split(Spaces, StringSplitOptions.RemoveEmptyEntries);
+
+    private static ScheduleParse ParseForm(
+        ReadOnlySpan<char> rest, Zone zone, long startUnixMs, ReadOnlySpan<char> prefix)
+    {
+        if (rest.Contains(ExpressionList.Separator))
+            return new ExpressionList(rest.ToString()).Parse(zone, startUnixMs);
+        if (rest[0] == '@')
+            return ParseMacro(rest, zone, startUnixMs);
+        return WrapperOf(rest) is { } wrapper
+            ? ParseWrapped(wrapper, rest, zone, startUnixMs)
+            : ParseBare(BareExpression.Of(rest, prefix), zone, startUnixMs);
+    }
 
     private static bool TryTakeMacro(string expression, string macro, out ReadOnlySpan<char> rest)
     {
@@ -210,15 +223,17 @@ internal static class ScheduleParser
         var (line, refusal) = (expression.Line, expression.Refusal);
         if (line?.HasNewSyntax != false && expression.Ambiguity is { Verdict: Verdict.Refused } ambiguity)
             return refusal is NeverFires ? new NeverFires(ambiguity.Text) : ambiguity.Refusal;
-        if (line is not null)
-            return ScheduleOf(line, zone, startUnixMs);
-        return HasCommand(expression.Words) ? Refuse(ScheduleRefusals.HasCommand) : refusal!;
+        return line is null ? refusal! : ScheduleOf(line, zone, startUnixMs);
     }
 
     /// <summary>Returns whether this looks like a whole line of a crontab.</summary>
     private static bool HasCommand(string[] words) =>
-        words.Length > 5 && words.Skip(5).Any(static word => word is ['/' or '.' or '~', not (>= '0' and <= '9'), ..])
+        words.Length > 5 && Command().IsMatch(string.Join(' ', words[5..]))
         && CrontabLine.Read(words[..5], Dialect.Cron, out _) is not null;
+
+    /// <summary>A path, a URL or an option; or a word with an argument, which is no weekday with a year.</summary>
+    [GeneratedRegex(@"(^| )[/.~][^0-9 ]|://| -+[A-Za-z]|^[a-z][\w.]* [^0-9*?; ]|^[a-z][\w-]*\.[a-z]+$")]
+    private static partial Regex Command();
 
     private static ScheduleParse ScheduleOf(CrontabLine line, Zone zone, long startUnixMs)
     {

@@ -16,7 +16,7 @@ internal static class BackfillCommand
     private static readonly Argument<string> Task = TaskLookup.Argument("The first step to run, by name or id");
 
     private static readonly Option<string> From =
-        Options.Text("--from", "DATE", "The first day, in the task's time zone. Or a time");
+        Options.Text("--from", "DATE", "The first day or time, in the task's time zone");
 
     private static readonly Option<string> To =
         Options.Text("--to", "DATE", "The last day, which is included. Or a time");
@@ -129,6 +129,8 @@ internal static class BackfillCommand
         var after = option == To ? 1 : 0;
         return TimeArgument.DateOf(cli.Get(option)) is { Year: < 9999 } date
             ? $"{date.AddDays(after):O} 00:00 {zone}"
+            : cli.GetLocalTime(option, zone) is { } time
+            ? $"{time.AddMilliseconds(after):yyyy-MM-dd HH:mm:ss.fff} {zone}"
             : UnixTime.Format(cli.GetTime(option)!.Value.UnixMs + after);
     }
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Times;
 using XCron.Daemon.Cli.Apply;
 
 namespace XCron.Daemon.Cli.Commands;
@@ -48,6 +49,7 @@ internal static class CreateTaskCommand
         if (cli.Get(Replace))
             fields["if_exists"] = "replace";
         var request = TaskOptions.ToRequest(fields, await TaskOptions.ReadBodyAsync(cli));
+        WarnOfBareDelay(cli);
         if (cli.IsDryRun)
             return await TryAsync(cli, $"{request[..^1]},\"dry_run\":true}}", isPeriodic: type == 1);
 
@@ -110,6 +112,14 @@ internal static class CreateTaskCommand
             cli.Terminal.Paragraph(task.Description);
         if (task.NextRunTime is { } next)
             cli.Terminal.Line($"Next run: {cli.Times.Exact(next)}, {cli.Times.Relative(next)}.");
+    }
+
+    /// <summary>"24h" is a delay, although it looks like an interval. Whoever writes "+24h" knows that.</summary>
+    private static void WarnOfBareDelay(Invocation cli)
+    {
+        if (cli.Get(Schedule) is [>= '0' and <= '9', ..] schedule
+            && TimeParser.Parse(Encoding.UTF8.GetBytes(schedule), nowMs: 0).Form == TimeForm.Delay)
+            cli.Terminal.Warn($"this task runs only once, in {schedule}. To repeat it, write '@every {schedule}'");
     }
 
     private static async Task<PreviewResponse> PreviewAsync(Invocation cli)

@@ -116,7 +116,7 @@ internal static class NodeCommand
     {
         var written = cli.Get(Node)!;
         var members = (await cli.Api.SendAsync<ClusterResponse>(ApiRequest.Get("cluster"))).Data.Members.ToList();
-        var found = members.FindAll(member => Is(member.Host) || Is(member.Host[..member.Host.LastIndexOf(':')]));
+        var found = members.FindAll(member => Is(member.Host) || Is(MachineOf(member.Host)));
         if (found is [var only])
             return only;
 
@@ -125,8 +125,12 @@ internal static class NodeCommand
         var message = found.Count > 1 ? $"several nodes are at \"{written}\", so add the port; {all}"
             : members.Find(member => Is(member.HttpHost)) is { } meant
                 ? $"\"{written}\" is an address for clients; did you mean \"{meant.Host}\"?"
+            : hosts.FindAll(host => MachineOf(host) == MachineOf(written)) is [var alone]
+                ? Mistakes.Ask($"there is no node at the port of \"{written}\"", alone)
             : Mistakes.Suggest($"there is no node \"{written}\"; {all}", written, hosts);
         throw new CommandException(ExitCode.Failed, message);
+
+        static string MachineOf(string address) => address[..Math.Max(0, address.LastIndexOf(':'))];
 
         bool Is(string? address) => written.Equals(address, StringComparison.OrdinalIgnoreCase);
     }

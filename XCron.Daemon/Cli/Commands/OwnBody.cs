@@ -16,10 +16,25 @@ internal sealed record OwnBody(string Field, string Json)
 
     public static readonly Option<string> Text = Options.Text("--text", "TEXT", "The same for a body that is no JSON");
 
-    /// <summary>Null if neither option is given.</summary>
+    public static readonly Option<string> FileOfText =
+        Options.Text("--text-file", "FILE", "Read that text from a file; - is standard input");
+
+    /// <summary>Null if no option is given.</summary>
     public static async Task<OwnBody?> ReadAsync(Invocation cli, Option<string> bodyOption, Option<string> textOption)
     {
         var (body, text) = (cli.Get(bodyOption), cli.Get(textOption));
+        if (cli.Get(FileOfText) is { } file)
+        {
+            text = (body ?? text) is null
+                ? await TextFile.ReadAsync(file, cli)
+                : throw CommandException.Usage("use only one of --body, --text and --text-file");
+        }
+        else if (text is "-" or ['@', _, ..] && !text.Contains(' '))
+        {
+            // Scripts pass any text here, so it must never name a file.
+            cli.Terminal.Warn($"--text sends the characters \"{text}\". To send a file or the input, use --text-file");
+        }
+
         if (body is null)
             return text is null ? null : new("text", FileValue.Quote(text));
         if (text is not null)

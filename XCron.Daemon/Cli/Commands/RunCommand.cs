@@ -21,7 +21,7 @@ internal static class RunCommand
     public static readonly CliCommand Command =
         new("run", "Run a task now, send a skipped run, or repeat one", RunAsync)
     {
-        Takes = [Task, Wait, At, Again, OwnBody.Body, OwnBody.Text],
+        Takes = [Task, Wait, At, Again, OwnBody.Body, OwnBody.Text, OwnBody.FileOfText],
         Remarks = "The schedule does not change. With the id of a run, --wait alone only follows it. Ctrl-C stops "
             + "waiting, but does not cancel the run.",
         Examples =

@@ -76,11 +76,12 @@ internal static partial class TaskLookup
 
     /// <summary>The names of tasks that match a filter, as far as a node finds them within 0.1 s.</summary>
     public static async Task<string[]> NamesAsync(
-        this ApiClient api, string filter, string value, TimeSpan? timeout = null)
+        this ApiClient api, string filter, string value, TimeSpan? timeout = null, string? type = null)
     {
         var request = ApiRequest.Get(
             "listTasks",
             (filter, value.Length > 0 ? value : null),
+            ("type", type),
             ("order", "name"),
             ("limit", "1000"),
             ("partial", "true"),
@@ -149,9 +150,12 @@ internal static partial class TaskLookup
 
         if (history.Length > 0)
             return new NotFoundException($"{message} any more. See xcron history {text}") { Rows = history };
-        if (text.Length is > 0 and <= MaxSearchChars && await api.NamesAsync("q", text) is [var only])
-            return new CommandException(ExitCode.Failed, $"{message}; did you mean \"{only}\"?");
-        var names = IsName(text) ? await api.NamesAsync("name_prefix", text[..1]) : [];
+        if (text.Length is > 0 and <= MaxSearchChars && await api.NamesAsync("q", text) is [var only]
+            && Mistakes.HasNumbersOf(text, only))
+            return new CommandException(ExitCode.Failed, Mistakes.Ask(message, only));
+
+        // A one-time task with a similar name is most likely that of another customer.
+        var names = IsName(text) ? await api.NamesAsync("name_prefix", text[..1], type: "1") : [];
         return new CommandException(ExitCode.Failed, Mistakes.Suggest(message, text, names));
     }
 

@@ -49,7 +49,8 @@ internal static partial class TaskOptions
 
     public static Option[] All =>
     [
-        Body, Text, Method, Header, Timeout, Attempts, RetryFor, Timezone, Calendar, DoneWithin, InOrder, Queue, Title,
+        Body, Text, OwnBody.FileOfText, Method, Header, Timeout, Attempts, RetryFor, Timezone, Calendar, DoneWithin,
+        InOrder, Queue, Title,
     ];
 
     /// <summary>An error of the node begins with the field. This puts there what the person has typed.</summary>

@@ -24,6 +24,25 @@ internal static class TimeArgument
             ? new Moment(Read(cli, option, $"{date.AddDays(1):O}").UnixMs - (isIncluded ? 1 : 0))
             : cli.GetTime(option);
 
+    /// <summary>
+    /// For an option that is read in a task's zone. Null unless it is a date and time without a zone. It warns if this
+    /// machine's clock would give another time.
+    /// </summary>
+    public static DateTime? GetLocalTime(this Invocation cli, Option<string> option, string zone)
+    {
+        var time = TimeParser.Parse(Encoding.UTF8.GetBytes(cli.Get(option) ?? ""), cli.Times.Now.UnixMs);
+        if (time is not { Form: TimeForm.LocalDate, UnixMs: >= 0 and <= UnixTime.LastMs })
+            return null;
+        if (time.InZone(zone) is var there && there.UnixMs != cli.Times.Find(time.UnixMs)?.UnixMs)
+        {
+            cli.Terminal.Warn(
+                $"{option.Name} {cli.Get(option)} is read in the task's zone, {zone}"
+                + (there.Form == TimeForm.None ? "" : $". Your time is {cli.Times.WithOffset(new(there.UnixMs))}"));
+        }
+
+        return DateTime.UnixEpoch.AddMilliseconds(time.UnixMs);
+    }
+
     /// <summary>Null unless the text is a date without a time.</summary>
     public static DateOnly? DateOf(string? text) =>
         DateOnly.TryParseExact(text, ["yyyy-M-d", "yyyy/M/d"], CultureInfo.InvariantCulture, default, out var date)

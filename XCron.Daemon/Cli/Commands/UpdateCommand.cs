@@ -46,6 +46,7 @@ internal static class UpdateCommand
 
     private static async Task<int> UpdateAllAsync(Invocation cli)
     {
+        cli.MayMeanCallback = cli.Get(Url) is null;
         var (fields, body) = (TaskOptions.FieldsOf(cli, cli.Get(Url)), await TaskOptions.ReadBodyAsync(cli));
         if (cli.Get(Schedule) is { } schedule)
             fields["format"] = TaskOptions.ReadSchedule(cli, Schedule.Name, schedule).Format;
@@ -56,7 +57,7 @@ internal static class UpdateCommand
             throw CommandException.Usage(
                 hasFields
                     ? "--rewind takes no other change"
-                    : "there is nothing to change; use an option such as --schedule");
+                    : "there is nothing to change; use an option such as --schedule or --callback-url");
         }
 
         // A misspelt name changes nothing.
@@ -78,6 +79,9 @@ internal static class UpdateCommand
     {
         var fields = given.DeepClone().AsObject();
         fields.Insert(0, "task_id", task.TaskId);
+        if (cli.Get(TaskOptions.Timezone) is null && task.Type == 2 && task.Text("timezone") is { } zone
+            && cli.Get(Unset)?.Contains("timezone") != true && cli.GetLocalTime(Schedule, zone) is not null)
+            (fields["format"], fields["timezone"]) = (cli.Get(Schedule), zone);
         var unset = (cli.Get(Unset) ?? []).Select(TaskOptions.FieldOf)
             .ToLookup(static path => path.StartsWith($"{Headers}.", StringComparison.Ordinal));
         var callback = fields["callback"]!.AsObject();

@@ -57,6 +57,9 @@ internal sealed partial class TomlFile
     [GeneratedRegex(@"^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$")]
     private static partial Regex JsonNumber();
 
+    [GeneratedRegex(@"^\s*(@[a-z]+|[0-9*][-0-9*/,]*(\s+[-\w*/,?]+){4})\s+\S")]
+    private static partial Regex CrontabLine();
+
     private static string Explain(DiagnosticMessage mistake, string line)
     {
         if (line.Split('=', 2) is [_, var value] && value.TrimStart().StartsWith("${", StringComparison.Ordinal))
@@ -71,7 +74,12 @@ internal sealed partial class TomlFile
     /// <summary>One mistake often causes more in the same line, so only the first of each line counts.</summary>
     private IEnumerable<FileProblem> MistakesOf(DocumentSyntax document)
     {
+        const string OfCrontab = "is a line of a crontab, and xcron runs no commands. Write a [[tasks]] table with a "
+            + "name, the schedule as format, and the URL to call as callback.url";
         var lines = _text.Split('\n');
+        if (!_text.Contains("[[tasks]]", StringComparison.Ordinal)
+            && Array.FindIndex(lines, CrontabLine().IsMatch) is >= 0 and var first)
+            return [new(first + 1, OfCrontab)];
         return
             from mistake in document.Diagnostics.DistinctBy(static mistake => mistake.Span.Start.Line)
             let line = mistake.Span.Start.Line

@@ -108,12 +108,20 @@ internal static partial class ValueKinds
             level => Quote(Array.Find(Levels, named => named.Level == level).Name));
 
     public static ValueKind<string> OneOf(params string[] words) =>
-        Of($"one of {string.Join(", ", words.Select(Quote))}", raw => Array.Find(words, one => one == raw.Text), Quote);
+        Of(
+            $"one of {string.Join(", ", words.Select(Quote))}",
+            raw => Array.Find(words, one => one.Equals(raw.Text, StringComparison.OrdinalIgnoreCase)),
+            Quote);
 
     public static ValueKind<Language> LanguageCode() =>
         OfStruct<Language>(
             "\"en\" or \"zh\"",
-            raw => raw.Text switch { "en" => Language.English, "zh" => Language.Chinese, _ => null },
+            raw => raw.Text?.ToLowerInvariant().Split('-', '_')[0] switch
+            {
+                "en" => Language.English,
+                "zh" => Language.Chinese,
+                _ => null,
+            },
             static language => Quote(language == Language.Chinese ? "zh" : "en"));
 
     /// <summary>An empty text, or "host:port" in normalized form.</summary>

@@ -254,7 +254,7 @@ internal ref struct StrictJson
     {
         JsonTokenType.StartObject => FieldRefusals.AnObject,
         JsonTokenType.StartArray => FieldRefusals.AnArray,
-        JsonTokenType.String => $"\"{Shown(_reader.ValueSpan)}\"",
+        JsonTokenType.String => $"\"{Shown(JsonEscapes.Readable(_reader.ValueSpan, MaxShownBytes + 1))}\"",
         _ => Shown(_reader.ValueSpan),
     };
 
