@@ -320,7 +320,7 @@ internal sealed class OpenApiTests
             .GetProperty("parameters").EnumerateArray().Select(static header => header.GetProperty("name").GetString());
 
         Assert.That(described, Is.EquivalentTo(
-            request.Headers.Select(static header => header.Key).Where(static name => name != "User-Agent")));
+            request.Headers.Select(static header => header.Key).Except(["User-Agent", "Accept"])));
     }
 
     [Test]

@@ -48,7 +48,7 @@ internal sealed class ScheduleParserTests
     [TestCase("*", "expression", "1 field;", "five")]
     [TestCase("* * * *", "expression", "4 fields", "five")]
     [TestCase("* * * * * * * *", "expression", "8 fields", "seven")]
-    [TestCase("0 0 * * *\n", "day-of-week", "cannot be read", "sun to sat")]
+    [TestCase("0 0 * * *\n", "expression", "has a line break", "on one line")]
     [TestCase("@reboot", "expression", "@reboot", "times")]
     [TestCase("@REBOOT", "expression", "@reboot", "times")]
     [TestCase("@fortnightly", "expression", "'@fortnightly'", "@weekly")]
