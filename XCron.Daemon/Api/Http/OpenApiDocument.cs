@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
@@ -281,21 +280,17 @@ internal sealed class OpenApiEndpoint(string version) : IStreamEndpoint
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        using var buffer = new ResponseBuffer(mayRefuse: true);
-        await ResponseWriter.DocumentAsync(context, requestId, Under(context.Request.PathBase, buffer));
+        await ResponseWriter.DocumentAsync(context, requestId, Under(context.Request.PathBase));
         return null;
     }
 
     /// <summary>The document with the prefix of a reverse proxy as the URL of its server.</summary>
-    private ReadOnlyMemory<byte> Under(PathString prefix, ResponseBuffer buffer)
+    private ReadOnlyMemory<byte>[] Under(PathString prefix)
     {
         var document = _document.Value;
         if (!prefix.HasValue)
-            return document;
+            return [document];
         var slash = document.AsSpan().IndexOf(ServerUrl) + ServerUrl.Length;
-        buffer.Write(document.AsSpan(..slash));
-        Encoding.ASCII.GetBytes(prefix.Value, buffer);
-        buffer.Write(document.AsSpan((slash + 1)..));
-        return buffer.Written;
+        return [document.AsMemory(..slash), Encoding.ASCII.GetBytes(prefix.Value), document.AsMemory((slash + 1)..)];
     }
 }

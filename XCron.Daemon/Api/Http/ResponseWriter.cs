@@ -62,7 +62,7 @@ internal static class ResponseWriter
     }
 
     /// <summary>Success with a document that has no envelope.</summary>
-    public static Task DocumentAsync(HttpContext context, Guid requestId, ReadOnlyMemory<byte> json) =>
+    public static Task DocumentAsync(HttpContext context, Guid requestId, ReadOnlyMemory<byte>[] json) =>
         WriteAsync(context, requestId, StatusCodes.Status200OK, json);
 
     /// <summary>Success, followed by an unknown number of JSON lines.</summary>
@@ -128,22 +128,25 @@ internal static class ResponseWriter
                 ResponseJson.Write(json, envelope);
         }
 
-        await WriteAsync(context, envelope.Uuid, httpStatus, buffer.Written);
+        await WriteAsync(context, envelope.Uuid, httpStatus, buffer.ToParts());
     }
 
     /// <summary>Writes in pieces as fast as the client reads, so that the server does not keep a second copy.</summary>
-    private static async Task WriteAsync(HttpContext context, Guid requestId, int httpStatus, ReadOnlyMemory<byte> json)
+    private static async Task WriteAsync(
+        HttpContext context, Guid requestId, int httpStatus, ReadOnlyMemory<byte>[] json)
     {
         context.Response.StatusCode = httpStatus;
-        Describe(context.Response.Headers, requestId, json.Length);
+        Describe(context.Response.Headers, requestId, json.Sum(static part => part.Length));
         context.Response.Headers.CacheControl = "no-store";
         await context.Response.StartAsync();
-        while (!json.IsEmpty)
+        foreach (var part in json)
         {
-            var piece = json[..Math.Min(json.Length, ClientMemory.UncountedBytes)];
-            json = json[piece.Length..];
-            if ((await context.Response.BodyWriter.WriteAsync(piece)).IsCompleted)
-                return;
+            for (var start = 0; start < part.Length; start += ClientMemory.UncountedBytes)
+            {
+                var piece = part.Slice(start, Math.Min(part.Length - start, ClientMemory.UncountedBytes));
+                if ((await context.Response.BodyWriter.WriteAsync(piece)).IsCompleted)
+                    return;
+            }
         }
     }
 
