@@ -14,6 +14,7 @@ internal sealed class OrderCheck(ITaskLookup state)
     // By name. Null means that no task has the name.
     private readonly Dictionary<string, OrderTerms?> _before = new(StringComparer.Ordinal);
     private readonly Dictionary<string, OrderTerms?> _after = new(StringComparer.Ordinal);
+    private bool _isAccepted;
 
     public IEnumerable<OrderFault> Errors => NewFaults(warns: false);
 
@@ -31,6 +32,13 @@ internal sealed class OrderCheck(ITaskLookup state)
 
     /// <summary>Adds a new task. It may have been stored by now.</summary>
     public OrderCheck Add(TaskId id, EncodedDefinition definition) => Change(null, OrderTerms.Of(id, definition));
+
+    /// <summary>Says that the changes have no errors, so that only warnings are left to find.</summary>
+    public OrderCheck Accepted()
+    {
+        _isAccepted = true;
+        return this;
+    }
 
     /// <summary>Adds the steps of an atomic batch that <c>BatchCheck</c> has accepted.</summary>
     public OrderCheck Change(IEnumerable<TaskCommand> steps)
@@ -96,8 +104,14 @@ internal sealed class OrderCheck(ITaskLookup state)
         return this;
     }
 
-    private OrderGraph GraphOf(Dictionary<string, OrderTerms?> changed, bool warns) =>
-        new(name => changed.TryGetValue(name, out var task) ? task : TermsOf(state.FindByName(name)), warns);
+    private OrderGraph GraphOf(Dictionary<string, OrderTerms?> changed, bool warns) => new(
+        name => changed.TryGetValue(name, out var task) ? task : TermsOf(state.FindByName(name)), warns,
+        mayHaveCycle: !_isAccepted && !AddsOnlyAnEnd());
+
+    /// <summary>Whether the change is one new task that nothing waits for. No cycle can lead through it.</summary>
+    private bool AddsOnlyAnEnd() => _after.Count == 1 && _after.Values.First() is { Name: var name } task
+        && state.FindByName(name) is null && !state.Needs.Contains(name) && state.Unlinked.CountOf(name) == 0
+        && !task.NeededNames.Contains(name);
 
     /// <summary>The changed tasks, the steps after them, and the tasks that need any of these.</summary>
     /// <param name="causes">Gets, for the changed tasks and their steps, the nearest changed task.</param>

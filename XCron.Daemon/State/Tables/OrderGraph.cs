@@ -13,7 +13,8 @@ namespace XCron.Daemon.State.Tables;
 /// </remarks>
 /// <param name="read">Finds a task by its name.</param>
 /// <param name="warns">Whether to look for warnings too, which takes a walk to the start of each task's chain.</param>
-internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns)
+/// <param name="mayHaveCycle">False spares the walk through all that each task waits for.</param>
+internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, bool mayHaveCycle)
 {
     private readonly Dictionary<string, OrderTerms?> _tasks = new(StringComparer.Ordinal);
     private readonly Dictionary<string, OrderTerms?> _starts = new(StringComparer.Ordinal);
@@ -34,7 +35,7 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns)
 
     private OrderFaultKind? FaultOf(OrderTerms task, string need) => StartOf(Find(need)) switch
     {
-        _ when !IsAcyclic(need) && WaitsFor(need, task.Name) => OrderFaultKind.Cycle,
+        _ when mayHaveCycle && !IsAcyclic(need) && WaitsFor(need, task.Name) => OrderFaultKind.Cycle,
         null => Find(need) is null ? OrderFaultKind.Missing : OrderFaultKind.ChainBroken,
         { HasWatch: false } => OrderFaultKind.NotWatched,
         { OnlyLatest: true } => OrderFaultKind.OnlyLatest,
