@@ -18,6 +18,8 @@ switch (args)
         return await BackupProfile.RunAsync(options);
     case ["burst", .. var options]:
         return await BurstProfile.RunAsync(options);
+    case ["bullmq", .. var options]:
+        return await BullMqProfile.RunAsync(options);
     case ["outage", .. var options]:
         return await OutageProfile.RunAsync(options);
     case ["history", .. var options]:

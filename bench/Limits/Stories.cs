@@ -25,6 +25,10 @@ internal static class Stories
         new(10_000, CalendarAsync),
         new(1000, QueuesAsync),
         new(1_000_000, OrdersAsync),
+        new(100_000, RetriesAsync),
+        new(100_000, HistoryAsync),
+        new(512, SettledRowsAsync),
+        new(2000, LineOfNeedsAsync),
     ];
 
     private const long Day = 86_400;
@@ -147,10 +151,63 @@ internal static class Stories
         var load = new TaskLoad(node.Client, node.Url);
         await measure("create one-time tasks", () => load.RunAsync(size, _ => Now + Day));
         await measure("status, a page and their families", () => LookAsync(node));
+        await measure("`listUpcoming`", () => node.GetAsync("listUpcoming?from=%2B0s&to=%2B48h&step=900"));
         await measure("list their ids for `changeTasks`", () => node.PostAsync(
             "changeTasks", """{"action":"pause","type":2,"dry_run":true,"list_ids":true}"""));
         await measure("pause them", () => node.PostAsync("changeTasks", """{"action":"pause","type":2}"""));
     }
+
+    /// <summary>Nothing listens at the port, and there are more paths than a service has paces.</summary>
+    private static async Task RetriesAsync(LimitNode node, int size, Measure measure)
+    {
+        var port = ServerProcess.FreePorts(1)[0];
+        await measure("orders with `retry.for` wait for 100 endpoints", () => CreateAsync(node, size, number => $$$"""
+            {"type":2,"format":"+0s","name":"order/{{{number}}}","retry":{"for":"30d"},
+             "callback":{"url":"http://127.0.0.1:{{{port}}}/{{{Letter(number)}}}/{{{Letter(number / 10)}}}"}}
+            """));
+        await measure("status, a page and `targets`", () => Task.WhenAll(LookAsync(node), node.GetAsync("targets")));
+        await measure("delete them", () => node.PostAsync("changeTasks", """{"action":"delete","type":2}"""));
+
+        static char Letter(int number) => (char)('k' + (number % 10));
+    }
+
+    private static async Task HistoryAsync(LimitNode node, int size, Measure measure)
+    {
+        await new TaskLoad(node.Client, node.Url) { IsNamed = true }.RunAsync(size, _ => Now);
+        await measure("read the whole history", async () =>
+        {
+            var cursor = "";
+            do
+            {
+                var page = JsonElement.Parse(await node.GetAsync($"listHistory?limit=1000{cursor}"));
+                cursor = page.GetProperty("data").TryGetProperty("next_cursor", out var next) && $"{next}".Length > 0
+                    ? $"&cursor={Uri.EscapeDataString($"{next}")}"
+                    : null;
+            }
+            while (cursor is not null);
+        });
+    }
+
+    /// <summary>Times with even gaps share a row, so each day of this schedule takes a row of its own.</summary>
+    private static async Task SettledRowsAsync(LimitNode node, int size, Measure measure)
+    {
+        await node.PostAsync("createTask", TaskOf(node, "c/0", "0 1,2 * * *", Watched));
+        await measure("fill the rows of times that have succeeded", async () =>
+        {
+            var (today, days) = (Now / Day * Day, size / 2);
+            foreach (var until in (long[])[today - (days * Day), today])
+            {
+                await node.PostAsync(
+                    "backfill", $$"""{"name":"c/0","since":{{until - (days * Day)}},"until":{{until}} }""", 2 * days);
+                await node.WaitUntilCalmAsync();
+            }
+        });
+    }
+
+    private static Task LineOfNeedsAsync(LimitNode node, int size, Measure measure) => measure(
+        "create tasks that each need the one before",
+        () => CreateAsync(node, size, step =>
+            TaskOf(node, $"n/{step}", Daily, Watched + (step == 0 ? "" : $"\"needs\":[\"n/{step - 1}\"],"))));
 
     private static async Task LookAsync(LimitNode node)
     {
