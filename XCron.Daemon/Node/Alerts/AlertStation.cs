@@ -114,7 +114,7 @@ internal sealed class AlertStation
 
     private async Task RemindAsync(CancellationToken stopping)
     {
-        await _outbox.TurnAsync(stopping);
+        await _outbox.TurnAsync(Addresses.Select(static to => to.Url), stopping);
         if (_isUpToDate())
             await _reminders.TurnAsync();
     }

@@ -19,11 +19,11 @@ internal sealed class DeferredMails(Func<Notice, CancellationToken, Task<Callbac
     /// <summary>The first attempt of any notice.</summary>
     public Task<CallbackAnswer> SendAsync(Notice notice, CancellationToken stopping) => SendAsync(notice, 0, stopping);
 
-    /// <summary>Sends at most one mail.</summary>
-    public async Task TurnAsync(CancellationToken stopping)
+    /// <summary>Sends at most one mail. It drops a mail whose address is no longer listed.</summary>
+    public async Task TurnAsync(IEnumerable<Uri> listed, CancellationToken stopping)
     {
         if (_waiting.TryPeek(out var next) && time.GetElapsedTime(next.Since) >= Pause && _waiting.TryDequeue(out next)
-            && !(await SendAsync(next.Notice, next.Retries + 1, stopping)).IsOk)
+            && listed.Contains(next.Notice.Url) && !(await SendAsync(next.Notice, next.Retries + 1, stopping)).IsOk)
             Keep(next.Notice, next.Retries + 1);
     }
 
