@@ -55,8 +55,9 @@ internal sealed class PeopleStoryTests
             """);
         await PostAsync("runTask", """{"name": "settle"}""");
 
-        await Expect(rows).ToHaveTextAsync(["failed", "started", "edited", "succeeded", "started", "created"]);
-        await Expect(page.Page.Locator("#runs .result").Nth(2)).ToHaveTextAsync(
+        await Expect(page.Page.Locator("#attention .status")).ToHaveTextAsync("failed");
+        await Expect(rows).ToHaveTextAsync(["started", "edited", "succeeded", "started", "created"]);
+        await Expect(page.Page.Locator("#runs .result").Nth(1)).ToHaveTextAsync(
             $"by ops (claims <i>li</i>) · “<b>v2</b>”callback.url: {_receiver.Url}/v1 → {_receiver.Url}/v2");
 
         await page.ClickAsync("Pause with an end or note…");

@@ -19,7 +19,9 @@ internal sealed class StillnessTests
     public async Task StartAsync()
     {
         _receiver = await CallbackReceiver.StartAsync();
-        _receiver.Answer = static _ => HttpStatusCode.ServiceUnavailable;
+        _receiver.Answer = static callback => callback.Headers.GetValueOrDefault("X-Xcron-Task-Name") == "succeeding"
+            ? HttpStatusCode.OK
+            : HttpStatusCode.ServiceUnavailable;
         _daemons = new DaemonGroup();
         _daemon = await _daemons.StartOneAsync();
     }
@@ -62,12 +64,13 @@ internal sealed class StillnessTests
         Assert.That(await PlaceOfAsync(_page.Button("Create task")), Is.EqualTo(before));
     }
 
-    [Test]
-    public async Task New_runs_wait_while_the_pointer_is_on_a_button_among_the_old_ones()
+    [TestCase("succeeding", "#runs li")]
+    [TestCase("failing", "#attention li")]
+    public async Task New_runs_wait_while_the_pointer_is_on_a_button_among_the_old_ones(string name, string rows)
     {
-        await _page.GoToAsync($"/tasks/{await CreateAsync("every-second", "* * * * * *")}");
-        var runs = _page.Page.Locator("#runs li");
-        var button = runs.Nth(1).GetByRole(AriaRole.Button);
+        await _page.GoToAsync($"/tasks/{await CreateAsync(name, "* * * * * *")}");
+        var runs = _page.Page.Locator(rows);
+        var button = runs.Nth(1).GetByRole(AriaRole.Button).First;
 
         // A new row can move the button away before the pointer is there.
         do
