@@ -59,7 +59,7 @@ internal sealed class DamageTests : DaemonFixture
 
         var reason = await UntilNotReadyBecauseAsync(Daemons[2], "nobody leads");
         Assert.That(reason, Does.Contain("in quarantine").And.Contain(damaged.Name));
-        Assert.That(Directory.GetDirectories(Daemons[2].Directory), Is.Empty);
+        Assert.That(Directory.GetDirectories(Daemons[2].Directory).Select(Path.GetFileName), Is.EqualTo(["history"]));
         Assert.That(File.ReadAllBytes(Path.Combine(Daemons[2].Directory, damaged.Name)), Is.EqualTo(damaged.Bytes));
 
         Daemons[1].Start();

@@ -1,3 +1,4 @@
+using System.Net;
 using Google.Protobuf;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Machine;
@@ -64,10 +65,21 @@ internal sealed class RandomBackupTests
     }
 
     [Test]
+    public async Task An_order_is_restored_while_it_retries_and_while_its_failure_is_kept()
+    {
+        var stored = new StoredState();
+
+        await FailOrderAsync(stored);
+
+        Assert.That(stored.NeverSet, Has.None.EndsWith("retry_for_ms").And.None.EndsWith("kept_until_ms"));
+    }
+
+    [Test]
     [Category("Release")]
     public async Task A_restored_state_equals_the_old_one_in_every_stored_field()
     {
         var stored = new StoredState();
+        await FailOrderAsync(stored);
         var replayed = Environment.GetEnvironmentVariable("XCRON_SEED");
         foreach (var seed in int.TryParse(replayed, out var one) ? [one] : Enumerable.Range(1, Seeds))
         {
@@ -79,6 +91,19 @@ internal sealed class RandomBackupTests
             replayed is null ? stored.NeverSet : [],
             Is.Empty,
             "No state had these fields. Let the random commands set them, or list them in StoredState.LeftOut.");
+    }
+
+    /// <summary>No random story leaves a failed order alone for more than a day.</summary>
+    private static async Task FailOrderAsync(StoredState stored)
+    {
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        await world.CreateAsync("order", "+0s", """ "retry": {"for": 10} """);
+        foreach (var seconds in (int[])[1, 5, 60, 90_000, 60])
+        {
+            world.Clock.Advance(seconds * 1000L);
+            await world.PassAsync(2);
+            await AssertIsRestoredAsync(new ApiHost(state: world.State), world.State, stored, $"after {seconds} s");
+        }
     }
 
     private static async Task RunAsync(int seed, StoredState stored)
