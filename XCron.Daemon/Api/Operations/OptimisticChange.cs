@@ -12,17 +12,17 @@ namespace XCron.Daemon.Api.Operations;
 /// <param name="keptChanging">The error if the state has refused all attempts.</param>
 internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiError keptChanging)
 {
-    /// <summary>The leader is closer to the log, so its line can win against another many times in a row.</summary>
+    /// <summary>The leader writes faster, so a change on a follower can lose many times in a row.</summary>
     public const int AttemptsInTurn = 256;
 
     private readonly Lock _lock = new();
 
-    // The end of the last change in each line. It says whether that change has found a leader.
+    // For each task, the change that arrived last. Its result says whether it has found a leader.
     private readonly Dictionary<TaskKey, Task<bool>> _lines = [];
 
     /// <summary>
-    /// Of several changes of one task at once, the state takes only one. So this makes them in the order of their
-    /// arrival, and they compete only with those on other nodes.
+    /// Runs the changes of one task in the order of their arrival. If they ran at once, the state would accept only
+    /// one. They still compete with changes on other nodes.
     /// </summary>
     public async Task<ApiResult<TResponse>> RunInTurnAsync<TResponse>(
         TaskKey task, Func<Task<ApiResult<TResponse>?>> attempt, CancellationToken cancellationToken)
