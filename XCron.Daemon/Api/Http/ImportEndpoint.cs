@@ -70,20 +70,25 @@ internal sealed class ImportEndpoint(
         var author = authors.Begin(context, note, isBulk: true);
         var pause = new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs };
         var options = new ImportOptions(pause, isPaused, replaces) { IsPart = query[Part] == "true" };
-        if (query[DryRun] == "true")
-            return await CheckAsync(context, requestId, options);
-        await ImportAsync(context, requestId, new ClusterTarget(state, warningLog), options);
+        var report = query[DryRun] == "true"
+            ? await CheckAsync(context, options)
+            : await ImportAsync(context, new ClusterTarget(state, warningLog), options);
+        if (report is null)
+            return OneDryRun;
+
+        // The dry run has ended by now, because a client can begin the next one as soon as it has this response.
+        await ResponseWriter.DataAsync(context, requestId, report.ToResponse(), report.Error);
         return null;
     }
 
-    private async Task<ApiError?> CheckAsync(HttpContext context, Guid requestId, ImportOptions options)
+    /// <summary>Returns null during another dry run.</summary>
+    private async Task<ImportReport?> CheckAsync(HttpContext context, ImportOptions options)
     {
         try
         {
-            if (Interlocked.Increment(ref _dryRuns) > 1)
-                return OneDryRun;
-            await ImportAsync(context, requestId, new DryRunTarget(state), options);
-            return null;
+            return Interlocked.Increment(ref _dryRuns) > 1
+                ? null
+                : await ImportAsync(context, new DryRunTarget(state), options);
         }
         finally
         {
@@ -91,11 +96,11 @@ internal sealed class ImportEndpoint(
         }
     }
 
-    private async Task ImportAsync(HttpContext context, Guid requestId, IImportTarget target, ImportOptions options)
+    private async Task<ImportReport> ImportAsync(HttpContext context, IImportTarget target, ImportOptions options)
     {
         var report = new ImportReport(isDryRun: target is DryRunTarget, new ComingSends(state, settings, target));
-        using (var import = new FileImport(state, settings, budget, validator, target, report, options))
-            await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
-        await ResponseWriter.DataAsync(context, requestId, report.ToResponse(), report.Error);
+        using var import = new FileImport(state, settings, budget, validator, target, report, options);
+        await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
+        return report;
     }
 }

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.IO.Pipelines;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
@@ -279,6 +280,26 @@ internal sealed class BackupTests
         }
         while (!applying.IsCompleted);
         await applying;
+    }
+
+    [Test]
+    public async Task A_dry_run_refuses_another_one_only_until_its_response_begins()
+    {
+        var (file, upload) = (await _old.Host.SaveAsync("backup"), new Pipe());
+        var download = new Pipe(new PipeOptions(pauseWriterThreshold: 1, resumeWriterThreshold: 1));
+        var first = ApiHost.Request("POST", DryRun);
+        (first.Request.Body, first.Response.Body) = (upload.Reader.AsStream(), download.Writer.AsStream());
+        var handling = _new.Host.Endpoints.HandleAsync(first);
+
+        var during = await _new.Host.PostAsync(DryRun, file);
+        await upload.Writer.WriteAsync(Utf8(file));
+        await upload.Writer.CompleteAsync();
+        await download.Reader.ReadAsync();
+        var after = await _new.Host.PostAsync(DryRun, file);
+        await download.Reader.CompleteAsync();
+        await handling;
+
+        Assert.That((during.Code, after.Code), Is.EqualTo((1051, 0)));
     }
 
     private static string Line(int id, string name, string queue = "default") =>
