@@ -32,6 +32,11 @@ finish() {
   local code=$?
   trap - EXIT
   stop_server
+  # Some viewers keep only the end of a long output.
+  if [ -s "$work/failures" ]; then
+    echo "== the first failed tests, once more"
+    head -n 120 "$work/failures"
+  fi
   rm -rf "$work"
   # If the script ended early without a failed check, for example because of a signal, that is also a failure.
   if [ "$code" -ne 0 ] && [ "$failed" -eq 0 ]; then failed=1; fi
@@ -147,6 +152,7 @@ count_tests() {
   passed=$((passed + $(sum_of Passed "$log")))
   failures="$(sum_of Failed "$log")"
   failed=$((failed + failures))
+  grep -A 30 '^  Failed ' "$log" >> "$work/failures" || true
   if [ "$ended" -ne "$expected" ]; then
     echo "$ended of $expected test projects came to an end (dotnet test: exit code $code)."
     return 1
