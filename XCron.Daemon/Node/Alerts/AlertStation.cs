@@ -98,7 +98,9 @@ internal sealed class AlertStation
         Guard("Watching the memory").RepeatAsync(IfUpToDate(_memory.TurnAsync), interval, stopping),
         Guard("Watching the problems").RepeatAsync(IfUpToDate(_problems.TurnAsync), 2 * interval, stopping),
         Guard("Watching done_within").RepeatAsync(IfUpToDate(() => _debts.TurnAsync(stopping)), interval, stopping),
-        Guard("Reminding of incidents").RepeatAsync(() => RemindAsync(stopping), interval, stopping),
+        Guard("Reminding of incidents").RepeatAsync(IfUpToDate(_reminders.TurnAsync), interval, stopping),
+        Guard("Sending deferred mails").RepeatAsync(
+            () => _outbox.TurnAsync(Addresses.Select(static to => to.Url), stopping), interval, stopping),
         Guard("Requesting heartbeat_url").RepeatAsync(() => _heartbeat.TurnAsync(stopping), interval, stopping),
         RunNotifiersAsync(interval, stopping));
 
@@ -110,13 +112,6 @@ internal sealed class AlertStation
             return null;
         var id = $"test-{_time.GetUtcNow().ToUnixTimeMilliseconds()}";
         return await SendAsync(to, AlertMessage.Test(_options), id, cancellationToken);
-    }
-
-    private async Task RemindAsync(CancellationToken stopping)
-    {
-        await _outbox.TurnAsync(Addresses.Select(static to => to.Url), stopping);
-        if (_isUpToDate())
-            await _reminders.TurnAsync();
     }
 
     /// <summary>Keeps a loop for each address, so that a slow address does not delay the others.</summary>
