@@ -41,6 +41,18 @@ internal sealed class EncodedDefinitionTests
         }
     }
 
+    [Test]
+    public void An_option_is_read_from_its_field_and_not_from_a_body_that_looks_like_it(
+        [Values(0, 2000)] int padding, [Values(0, 7)] long retryForMs)
+    {
+        var lookalike = new TaskDefinition { RetryForMs = 99 }.ToByteArray();
+        var body = ByteString.CopyFrom([.. lookalike, .. new byte[padding]]);
+
+        EncodedDefinition definition = new TaskDefinition { Body = body, RetryForMs = retryForMs }.ToByteArray();
+
+        Assert.That(definition.RetryForMs, Is.EqualTo(retryForMs));
+    }
+
     private static TaskDefinition Definition() => new()
     {
         Type = TaskType.Periodic,

@@ -48,8 +48,7 @@ internal readonly ref struct CreateCommand
     {
         foreach (var entry in this)
         {
-            if (entry.Definition.TryRead(out var type, out _, out var isPaused)
-                && (isPaused || type == TaskType.Periodic))
+            if (entry.Definition is { Type: TaskType.Periodic } or { IsPaused: true })
                 return true;
         }
 

@@ -8,7 +8,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Encodings;
 
 /// <summary>
-/// A view of an encoded TaskDefinition. Each property finds its field in the bytes, and copies no other. It throws
+/// A view of an encoded TaskDefinition. Each property finds its field in the bytes, and copies no other. It may throw
 /// <see cref="InvalidDataException"/> if the bytes are invalid. The definitions in the state have passed <see
 /// cref="TryRead"/>.
 /// </summary>
@@ -22,7 +22,9 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>Whether there is no definition, as before a create and after a delete.</summary>
     public bool IsEmpty => Bytes.IsEmpty;
 
-    public TaskType Type => (TaskType)NumberAt(DefinitionTag.Type);
+    /// <remarks>A create asks a dozen times, and this is the first field.</remarks>
+    public TaskType Type =>
+        (TaskType)(Bytes is [(byte)DefinitionTag.Type, < 0x80 and var type, ..] ? type : NumberAt(DefinitionTag.Type));
 
     /// <summary>Empty if the task has none.</summary>
     public string Name => Encoding.UTF8.GetString(Utf8Name);
@@ -71,32 +73,8 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>How many runs the task remembers.</summary>
     public int KeptRuns => NumberAt(DefinitionTag.KeepRuns) is > 0 and var kept ? kept : DefaultKeptRuns;
 
-    /// <summary>In one pass, because every create and every change of a periodic task asks.</summary>
-    public (int KeptRuns, bool IsAsync, bool HasSet, WatchTerms Watch) SizeTerms
-    {
-        get
-        {
-            var terms = (KeptRuns: DefaultKeptRuns, IsAsync: false, HasSet: false, Watch: default(WatchTerms));
-            for (var reader = new WireReader(Bytes); !reader.AtEnd;)
-            {
-                var tag = reader.ReadTag();
-                if (tag == DefinitionTag.KeepRuns)
-                    terms.KeptRuns = (int)reader.ReadVarint() is > 0 and var kept ? kept : DefaultKeptRuns;
-                else if (tag == DefinitionTag.AsyncTimeoutMs)
-                    terms.IsAsync = reader.ReadVarint() != 0;
-                else if (tag == DefinitionTag.Set)
-                    terms.HasSet = !reader.ReadBytes().IsEmpty;
-                else if (tag == DefinitionTag.DoneWithinMs)
-                    terms.Watch.WithinMs = (long)reader.ReadVarint();
-                else if (tag == DefinitionTag.OnlyLatest)
-                    terms.Watch.OnlyLatest = reader.ReadVarint() != 0;
-                else
-                    reader.Skip(tag);
-            }
-
-            return terms;
-        }
-    }
+    /// <summary>Whether the task is created paused.</summary>
+    public bool IsPaused => NumberAt(DefinitionTag.Paused) != 0;
 
     public bool IsInOrder => Type == TaskType.Periodic && NumberAt(DefinitionTag.InOrder) != 0;
 
@@ -106,7 +84,9 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
             ? Encoding.UTF8.GetString(names).Split(' ')
             : [];
 
-    public WatchTerms Watch => Type == TaskType.OneShot ? default : SizeTerms.Watch;
+    public WatchTerms Watch => Type == TaskType.OneShot
+        ? default
+        : new(LongAt(DefinitionTag.DoneWithinMs), NumberAt(DefinitionTag.OnlyLatest) != 0);
 
     /// <summary>Null unless the format is @after.</summary>
     public AfterSchedule? After => FormatWith("@after"u8) is { } format ? ScheduleParser.ReadAfter(format) : null;
@@ -276,10 +256,24 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>Returns a reader at the value of a field, or at the end if the definition does not have it.</summary>
     private WireReader Find(uint wanted)
     {
+        if (SurelyLacks(wanted))
+            return default;
+
         var reader = new WireReader(Bytes);
         while (!reader.AtEnd && reader.ReadTag() is var tag && tag != wanted)
             reader.Skip(tag);
         return reader;
+    }
+
+    /// <summary>
+    /// Most questions are about options that the task does not have. Their tags have two bytes, and a search for these
+    /// is faster than reading all fields, unless it has to pass a large body.
+    /// </summary>
+    private bool SurelyLacks(uint tag)
+    {
+        const int MaxSearchedBytes = 1024;
+        return tag >= 0x80 && Bytes.Length <= MaxSearchedBytes
+            && Bytes.IndexOf([(byte)(tag | 0x80), (byte)(tag >> 7)]) < 0;
     }
 }
 

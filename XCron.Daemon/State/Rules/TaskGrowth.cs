@@ -114,16 +114,15 @@ internal static class TaskGrowth
             return 0;
 
         // Twice the size, because a task that changes often has old frames that are not removed yet.
-        var (keptRuns, isAsync, hasSet, watch) = definition.SizeTerms;
-        watch = inForce ?? watch;
+        var (isAsync, watch) = (definition.IsAsync, inForce ?? definition.Watch);
         var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0)
             + (isAsync && watch.WithinMs != 0 ? Ledger.MaxMessageBytes : 0);
-        var room = keptRuns - 1;
+        var room = definition.KeptRuns - 1;
         var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, room) * run);
 
         // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
         return Math.Max(2 * ((room * run) - usedBytes), isFollower ? OpenRuns.MaxWaiting * WaitingRun : 0)
-            + (hasSet ? TableEntry : 0) + OfLedger(watch, debts)
+            + (definition.Set.IsEmpty ? 0 : TableEntry) + OfLedger(watch, debts)
             + (watch.WithinMs != 0 || isFollower ? OfOrder(definition, isAsync) : 0);
     }
 

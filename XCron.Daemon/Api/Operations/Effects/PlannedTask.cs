@@ -31,7 +31,7 @@ internal sealed record PlannedTask(TaskRecord? Before, TaskRecord? After, List<T
     /// <summary>The new task takes the place of the former one, if there is one.</summary>
     public static PlannedTask OfCreate(CreateTask create, TaskRecord? former)
     {
-        new EncodedDefinition(create.Definition.Span).TryRead(out _, out _, out var isPaused);
+        var isPaused = create.Definition.View.IsPaused;
         var after = new TaskRecord
         {
             Id = default,
