@@ -1,5 +1,7 @@
 using System.Net;
+using Google.Protobuf;
 using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 using static XCron.Daemon.Tests.Jobs.JobWorld;
 
@@ -29,7 +31,7 @@ internal sealed class LongChainTests
             const string Replace = "\"if_exists\": \"replace\"";
 
             // Many of these calls are refused, which is fine.
-            await (random.Next(9) switch
+            await (random.Next(11) switch
             {
                 0 => world.PostAsync("createTask", TaskOf(name, $"@after {other}", $"{Step}, {Replace}")),
                 1 => world.PostAsync("createTask", TaskOf(name, $"@after {other}", Replace)),
@@ -38,6 +40,8 @@ internal sealed class LongChainTests
                 4 => world.PostAsync("deleteTask", $$"""{"name": "{{name}}"}"""),
                 5 => world.PostAsync("resumeTask", $$"""{"name": "{{name}}"}"""),
                 6 => world.PostAsync(random.Next(2) == 0 ? "pauseTask" : "runTask", $$"""{"name": "{{name}}"}"""),
+                7 => world.PostAsync("createTask", TaskOf(name, $"@after {other} ends", Replace)),
+                8 => world.PostAsync("createTask", TaskOf(name, Every10, Replace)),
                 _ => Task.FromResult(down.Remove(name) || down.Add(name)) as Task,
             });
             await world.PassAsync(random.Next(1, 6));
@@ -72,8 +76,18 @@ internal sealed class LongChainTests
             held += task.NextDueMs is > 0 and var dueMs && walking.HoldOf(task, dueMs) is not null ? 1 : 0;
         }
 
+        foreach (var needing in Enumerable.Range(0, Names).Select(static name => Needing($"s{name}")))
+        {
+            Assert.That(
+                world.Tasks.Order.NewCheck().Change(null, needing).NewFaults(),
+                Is.EqualTo(walking.NewCheck().Change(null, needing).NewFaults()), when);
+        }
+
         return held;
     }
+
+    private static byte[] Needing(string name) =>
+        new TaskDefinition { Type = TaskType.Periodic, Name = "new", InOrder = true, Needs = name }.ToByteArray();
 
     /// <summary>A walk allocates for each step that it passes. Unlike its time, that does not vary.</summary>
     private static async Task<long> BytesForAStepAsync(int steps)
@@ -85,7 +99,12 @@ internal sealed class LongChainTests
 
         var (order, before) = (world.Tasks.Order, GC.GetAllocatedBytesForCurrentThread());
         foreach (var task in State.StateFixture.AllOf(world.State))
+        {
             Assert.That(order.HoldOf(task, StartMs), Is.Null);
+            Assert.That(order.Refuses(null, Needing(task.Definition.Name)), Is.False);
+            Assert.That(order.NewCheck().Created(task.Id, task.Definition).NewFaults(), Is.Empty);
+        }
+
         return (GC.GetAllocatedBytesForCurrentThread() - before) / steps;
     }
 }

@@ -28,7 +28,8 @@ internal static class Stories
         new(100_000, RetriesAsync),
         new(100_000, HistoryAsync),
         new(512, SettledRowsAsync),
-        new(2000, LineOfNeedsAsync),
+        new(10_000, LineOfNeedsAsync),
+        new(10_000, ChainOfNeedsAsync),
     ];
 
     private const long Day = 86_400;
@@ -208,6 +209,12 @@ internal static class Stories
         "create tasks that each need the one before",
         () => CreateAsync(node, size, step =>
             TaskOf(node, $"n/{step}", Daily, Watched + (step == 0 ? "" : $"\"needs\":[\"n/{step - 1}\"],"))));
+
+    private static Task ChainOfNeedsAsync(LimitNode node, int size, Measure measure) => measure(
+        "create steps of a line that each need an earlier one",
+        () => CreateAsync(node, size, step => step == 0
+            ? TaskOf(node, "c/0", Daily, Watched)
+            : TaskOf(node, $"c/{step}", $"@after c/{step - 1}", $"{InOrder}\"needs\":[\"c/{step / 2}\"],")));
 
     private static async Task LookAsync(LimitNode node)
     {

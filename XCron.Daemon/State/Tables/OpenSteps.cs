@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.State.Tables;
@@ -11,6 +12,9 @@ internal sealed class OpenSteps
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<TaskId, Step> _steps = [];
+
+    // How often a link has ended or changed. A shortcut is valid until that happens again.
+    private long _cuts;
 
     /// <summary>Null means that the task is new, or gone.</summary>
     public void TaskChanged(TaskRecord? before, TaskRecord? after)
@@ -30,6 +34,14 @@ internal sealed class OpenSteps
                 _steps.Remove(id);
                 LinkAll(former.AsSpan());
                 return;
+            }
+
+            if (before?.Links is null || !before.DefinitionBytes.SequenceEqual(after.DefinitionBytes))
+            {
+                var followsSuccesses = after.Definition.After?.When == AfterWhen.Succeeds;
+                if (step.FollowsSuccesses && !followsSuccesses)
+                    _cuts++;
+                step.FollowsSuccesses = followsSuccesses;
             }
 
             (step.Predecessor, step.Followers) = (after.Predecessor, after.Followers);
@@ -75,6 +87,21 @@ internal sealed class OpenSteps
 
         found.Reverse();
         return found;
+    }
+
+    /// <summary>The earliest step from which only followers of successes lead to this task, or else the task.</summary>
+    public TaskId StartOf(TaskId task)
+    {
+        lock (_lock)
+        {
+            if (!_steps.TryGetValue(task, out var step))
+                return task;
+            var start = step;
+            while (start is { FollowsSuccesses: true, Earlier: { } earlier })
+                start = start.Shortcut is var (to, cuts) && cuts == _cuts ? _steps[to] : earlier;
+            step.Shortcut = start == step ? null : (start.Id, _cuts);
+            return start.Id;
+        }
     }
 
     /// <summary>If steps have the same time, the earlier step wins.</summary>
@@ -123,8 +150,11 @@ internal sealed class OpenSteps
     /// <summary>A link counts when both tasks have it. A restore brings followers before their predecessor.</summary>
     private void Link(Step step)
     {
+        var former = step.Earlier;
         step.Earlier = _steps.TryGetValue(step.Predecessor, out var earlier)
             && earlier.Followers.BinarySearch(step.Id) >= 0 ? earlier : null;
+        if (former is not null && former != step.Earlier)
+            _cuts++;
         step.Earlier?.Group.Join(step.Group);
     }
 
@@ -137,6 +167,10 @@ internal sealed class OpenSteps
         public ImmutableArray<TaskId> Followers { get; set; } = [];
 
         public Step? Earlier { get; set; }
+
+        public (TaskId To, long Cuts)? Shortcut { get; set; }
+
+        public bool FollowsSuccesses { get; set; }
 
         public bool IsInOrder { get; set; }
 

@@ -2,6 +2,7 @@ using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
 
@@ -92,11 +93,15 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
                 : cause;
     }
 
-    /// <inheritdoc cref="OrderCheck.Refuses"/>
-    public bool Refuses(TaskRecord? before, EncodedDefinition after) => OrderCheck.Refuses(state, before, after);
+    /// <summary>For the applier, and one change. It allocates nothing for a task that cannot matter.</summary>
+    public bool Refuses(TaskRecord? before, EncodedDefinition after) =>
+        (before is { IsWatched: true } or { IsFollower: true } || state.Unlinked.Count > 0
+            || after.IsInOrder
+            || (!state.Needs.IsEmpty && after.Type == TaskType.Periodic))
+        && NewCheck().Change(before, after).Errors.Any();
 
     /// <summary>Begins to judge a change against all tasks.</summary>
-    public OrderCheck NewCheck() => new(state);
+    public OrderCheck NewCheck() => new(state, openSteps);
 
     /// <summary>The task in the same chain that has a backfill, or still a run of one. Null for none.</summary>
     public TaskRecord? FindBackfill(TaskRecord task) =>

@@ -9,21 +9,14 @@ namespace XCron.Daemon.State.Tables;
 /// decide, so concurrent calls cannot combine into a fault. The proposer uses it to explain. Only new faults count, so
 /// what an import has left can be mended step by step. Not thread-safe.
 /// </summary>
-internal sealed class OrderCheck(ITaskLookup state)
+internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
 {
     // By name. Null means that no task has the name.
     private readonly Dictionary<string, OrderTerms?> _before = new(StringComparer.Ordinal);
     private readonly Dictionary<string, OrderTerms?> _after = new(StringComparer.Ordinal);
-    private bool _isAccepted;
+    private TaskId? _created;
 
     public IEnumerable<OrderFault> Errors => NewFaults(warns: false);
-
-    /// <summary>For the applier, and one change. It allocates nothing for a task that cannot matter.</summary>
-    public static bool Refuses(ITaskLookup state, TaskRecord? before, EncodedDefinition after) =>
-        (before is { IsWatched: true } or { IsFollower: true } || state.Unlinked.Count > 0
-            || after.IsInOrder
-            || (!state.Needs.IsEmpty && after.Type == TaskType.Periodic))
-        && new OrderCheck(state).Change(before, after).Errors.Any();
 
     /// <param name="before">The stored task, or null for a new one.</param>
     /// <param name="after">Its new definition, or empty if it is deleted.</param>
@@ -33,11 +26,14 @@ internal sealed class OrderCheck(ITaskLookup state)
     /// <summary>Adds a new task. It may have been stored by now.</summary>
     public OrderCheck Add(TaskId id, EncodedDefinition definition) => Change(null, OrderTerms.Of(id, definition));
 
-    /// <summary>Says that the changes have no errors, so that only warnings are left to find.</summary>
-    public OrderCheck Accepted()
+    /// <summary>
+    /// Adds a task that the applier has just created, so only warnings are left to find. Tasks that were created after
+    /// it get their own.
+    /// </summary>
+    public OrderCheck Created(TaskId id, EncodedDefinition definition)
     {
-        _isAccepted = true;
-        return this;
+        _created = id;
+        return Add(id, definition);
     }
 
     /// <summary>Adds the steps of an atomic batch that <c>BatchCheck</c> has accepted.</summary>
@@ -106,7 +102,15 @@ internal sealed class OrderCheck(ITaskLookup state)
 
     private OrderGraph GraphOf(Dictionary<string, OrderTerms?> changed, bool warns) => new(
         name => changed.TryGetValue(name, out var task) ? task : TermsOf(state.FindByName(name)), warns,
-        mayHaveCycle: !_isAccepted && !AddsOnlyAnEnd());
+        mayHaveCycle: _created is null && !AddsOnlyAnEnd())
+    {
+        // The stored links hold only if the change leaves all of them as they are.
+        Shortcut = changed == _after && (_created is not null || AddsOnlyAnEnd()) ? StoredStartOf : null,
+    };
+
+    private string StoredStartOf(string name) => openSteps is not null && state.FindByName(name) is { } task
+        ? state.Find(openSteps.StartOf(task.Id))?.Definition.Name ?? name
+        : name;
 
     /// <summary>Whether the change is one new task that nothing waits for. No cycle can lead through it.</summary>
     private bool AddsOnlyAnEnd() => _after.Count == 1 && _after.Values.First() is { Name: var name } task
@@ -135,6 +139,7 @@ internal sealed class OrderCheck(ITaskLookup state)
         return [.. affected, .. needing.Where(task => !causes.ContainsKey(task.Name))];
     }
 
-    private IEnumerable<OrderTerms> Stored(IEnumerable<TaskId> ids) =>
-        ids.Select(state.Find).Select(TermsOf).OfType<OrderTerms>();
+    private IEnumerable<OrderTerms> Stored(IEnumerable<TaskId> ids) => ids
+        .Where(id => _created is not { } created || id.CompareTo(created) < 0)
+        .Select(state.Find).Select(TermsOf).OfType<OrderTerms>();
 }

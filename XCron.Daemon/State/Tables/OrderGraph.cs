@@ -20,6 +20,9 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
     private readonly Dictionary<string, OrderTerms?> _starts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, bool> _isAcyclic = new(StringComparer.Ordinal);
 
+    /// <summary>Names an earlier step whose watch a task inherits, or the task itself.</summary>
+    public Func<string, string>? Shortcut { get; init; }
+
     public IEnumerable<OrderFault> FaultsOf(OrderTerms? task)
     {
         if (task is not { IsInOrder: true })
@@ -53,6 +56,7 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
         List<string> passed = [];
         while (task is { After: { } earlier, FollowsSuccesses: true })
         {
+            earlier = Shortcut?.Invoke(earlier) ?? earlier;
             passed.Add(earlier);
             task = _starts.TryAdd(earlier, null) ? Find(earlier) : _starts[earlier];
         }

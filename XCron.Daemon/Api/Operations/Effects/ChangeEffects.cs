@@ -67,9 +67,9 @@ internal sealed class ChangeEffects
             :
             [
                 .. OfPastStart(definition, state.NowMs),
-                .. definition.TryRead(out _, out _, out var isPaused) && isPaused ? OfPaused(definition) : [],
+                .. definition.IsPaused ? OfPaused(definition) : [],
                 .. definition.IsInOrder && (definition.Needs.Length > 0 || state.Tasks.Needs.Contains(definition.Name))
-                    ? OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Add(id, definition).Accepted(), state.Guard)
+                    ? OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Created(id, definition), state.Guard)
                     : [],
             ];
 
