@@ -47,6 +47,9 @@ internal enum FaultKind
     /// <summary>Killed, and started again with an empty directory.</summary>
     Wipe,
 
+    /// <summary>Killed, and started again with an older copy of its directory.</summary>
+    Revert,
+
     /// <summary>SIGTERM, and started again at a new address.</summary>
     Move,
 

@@ -46,6 +46,32 @@ internal sealed class MemberActions(SoakCluster cluster, SoakApi api, FaultLog l
         end();
     }
 
+    /// <summary>
+    /// The spare keeps the copy. The node returns only when both others have all that it has confirmed, because
+    /// otherwise a revert may lose changes. It replaces itself if the leader knows that it had more.
+    /// </summary>
+    public async Task RevertAsync(int index, double ageSeconds, CancellationToken stop)
+    {
+        var end = log.Begin(FaultKind.Revert, index, $"by {ageSeconds:0.0} s");
+        var node = cluster.Nodes[index];
+        await actions.EndAsync(index);
+        cluster.Spare.CopyFrom(node);
+        await actions.StartVoterAsync(index, stop);
+        await SoakTime.Delay(ageSeconds, stop);
+
+        var killed = log.Begin(FaultKind.Kill, index, "to be reverted");
+        await node.KillAsync();
+        await SoakTime.Delay(TakeOverSeconds, stop);
+        await AllCaughtUpAsync(stop);
+        killed();
+
+        node.CopyFrom(cluster.Spare);
+        await actions.StartVoterAsync(index, stop);
+        foreach (var folder in Directory.GetDirectories(node.DataFolder, "damaged-*"))
+            Directory.Delete(folder, recursive: true);
+        end();
+    }
+
     public async Task RejoinAsync(int index, CancellationToken stop)
     {
         var end = log.Begin(FaultKind.Rejoin, index, "");

@@ -15,7 +15,7 @@ internal sealed class Nemesis
         (FaultKind.DiskFull, 2), (FaultKind.SlowDisk, 2), (FaultKind.Skew, 2), (FaultKind.Transfer, 2),
         (FaultKind.Roll, 1), (FaultKind.KillAll, 1), (FaultKind.Wipe, 1), (FaultKind.BadTarget, 2),
         (FaultKind.NoFiles, 2), (FaultKind.MemoryFull, 1), (FaultKind.Move, 2), (FaultKind.Rejoin, 2),
-        (FaultKind.Absence, 2), (FaultKind.Copy, 2),
+        (FaultKind.Absence, 2), (FaultKind.Copy, 2), (FaultKind.Revert, 3),
     ];
 
     private readonly FaultActions _actions;
@@ -79,7 +79,7 @@ internal sealed class Nemesis
     /// </summary>
     private static bool IsAlone(FaultKind kind) =>
         kind is FaultKind.Wipe or FaultKind.KillAll or FaultKind.Roll or FaultKind.Transfer
-            or FaultKind.Move or FaultKind.Copy or FaultKind.Rejoin or FaultKind.Absence;
+            or FaultKind.Move or FaultKind.Copy or FaultKind.Rejoin or FaultKind.Absence or FaultKind.Revert;
 
     private Task DoAsync(FaultKind kind, int node, CancellationToken stop) => kind switch
     {
@@ -100,6 +100,7 @@ internal sealed class Nemesis
         FaultKind.Wipe => _actions.WipeAsync(node, Seconds(0, 3), stop),
         FaultKind.Move => _members.MoveAsync(node, missesSnapshots: _random.Next(2) == 0, stop),
         FaultKind.Copy => _members.CopyAsync(node, moves: _random.Next(3) > 0, stop),
+        FaultKind.Revert => _members.RevertAsync(node, Seconds(1, 8), stop),
         FaultKind.Rejoin => _members.RejoinAsync(node, stop),
         FaultKind.Absence => _members.KeepAwayAsync(node, isNeeded: _random.Next(2) == 0, stop),
         FaultKind.BadTarget => _actions.CallBadTargetAsync(node, Seconds(5, 15), stop),

@@ -85,15 +85,19 @@ internal sealed class ServerNode : IAsyncDisposable
 
     public void Wipe()
     {
-        foreach (var entry in new DirectoryInfo(DataFolder).EnumerateFileSystemInfos())
-            entry.Delete();
+        Array.ForEach(Directory.GetDirectories(DataFolder), static folder => Directory.Delete(folder, recursive: true));
+        Array.ForEach(Directory.GetFiles(DataFolder), File.Delete);
     }
 
     public void CopyFrom(ServerNode original)
     {
         Wipe();
-        foreach (var file in new DirectoryInfo(original.DataFolder).EnumerateFiles())
-            file.CopyTo(Path.Combine(DataFolder, file.Name));
+        foreach (var file in Directory.GetFiles(original.DataFolder, "*", SearchOption.AllDirectories))
+        {
+            var copy = new FileInfo(Path.Combine(DataFolder, Path.GetRelativePath(original.DataFolder, file)));
+            copy.Directory!.Create();
+            File.Copy(file, copy.FullName);
+        }
     }
 
     /// <summary>kill -9; also one that is paused.</summary>

@@ -128,8 +128,9 @@ internal static class SoakCommand
             var debts = new SoakDebts(client, _faults, _options.Seed, stop);
             var order = new SoakOrder(client, _options.Seed, stop);
             var backfills = new SoakBackfills(client, _options.Seed, stop);
-            await using var receiver =
-                await SoakReceiver.StartAsync(_stories, _alerts, _queue, jobs, debts, order, backfills, _history);
+            var outages = new SoakOutages(client, _options.Seed, stop);
+            await using var receiver = await SoakReceiver.StartAsync(
+                _stories, _alerts, _queue, jobs, debts, order, backfills, outages, _history);
             var actions = new FaultActions(_cluster, api, _faults, _options.Seed);
             var workload = new SoakWorkload(api, _cluster, _stories, _history, receiver.Url, _options.Seed);
             var watch = new SoakWatch(_cluster, workload, _stories, _faults, _options.Seed);
@@ -151,12 +152,13 @@ internal static class SoakCommand
             var chaining = jobs.RunAsync(receiver.Url, howLong);
             var owing = debts.RunAsync(receiver.Url, howLong);
             var backfilling = backfills.RunAsync(receiver.Url, howLong, SettleLimit);
+            var troubling = outages.RunAsync(receiver.Url, howLong);
             await SoakAsync(actions, new MemberActions(_cluster, api, _faults, actions), workload, watch, stop);
 
             // The queue, the chains and the alerts go on until the end, which can be an hour away.
             foreach (var finding in _findings)
                 await Console.Error.WriteLineAsync($"soak: no more faults, because {finding}");
-            await Task.WhenAll(failing, queueing, chaining, owing, ordering, backfilling);
+            await Task.WhenAll(failing, queueing, chaining, owing, ordering, backfilling, troubling);
             if (_findings.Count == 0)
                 await actions.AllReadyAsync(stop);
             await watch.SettleAllAsync(SettleLimit, stop);
@@ -164,8 +166,9 @@ internal static class SoakCommand
             await _queue.SettleAsync(SettleLimit, stop);
             await jobs.SettleAsync(SettleLimit);
             await order.SettleAsync(SettleLimit);
+            await outages.SettleAsync();
             await SoakTime.Delay(StillSeconds, stop);
-            return Judge(workload, jobs, debts, order, backfills);
+            return Judge(workload, jobs, debts, order, backfills, outages);
         }
 
         private async Task SoakAsync(
@@ -225,7 +228,8 @@ internal static class SoakCommand
         }
 
         private bool Judge(
-            SoakWorkload workload, SoakJobs jobs, SoakDebts debts, SoakOrder order, SoakBackfills backfills)
+            SoakWorkload workload, SoakJobs jobs, SoakDebts debts, SoakOrder order, SoakBackfills backfills,
+            SoakOutages outages)
         {
             var windows = _faults.Windows;
             var verdict = new SoakChecker(windows).Check(_stories.All);
@@ -237,6 +241,7 @@ internal static class SoakCommand
             _findings.AddRange(jobs.Check(windows));
             _findings.AddRange(debts.Findings);
             _findings.AddRange(order.Check());
+            _findings.AddRange(outages.Check(windows));
             if (backfills.Check() is { } wrong)
                 _findings.Add(wrong);
             foreach (var finding in _findings.Take(MaxFindingsShown))
@@ -246,7 +251,7 @@ internal static class SoakCommand
             if (workload.PassedOver > 0)
                 Console.WriteLine($"{workload.PassedOver} creates were passed over: too many under way");
             Console.WriteLine($"alerts: {_alerts}; queue: {_queue}; jobs: {jobs}; watched: {debts}; in order: {order}");
-            Console.WriteLine($"backfills: {backfills}");
+            Console.WriteLine($"backfills: {backfills}; a service in trouble: {outages}");
             Console.WriteLine(verdict.Line(windows, _options.Seed, LeftOut()));
             return _findings.Count == 0;
         }

@@ -24,6 +24,7 @@ internal sealed class SoakReceiver(
     SoakDebts debts,
     SoakOrder order,
     SoakBackfills backfills,
+    SoakOutages outages,
     SoakHistory history)
     : IAsyncDisposable
 {
@@ -31,13 +32,13 @@ internal sealed class SoakReceiver(
 
     public static async Task<SoakReceiver> StartAsync(
         TaskStories stories, SoakAlerts alerts, SoakQueue queue, SoakJobs jobs, SoakDebts debts, SoakOrder order,
-        SoakBackfills backfills, SoakHistory history)
+        SoakBackfills backfills, SoakOutages outages, SoakHistory history)
     {
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel => kestrel.Listen(IPAddress.Loopback, 0));
         var receiver =
-            new SoakReceiver(builder.Build(), stories, alerts, queue, jobs, debts, order, backfills, history);
+            new SoakReceiver(builder.Build(), stories, alerts, queue, jobs, debts, order, backfills, outages, history);
         await receiver.StartAsync();
         return receiver;
     }
@@ -96,6 +97,12 @@ internal sealed class SoakReceiver(
         if (context.Request.Path == SoakBackfills.Path)
         {
             backfills.Receive(context);
+            return;
+        }
+
+        if (context.Request.Path == SoakOutages.Path)
+        {
+            await outages.ReceiveAsync(context, arrivedMs);
             return;
         }
 
