@@ -42,6 +42,7 @@ internal sealed class RandomUser(JobWorld world, int seed)
             31 when Restores && _random.Next(2) == 0 =>
                 _random.Next(2) == 0 ? BackUpOrRestoreAsync() : RestoreSomeAsync(),
             < 35 when world.Tasks.Version.Has(Rule.Backfills) => ChangeTimesAsync(key),
+            35 when world.Tasks.Version.Has(Rule.SettledTimes) => RenameAsync(name),
             _ => world.PassAsync(_random.Next(1, 6)),
         });
 
@@ -62,6 +63,7 @@ internal sealed class RandomUser(JobWorld world, int seed)
         task["callback"]!["body"] = new JsonObject { ["n"] = _random.Next(3) };
         task["callback"]!["url"] = $"http://{Any("shop", "shop", "bank")}.test/{name}";
         task["retry"] = new JsonObject { ["max_attempts"] = _random.Next(1, 4), ["min_backoff"] = Any(1, 4) };
+        Add(isOnce && version.Has(Rule.RetryWindows) ? 2 : 0, "retry", new JsonObject { ["for"] = 20 });
         Add(6, "queue", "narrow");
         Add(8, "deadline", 4);
         Add(8, "alert", false);
@@ -105,6 +107,13 @@ internal sealed class RandomUser(JobWorld world, int seed)
             .Where(field => field.Key == "name" || (field.Key != "type" && _random.Next(2) == 0))
             .Select(static field => KeyValuePair.Create(field.Key, field.Value?.DeepClone())));
         await world.PostAsync("updateTask", $"{update}");
+    }
+
+    private async Task RenameAsync(string name)
+    {
+        var task = TaskOf(Array.Find(Names, free => world.Tasks.FindByName(free) is null) ?? Any(Names));
+        task["renamed_from"] = name;
+        await world.PostAsync("apply", $$"""{"set":"{{name[2..]}}","adopt":true,"tasks":[{{task}}]}""");
     }
 
     private async Task RepairAsync(string name, string key)

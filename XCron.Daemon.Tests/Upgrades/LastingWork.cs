@@ -137,6 +137,28 @@ internal sealed class LastingWork
         await UntilListedAsync($"{set}/check&status=failed", static rows => rows.Length == 1);
     }
 
+    /// <summary>An order with retry.for whose retries are paused, a deleted order, and a renamed task.</summary>
+    public async Task RetryAsync(string set)
+    {
+        foreach (var (order, format) in new[] { (1, "+0s"), (2, Far) })
+        {
+            await _node.CallAsync("createTask", $$"""
+                {"type":2,"format":"{{format}}","name":"{{set}}/{{order}}","retry":{"for":"30d"},
+                 "callback":{"url":"{{_receiver.Url}}/fails"} }
+                """);
+        }
+
+        await UntilListedAsync($"{set}/1&status=retrying", static rows => rows.Length == 1);
+        await _node.CallAsync("pauseTask", $$"""{"name":"{{set}}/1"}""");
+        await _node.CallAsync("deleteTask", $$"""{"name":"{{set}}/2","note":"已付款"}""");
+        foreach (var names in (string[])[$"\"{set}/old\"", $"\"{set}/new\",\"renamed_from\":\"{set}/old\""])
+        {
+            await _node.CallAsync("apply", $$"""
+                {"set":"{{set}}","tasks":[{"name":{{names}},"format":"@manual","callback":{"url":"http://a.test"} }]}
+                """);
+        }
+    }
+
     private Task<JsonElement[]> UntilFailedAsync(string set, int attempts) =>
         UntilListedAsync($"{set}/settle&status=outstanding", rows => attempts == rows
             .Where(static row => $"{row.GetProperty("status")}" == "failed")

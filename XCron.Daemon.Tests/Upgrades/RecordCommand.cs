@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Text.Json;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Tests.EndToEnd;
 
@@ -32,12 +33,18 @@ internal static class RecordCommand
         await File.WriteAllLinesAsync(Path.Combine(Folder, $"names-{version}.txt"), await PublicNames.OfAsync(daemon));
         await FillAsync(daemon, receiver);
         var (tasks, backup) = (await daemon.SaveAsync("export"), await daemon.SaveAsync("backup"));
+        var history = await HistoryOfAsync(daemon);
         await daemon.StopAsync(TimeSpan.FromSeconds(60));
 
         await File.WriteAllTextAsync(Path.Combine(Folder, $"tasks-{version}.jsonl"), tasks);
         await File.WriteAllTextAsync(Path.Combine(Folder, $"backup-{version}.jsonl"), backup);
+        await File.WriteAllLinesAsync(
+            Path.Combine(Folder, $"history-{version}.jsonl"), history.EnumerateArray().Select(static row => $"{row}"));
         await ZipFile.CreateFromDirectoryAsync(daemon.Directory, data, CompressionLevel.SmallestSize, false);
     }
+
+    public static async Task<JsonElement> HistoryOfAsync(DaemonProcess daemon) =>
+        (await daemon.GetAsync("/xcron/listHistory?limit=1000")).GetProperty("data").GetProperty("runs");
 
     /// <summary>Tasks that stay as they are however much later they are read: in a snapshot, and in the log after it.
     /// </summary>
@@ -69,6 +76,7 @@ internal static class RecordCommand
         await work.OweAsync("owes");
         await work.FallBehindAsync("behind");
         await work.BackfillAsync("past");
+        await work.RetryAsync("order");
         await daemon.WriteSnapshotAsync();
         await daemon.CallAsync("createTask", $$"""
             {"type":1,"format":"@every 1h30m","name":"later","start_at":"{{Far}}",
@@ -87,6 +95,7 @@ internal static class RecordCommand
         await work.OweAsync("owes-too");
         await work.FallBehindAsync("behind-too");
         await work.BackfillAsync("past-too");
+        await work.RetryAsync("order-too");
     }
 
     /// <summary>A run that stays open, with a body that its task no longer has.</summary>

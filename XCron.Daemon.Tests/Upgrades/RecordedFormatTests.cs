@@ -24,6 +24,8 @@ internal sealed class RecordedFormatTests : DaemonFixture
 
     private static IEnumerable<string> Backups => Files("backup-*.jsonl");
 
+    private static IEnumerable<string> Histories => Files("history-*.jsonl");
+
     [TestCaseSource(nameof(Messages))]
     public async Task Messages_have_kept_their_meaning(string file)
     {
@@ -54,6 +56,22 @@ internal sealed class RecordedFormatTests : DaemonFixture
         AssertHas(ParseLines(tasks), ParseLines(recorded), "tasks");
         await daemon.CreateOneShotAsync(NowMs / 1000, $"{Receiver.Url}/works");
         await Receiver.WaitForAsync(1, Limit);
+    }
+
+    [TestCaseSource(nameof(Histories))]
+    public async Task A_data_directory_is_opened_with_its_history(string file)
+    {
+        var recorded = await File.ReadAllTextAsync(Path.Combine(RecordCommand.Folder, file));
+        var data = file.Replace("history", "data").Replace(".jsonl", ".zip");
+
+        var daemon = await OpenAsync(data, "--history.keep", "3650d");
+
+        await daemon.WaitUntilReadyAsync();
+        Assert.That(recorded, Is.Not.Empty);
+
+        // A row shows the address that its node has now.
+        var expected = Regex.Replace(recorded, "\"node\":\"[^\"]+\"", $"\"node\":\"{daemon.Address}\"");
+        AssertHas(await RecordCommand.HistoryOfAsync(daemon), ParseLines(expected), "rows");
     }
 
     [TestCaseSource(nameof(Backups))]
@@ -118,11 +136,11 @@ internal sealed class RecordedFormatTests : DaemonFixture
     private static IEnumerable<string> Files(string pattern) =>
         Directory.EnumerateFiles(RecordCommand.Folder, pattern).Select(static file => Path.GetFileName(file)).Order();
 
-    private async Task<DaemonProcess> OpenAsync(string file)
+    private async Task<DaemonProcess> OpenAsync(string file, params string[] options)
     {
         var directory = Directory.CreateTempSubdirectory("xcron-former-").FullName;
         await ZipFile.ExtractToDirectoryAsync(Path.Combine(RecordCommand.Folder, file), directory);
-        var daemon = Daemons.AddIn(directory, Ports.Free());
+        var daemon = Daemons.AddIn(directory, Ports.Free(), options);
         daemon.Start();
         return daemon;
     }
