@@ -34,7 +34,7 @@ internal static class BullMqProfile
         return 0;
 
         double Median(Func<(double[] Ours, double[] Theirs), double> figure) =>
-            turns.Select(figure).Order().ElementAt(turns.Count / 2);
+            turns.Select(figure).Median();
     }
 
     private static async Task<double[]> OfXCronAsync(ProfileOptions options, CheapReceiver receiver)

@@ -153,7 +153,7 @@ internal static class BurstProfile
                 Median(static burst => burst.Applying),
                 Median(static burst => burst.FirstMs));
 
-            double Median(Func<Burst, double> figure) => bursts.Select(figure).Order().ElementAt(bursts.Count / 2);
+            double Median(Func<Burst, double> figure) => bursts.Select(figure).Median();
         }
 
         public override string ToString() => string.Create(

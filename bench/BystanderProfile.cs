@@ -136,7 +136,7 @@ internal static class BystanderProfile
                 + $"99 % {Median(static turn => turn.MostMs)} ms, the first {Median(static turn => turn.FirstMs)} ms")
                 + (ends == 0 ? "" : FormattableString.Invariant($"; the second burst takes {ends:0.00} of the first"));
 
-            double Median(Func<Turn, double> figure) => Turns.Select(figure).Order().ElementAt(Turns.Count / 2);
+            double Median(Func<Turn, double> figure) => Turns.Select(figure).Median();
         }
     }
 

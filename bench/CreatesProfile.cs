@@ -63,7 +63,7 @@ internal static class CreatesProfile
                 + $"{Median(static cost => cost.Microseconds),6:F1} µs {Median(static cost => cost.Bytes),7:N0} bytes  "
                 + $"{same.Key.Binary ?? "compiled at run time"}"));
 
-            double Median(Func<Cost, double> figure) => same.Select(figure).Order().ElementAt(turns / 2);
+            double Median(Func<Cost, double> figure) => same.Select(figure).Median();
         }
 
         return 0;

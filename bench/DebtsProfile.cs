@@ -43,7 +43,7 @@ internal static class DebtsProfile
             + $"ratio {Median(pair => figure(pair.Watched) / figure(pair.Plain)):0.00}"));
 
         double Median(Func<(Cost Plain, Cost Watched), double> figure) =>
-            costs.Select(figure).Order().ElementAt(costs.Count / 2);
+            costs.Select(figure).Median();
     }
 
     private static async Task<Cost> SucceedAsync(string? binary, int tasks, string option)

@@ -53,11 +53,9 @@ internal static class HistoryProfile
         foreach (var (index, name) in names.Index())
         {
             var (on, off) = (with.ConvertAll(one => one[index]), without.ConvertAll(one => one[index]));
-            var ratio = Median(on.Zip(off, static (one, other) => one / other));
-            Print($"{name}: {Median(on):N1} with the history, {Median(off):N1} without; ratio in a turn {ratio:0.00}");
+            var ratio = on.Zip(off, static (one, other) => one / other).Median();
+            Print($"{name}: {on.Median():N1} with the history, {off.Median():N1} without; ratio in a turn {ratio:0.00}");
         }
-
-        static double Median(IEnumerable<double> values) => values.Order().ElementAt(values.Count() / 2);
     }
 
     private static async Task<double[]> BurstAsync(ServerProcess server, bool hasHistory)

@@ -97,7 +97,7 @@ internal static class HistorySearches
             times.Add(Time.GetElapsedTime(start).TotalMilliseconds);
         }
 
-        Print($"  {what}: {found} rows in {times.Order().ElementAt(2):N0} ms, the first time in {times[0]:N0} ms");
+        Print($"  {what}: {found} rows in {times.Median():N0} ms, the first time in {times[0]:N0} ms");
     }
 
     private static void Print(FormattableString line) => Console.WriteLine(line.ToString(CultureInfo.InvariantCulture));

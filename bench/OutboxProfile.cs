@@ -30,7 +30,7 @@ internal static class OutboxProfile
             var waits = await WaitsAsync(db, server);
             Console.WriteLine(string.Create(
                 CultureInfo.InvariantCulture,
-                $"{kind}: {rates.Order().ElementAt(rates.Count / 2):N0} rows a second; from the commit to xcron's "
+                $"{kind}: {rates.Median():N0} rows a second; from the commit to xcron's "
                 + $"answer {waits[Commits / 2]:F0} ms at the median, and at most {waits[^1]:F0} ms"));
         }
 

@@ -165,7 +165,7 @@ internal static class ScaleProfile
                 milliseconds[round] = TimeProvider.System.GetElapsedTime(start).TotalMilliseconds;
             }
 
-            Say($"{call}: p50 {milliseconds.Order().ElementAt(Rounds / 2):0.0} ms, max {milliseconds.Max():0.0} ms");
+            Say($"{call}: p50 {milliseconds.Median():0.0} ms, max {milliseconds.Max():0.0} ms");
         }
     }
 

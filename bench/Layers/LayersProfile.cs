@@ -70,7 +70,7 @@ internal static class LayersProfile
             var all = costs.ToArray();
             return new(Median(static cost => cost.Microseconds), Median(static cost => cost.Bytes));
 
-            double Median(Func<Cost, double> figure) => all.Select(figure).Order().ElementAt(all.Length / 2);
+            double Median(Func<Cost, double> figure) => all.Select(figure).Median();
         }
 
         public Cost Minus(Cost other) => new(Microseconds - other.Microseconds, Bytes - other.Bytes);

@@ -44,7 +44,7 @@ internal static class LimitsProfile
                     ", ",
                     from one in part
                     group figure(one.Figures) by one.IsFull into turns
-                    select turns.Order().ElementAt(turns.Count() / 2).ToString(format, CultureInfo.InvariantCulture));
+                    select turns.Median().ToString(format, CultureInfo.InvariantCulture));
             }
         }
 
