@@ -1,5 +1,6 @@
 using System.Net;
 using Google.Protobuf;
+using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
@@ -57,6 +58,26 @@ internal sealed class LongChainTests
         var (few, many) = (await BytesForAStepAsync(20), await BytesForAStepAsync(400));
 
         Assert.That(many, Is.LessThan(2 * few));
+    }
+
+    [Test]
+    public async Task Creating_a_step_costs_the_same_at_the_end_of_a_long_chain()
+    {
+        using var world = new JobWorld();
+        await world.CreateAsync("s0", "0 0 1 1 *", Head);
+        for (var step = 1; step < 400; step++)
+            await world.CreateAsync($"s{step}", $"@after s{step - 1}", $"{Step}, \"needs\": [\"s{step / 2}\"]");
+        var (state, bytes) = (new SchedulerState(), new List<long>());
+
+        foreach (var (index, entry) in world.Log.Entries.Index())
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            State.StateFixture.Apply(state, index + 1, entry.Payload.ToArray());
+            bytes.Add(GC.GetAllocatedBytesForCurrentThread() - before);
+        }
+
+        Assert.That(State.StateFixture.AllOf(state).Count(static task => task.IsFollower), Is.EqualTo(399));
+        Assert.That(bytes[^20..].Sum(), Is.LessThan(2 * bytes[20..40].Sum()));
     }
 
     /// <summary>Returns how many due times are held.</summary>

@@ -17,13 +17,13 @@ internal static class SettledRules
 
     /// <summary>The stored times of a task. If it has none yet, those of the runs that it remembers.</summary>
     /// <param name="task">The task.</param>
-    /// <param name="chain">The task and the steps before it.</param>
+    /// <param name="chain">The task and the steps before it. It is read only if the task has forgotten runs.</param>
     public static SettledTimes Of(TaskRecord task, IEnumerable<TaskRecord> chain)
     {
         if (task.Settled is { } stored)
             return stored;
 
-        var (account, times, steps) = (new RecordAccount(task), SettledTimes.None.ToDraft(), chain.ToList());
+        var (account, times) = (new RecordAccount(task), SettledTimes.None.ToDraft());
         foreach (var run in Enumerable.Reverse(account.Rows))
             Note(times, run, task.Ledger);
         foreach (var range in task.Taken?.Ranges ?? [])
@@ -32,6 +32,7 @@ internal static class SettledRules
             return times.Build();
 
         // A follower can have had a time that was due before it began.
+        var steps = chain.ToList();
         times.Forget(steps[^1].CreateTimeMs + 1, Math.Min(account.ForgottenUntilMs, LastUsedMs(task, steps[^1])));
         foreach (var backfill in steps.SelectMany(static step => step.Backfill?.All ?? []))
         {
