@@ -54,7 +54,8 @@ internal static class HistoryProfile
         {
             var (on, off) = (with.ConvertAll(one => one[index]), without.ConvertAll(one => one[index]));
             var ratio = on.Zip(off, static (one, other) => one / other).Median();
-            Print($"{name}: {on.Median():N1} with the history, {off.Median():N1} without; ratio in a turn {ratio:0.00}");
+            Print(
+                $"{name}: {on.Median():N1} with the history, {off.Median():N1} without; ratio in a turn {ratio:0.00}");
         }
     }
 
