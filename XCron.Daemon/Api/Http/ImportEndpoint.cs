@@ -76,7 +76,7 @@ internal sealed class ImportEndpoint(
         if (report is null)
             return OneDryRun;
 
-        // The dry run has ended by now, because a client can begin the next one as soon as it has this response.
+        // Respond only after the dry run has ended, because the client may begin the next one at once.
         await ResponseWriter.DataAsync(context, requestId, report.ToResponse(), report.Error);
         return null;
     }

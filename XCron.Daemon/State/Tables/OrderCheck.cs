@@ -28,7 +28,7 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
 
     /// <summary>
     /// Adds a task that the applier has just created, so only warnings are left to find. Tasks that were created after
-    /// it get their own.
+    /// it get their own warnings. A dry run has the id 0, and comes after all stored tasks.
     /// </summary>
     public OrderCheck Created(TaskId id, EncodedDefinition definition)
     {
@@ -140,6 +140,6 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     }
 
     private IEnumerable<OrderTerms> Stored(IEnumerable<TaskId> ids) => ids
-        .Where(id => _created is not { } created || id.CompareTo(created) < 0)
+        .Where(id => _created is not { Value: not 0 } created || id.CompareTo(created) < 0)
         .Select(state.Find).Select(TermsOf).OfType<OrderTerms>();
 }
