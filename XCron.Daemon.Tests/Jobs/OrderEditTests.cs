@@ -216,6 +216,17 @@ internal sealed class OrderEditTests : IDisposable
     }
 
     [Test]
+    public async Task A_new_task_warns_about_the_stored_tasks_that_need_it([Values("true", "false")] string dryRun)
+    {
+        await DoAsync("setCalendar", "{'name': 'bank'}");
+        await DoAsync("import", $"{{'task_id': '7', 'task': {Month.ReplaceLineEndings("")}}}");
+
+        var needed = TaskOf("check", "@daily", $"{Head}, 'calendar': 'bank', 'dry_run': {dryRun}");
+
+        Assert.That(await DoAsync("createTask", needed), Does.Match("month.*calendar"));
+    }
+
+    [Test]
     public async Task An_import_says_that_a_need_is_missing_and_it_can_be_mended()
     {
         var line = $"{{'task_id': '7', 'task': {Month.ReplaceLineEndings("")}}}";
