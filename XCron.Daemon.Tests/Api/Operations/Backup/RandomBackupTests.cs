@@ -75,11 +75,22 @@ internal sealed class RandomBackupTests
     }
 
     [Test]
+    public async Task A_backfill_is_restored_with_its_turn_and_the_runs_that_it_leaves_out()
+    {
+        var stored = new StoredState();
+
+        await FailBackfillAsync(stored);
+
+        Assert.That(stored.NeverSet, Has.No.Member("Backfill.step").And.No.Member("BackfillStep.left_out"));
+    }
+
+    [Test]
     [Category("Release")]
     public async Task A_restored_state_equals_the_old_one_in_every_stored_field()
     {
         var stored = new StoredState();
         await FailOrderAsync(stored);
+        await FailBackfillAsync(stored);
         var replayed = Environment.GetEnvironmentVariable("XCRON_SEED");
         foreach (var seed in int.TryParse(replayed, out var one) ? [one] : Enumerable.Range(1, Seeds))
         {
@@ -103,6 +114,23 @@ internal sealed class RandomBackupTests
             world.Clock.Advance(seconds * 1000L);
             await world.PassAsync(2);
             await AssertIsRestoredAsync(new ApiHost(state: world.State), world.State, stored, $"after {seconds} s");
+        }
+    }
+
+    /// <summary>The second backfill leaves out the step that the first one has done. That is rare by chance.</summary>
+    private static async Task FailBackfillAsync(StoredState stored)
+    {
+        using var world = new JobWorld();
+        world.Respond = static sent =>
+            Task.FromResult<HttpStatusCode?>(sent.Task == "job" ? HttpStatusCode.OK : HttpStatusCode.BadGateway);
+        await world.CreateAsync("job", "* * * * *");
+        await world.CreateAsync("second", "@after job");
+        var range = $"\"since\": {DebtWorld.At(-120)}, \"until\": {DebtWorld.At(0)}";
+        foreach (var fields in (string[])[range, "\"cancel\": true", range])
+        {
+            await world.OnJobAsync("backfill", fields);
+            await world.PassAsync(2);
+            await AssertIsRestoredAsync(new ApiHost(state: world.State), world.State, stored, $"after {fields}");
         }
     }
 
