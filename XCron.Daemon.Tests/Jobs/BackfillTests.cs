@@ -1,6 +1,9 @@
 using System.Globalization;
 using System.Net;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Commands;
+using XCron.Daemon.Tests.Api;
+using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -12,6 +15,7 @@ internal sealed class BackfillTests : IDisposable
 {
     private const string InOrder = """ "done_within": 600, "in_order": true """;
     private const string Twice = """ "retry": {"max_attempts": 2, "min_backoff": 1, "max_backoff": 1} """;
+    private const string Slowly = """ "retry": {"max_attempts": 2, "min_backoff": 20, "max_backoff": 20} """;
 
     private static readonly string[] OfMadeUpNodes = ["clock_wrong", "node_down"];
 
@@ -89,6 +93,69 @@ internal sealed class BackfillTests : IDisposable
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(Sent, Does.StartWith($"{Failed}, {next}").And.EndWith("third -60, job 60, second 60, third 60"));
+        Assert.That((await ProgressAsync(), await ProblemsAsync(_world)), Is.EqualTo(("done 3", "")));
+    }
+
+    [Test]
+    public async Task A_step_that_was_done_by_hand_gets_no_further_attempt_and_the_later_steps_go_on(
+        [Values("", "\"done_within\": 600", InOrder)] string options, [Values] bool wasSent)
+    {
+        await CreateChainAsync(options);
+        await _world.DoAsync("setQueue", """{"name": "bank", "paused": true}""");
+        await _world.OnJobAsync("updateTask", wasSent ? Slowly : "\"queue\": \"bank\"");
+        _world.Respond = JobWorld.Always(HttpStatusCode.BadGateway);
+        await _world.OnJobAsync("backfill", Range(-120, 0));
+        await _world.PassAsync(2);
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+
+        var done = await DoByHandAsync(-120, options == InOrder ? ", \"skip\": true" : "");
+        var repeated = await DoByHandAsync(-120);
+        await _world.DoAsync("setQueue", """{"name": "bank", "paused": false}""");
+        await _world.PassAsync(40);
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((done.Code, repeated.Code), Is.EqualTo((0, 0)), done.Text + repeated.Text);
+        Assert.That(done.Text, Does.Not.Contain("still"));
+        Assert.That(
+            Sent,
+            Is.EqualTo($"{(wasSent ? "job -120, " : "")}second -120, third -120, job -60, second -60, third -60"));
+        Assert.That((await ProgressAsync(), await ProblemsAsync(_world)), Is.EqualTo(("done 2", "")));
+    }
+
+    [TestCase(-180, "run_in_progress")]
+    [TestCase(-120, "backfill_in_progress")]
+    public async Task Work_by_hand_is_refused_while_the_later_steps_cannot_start(int time, string reason)
+    {
+        await CreateChainAsync("");
+        await _world.PostAsync("backfill", $$"""{"name": "job", {{Past}} }""");
+        await _world.SendAndHangAsync();
+
+        Assert.That((await DoByHandAsync(time)).Text, Does.Contain(reason));
+    }
+
+    [Test]
+    public async Task A_backup_of_0_6_with_two_open_runs_of_a_backfill_is_restored()
+    {
+        using var old = new JobWorld(ClusterVersion.V06) { Respond = JobWorld.Always(HttpStatusCode.BadGateway) };
+        await old.CreateAsync("job", "* * * * *", Slowly);
+        await old.OnJobAsync("backfill", Past);
+        await old.PassAsync(2);
+        var task = old.Tasks.FindByName("job")!;
+        await old.Proposer.ProposeAsync(TaskCommands.EncodeDismiss(new DismissRun
+        {
+            TaskId = task.Id.Value,
+            Revision = task.Revision,
+            ScheduledMs = task.Run!.ScheduledMs,
+            NowMs = JobWorld.StartMs + 2000,
+            RunsFollowers = true,
+        }));
+        await old.PassAsync(2);
+
+        await _world.DoAsync("import", await old.BackupAsync());
+        Assert.That(_world.Tasks.FindByName("job")!.Runs.Count(static run => run.IsOfBackfill), Is.EqualTo(2));
+        await _world.OnJobAsync("backfill", Past);
+        await _world.PassAsync(40);
+
         Assert.That((await ProgressAsync(), await ProblemsAsync(_world)), Is.EqualTo(("done 3", "")));
     }
 
@@ -241,6 +308,9 @@ internal sealed class BackfillTests : IDisposable
         (await world.GetAsync("status")).GetProperty("problems").EnumerateArray()
             .Select(static one => $"{one.GetProperty("kind")}").Except(OfMadeUpNodes));
 
+    private Task<ApiAnswer> DoByHandAsync(int time, string more = "") => _world.PostAsync(
+        "dismissRun", $$"""{"name": "job", "scheduled_time": {{At(time)}}, "followers": "run" {{more}} }""");
+
     private async Task<string> ProgressAsync()
     {
         var progress = (await _world.GetAsync("queryTask?name=job")).GetProperty("backfill");
@@ -250,7 +320,7 @@ internal sealed class BackfillTests : IDisposable
     private async Task CreateChainAsync(string options)
     {
         await _world.CreateAsync("job", "* * * * *", options == "" ? Twice : $"{options}, {Twice}");
-        var ofFollowers = options == "" ? Twice : $"\"in_order\": true, {Twice}";
+        var ofFollowers = options != InOrder ? Twice : $"\"in_order\": true, {Twice}";
         await _world.CreateAsync("second", "@after job", ofFollowers);
         await _world.CreateAsync("third", "@after second", ofFollowers);
     }

@@ -11,6 +11,10 @@ internal sealed class BackfillChecker(History history, BackfillWorkload workload
     private readonly ILookup<(int Step, long TimeMs), TargetCall> _successes =
         history.Calls.Where(static call => call.IsOk).ToLookup(static call => (call.Story, call.ScheduledMs));
 
+    private readonly ILookup<long, ClientOperation> _dismissals = history.Operations
+        .Where(static call => call.Call == "dismissRun" && (call.IsAcknowledged || call.IsInDoubt))
+        .ToLookup(static call => MsOf(JsonElement.Parse(call.Body).GetProperty("scheduled_time")));
+
     public SimulationReport Judge() => new()
     {
         Wrongs =
@@ -33,9 +37,15 @@ internal sealed class BackfillChecker(History history, BackfillWorkload workload
                 static call => call.Has("cancel") && call is { IsAcknowledged: true, IsExisting: false }),
             ["pauses with an end"] =
                 history.Operations.Count(static call => call is { Call: "pauseTask", IsAcknowledged: true }),
+            ["done by hand"] = history.Operations.Count(static call => call.IsAcknowledged && IsByHand(call)),
             ["restores"] = workload.Lost.ToMs == 0 ? 0 : 1,
         },
     };
+
+    private static bool IsByHand(ClientOperation call) => call.Call == "dismissRun" && call.Has("followers");
+
+    private static bool IsFor(ClientOperation call, int step) =>
+        call.Body.Contains(BackfillWorkload.NameOf(step / BackfillWorkload.Steps, step % BackfillWorkload.Steps));
 
     private static long MsOf(JsonElement time) =>
         (long)(decimal.Parse(time.GetString()!, CultureInfo.InvariantCulture) * 1000);
@@ -57,6 +67,8 @@ internal sealed class BackfillChecker(History history, BackfillWorkload workload
         && one.Call.InvokedMs <= sent.StartMs && RunsOf(one.Plan).Contains((sent.ScheduledMs, sent.Run)));
 
     private bool IsEarly(TargetCall call) => call.Story % BackfillWorkload.Steps > 0
+        && !_dismissals[call.ScheduledMs].Any(done =>
+            IsByHand(done) && IsFor(done, call.Story - 1) && done.InvokedMs <= call.StartMs)
         && !_successes[(call.Story - 1, call.ScheduledMs)].Any(before =>
             before.AnsweredMs <= call.StartMs && (before.Run == call.Run || call.Run == call.ScheduledMs));
 
@@ -73,12 +85,13 @@ internal sealed class BackfillChecker(History history, BackfillWorkload workload
     private bool IsLost(ClientOperation call) =>
         call.EndedMs >= workload.Lost.FromMs && call.InvokedMs <= workload.Lost.ToMs;
 
+    /// <summary>A dismissal leaves out later steps, unless the work was done by hand during the backfill.</summary>
     private IEnumerable<string> Missing((int Chain, JsonElement Plan, ClientOperation Call) started) =>
         from run in RunsOf(started.Plan)
-        where !history.Operations.Exists(
-            call => call.Call == "dismissRun" && call.Body.Contains($"days/{started.Chain}/")
-            && MsOf(JsonElement.Parse(call.Body).GetProperty("scheduled_time")) == run.TimeMs)
         from step in Enumerable.Range(started.Chain * BackfillWorkload.Steps, BackfillWorkload.Steps)
+        where !_dismissals[run.TimeMs].Any(call => IsByHand(call) && call.InvokedMs > started.Call.EndedMs
+            ? IsFor(call, step)
+            : call.Body.Contains($"days/{started.Chain}/"))
         where !_successes[(step, run.TimeMs)].Any(call => call.Run == run.Run || run.Run == run.TimeMs)
         select $"step {step} never did {run} of {started.Call.Body}";
 }

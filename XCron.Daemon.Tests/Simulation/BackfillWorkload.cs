@@ -6,7 +6,7 @@ namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
 /// Three chains of three steps: in order, watched, and plain. An operator backfills, repeats, cancels, pauses with an
-/// end, and restores. After the faults, a person does only what status advises.
+/// end, does steps by hand, and restores. After the faults, a person does only what status advises.
 /// </summary>
 internal sealed class BackfillWorkload(SimulationPlan plan, SimulationWorld world)
 {
@@ -39,6 +39,8 @@ internal sealed class BackfillWorkload(SimulationPlan plan, SimulationWorld worl
     private long NowMs => world.History.NowMs;
 
     private long EndMs => world.History.StartMs + plan.LengthMs;
+
+    public static string NameOf(int chain, int step) => $"days/{chain}/{step}";
 
     public void Begin()
     {
@@ -73,8 +75,6 @@ internal sealed class BackfillWorkload(SimulationPlan plan, SimulationWorld worl
         while ((_isRestoring || Stuck.Count > 0) && NowMs < EndMs + MaxCatchUpMs);
     }
 
-    private static string NameOf(int chain, int step) => $"days/{chain}/{step}";
-
     private static string? TextAt(JsonElement json, params string[] path)
     {
         foreach (var name in path)
@@ -100,7 +100,7 @@ internal sealed class BackfillWorkload(SimulationPlan plan, SimulationWorld worl
     {
         var chain = Random.Next(Options.Length);
         var key = $"\"name\":\"{NameOf(chain, Random.Next(Steps))}\"";
-        switch (_isRestoring ? -1 : Random.Next(20))
+        switch (_isRestoring ? -1 : Random.Next(23))
         {
             case >= 0 and < 7:
                 Backfill(chain, again: Random.Next(2) == 0);
@@ -117,10 +117,20 @@ internal sealed class BackfillWorkload(SimulationPlan plan, SimulationWorld worl
             case 11:
                 world.Target.Refuse("flaky1.test", Random.NextInt64(2 * EveryMs));
                 break;
+            case >= 20:
+                Ask($"queryTask?name={NameOf(chain, 0)}", "", DoByHand);
+                break;
             case > 11:
                 Attend(mayDismiss: true);
                 break;
         }
+    }
+
+    /// <summary>The step that has the turn may have failed, wait for an attempt, or have one under way.</summary>
+    private void DoByHand(JsonElement task)
+    {
+        if (TextAt(task, "backfill", "scheduled_time") is { } time && TextAt(task, "backfill", "step") is { } step)
+            Ask("dismissRun", $$"""{"name":"{{step}}","scheduled_time":"{{time}}","followers":"run"}""");
     }
 
     private void Backfill(int chain, bool again)

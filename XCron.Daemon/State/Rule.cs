@@ -200,4 +200,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A follower in order can repair its oldest time even if it has all the open runs that it can get.
     /// </summary>
     public static Rule SpareRoomOfFollowers => new(ClusterVersion.V07);
+
+    /// <summary>If a step of a backfill was done by hand, its waiting run ends and the later steps go on.</summary>
+    public static Rule StepsDoneByHand => new(ClusterVersion.V07);
 }

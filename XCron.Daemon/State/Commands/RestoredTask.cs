@@ -142,9 +142,11 @@ internal static class RestoredTask
             : version.Has(Rule.SpareRoom) ? OpenRuns.MostInOrder
             : OpenRuns.Most;
         var ofBackfill = runs.Count(static run => ((RunMarks)run.Marks).HasFlag(RunMarks.Backfill));
-        if (ofBackfill > 1)
+
+        // Before this rule, a backfill went on beside the open run of a step that was done by hand.
+        if (ofBackfill > 1 && !version.Has(Rule.StepsDoneByHand))
             return $"open_runs has {ofBackfill} runs of a backfill; must be at most 1";
-        if (runs.Length - ofBackfill > most)
+        if (runs.Length - Math.Min(ofBackfill, 1) > most)
             return $"open_runs has {runs.Length} runs; must be at most {most}";
 
         var (known, byHand) = (new HashSet<long>(), 0);

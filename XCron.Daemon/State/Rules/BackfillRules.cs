@@ -78,9 +78,9 @@ internal static class BackfillRules
                 RunEnding.PhaseAfterSkip(task),
                 expireAtMs: 0);
 
-    /// <summary>After a cancel, a run that waits for another attempt gets none. An attempt under way goes on.</summary>
+    /// <summary>The run of a backfill that waits for an attempt gets none. An attempt under way goes on.</summary>
     public static TaskRecord EndWaiting(TaskRecord task, long nowMs) =>
-        (task = Withdraw(task)).Runs.OfBackfill is { IsUnderWay: false } run
+        task.Runs.OfBackfill is { IsUnderWay: false } run
             ? RunEnding.End(task, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs), expireAtMs: 0)
             : task;
 

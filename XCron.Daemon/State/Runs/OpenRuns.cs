@@ -23,7 +23,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     /// <summary>In order, a follower has one more for the repair of its oldest time.</summary>
     public const int MostOfFollowerInOrder = MostOfFollower + 1;
 
-    /// <summary>The run of a backfill takes no room from the others. A task has at most one.</summary>
+    /// <summary>The run of a backfill takes no room from the others.</summary>
     public const int MostWithBackfill = MostOfFollowerInOrder + 1;
 
     // Invariant: all sequences are different.

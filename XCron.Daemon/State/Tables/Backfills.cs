@@ -23,7 +23,7 @@ namespace XCron.Daemon.State.Tables;
 internal sealed class Backfills(StateTables tables)
 {
     // Handlers hold records while they work, so other records change only after the command.
-    private readonly Queue<StepEvent> _events = new();
+    private readonly LinkedList<StepEvent> _events = new();
 
     /// <summary>The task that has the backfill of which this one is a step, or null.</summary>
     public static TaskRecord? FirstOf(TaskRecord task, ITaskLookup state) =>
@@ -36,11 +36,15 @@ internal sealed class Backfills(StateTables tables)
     public static bool HasYetToDo(TaskRecord task, long timeMs, ITaskLookup state) =>
         FirstOf(task, state)?.Backfill!.Active!.Times.Contains(timeMs) == true;
 
+    /// <summary>The step that has the turn.</summary>
+    public static TaskId TurnOf(Backfill backfill) => new(backfill.Steps[backfill.Step].TaskId);
+
     /// <summary>Call this when a command has been applied.</summary>
     public void MoveOn()
     {
-        while (_events.TryDequeue(out var happened))
+        while (_events.First?.Value is { } happened)
         {
+            _events.RemoveFirst();
             if (FindFirst(happened.Step) is not { } first)
                 continue;
             if (happened is StepPaused paused)
@@ -85,7 +89,7 @@ internal sealed class Backfills(StateTables tables)
     {
         var backfill = first.Backfill!.Active!;
         foreach (var step in StepsOf(backfill).Where(static step => step.Runs.OfBackfill is not null))
-            Change(BackfillRules.EndWaiting(step, nowMs));
+            Change(BackfillRules.EndWaiting(BackfillRules.Withdraw(step), nowMs));
         End(first.Id, nowMs);
         if (backfill.FirstSequence == 0 || !tables.Version.Has(Rule.OwedRepetitions))
             return;
@@ -101,13 +105,20 @@ internal sealed class Backfills(StateTables tables)
     }
 
     /// <summary>A step was paused, whether or not it was paused before.</summary>
-    public void Paused(TaskId task, string cause) => _events.Enqueue(new StepPaused(task, cause));
+    public void Paused(TaskId task, string cause) => _events.AddLast(new StepPaused(task, cause));
 
     /// <param name="task">A step.</param>
     /// <param name="timeDoneMs">The time whose later steps are to run although it is dismissed, or 0.</param>
     /// <param name="nowMs">The time of the dismissal.</param>
-    public void Dismissed(TaskId task, long timeDoneMs, long nowMs) =>
-        _events.Enqueue(new TimeDismissed(task, timeDoneMs, nowMs));
+    public void Dismissed(TaskId task, long timeDoneMs, long nowMs)
+    {
+        // The dismissal may have ended a run. If that were handled first, it would leave out the later steps.
+        var dismissed = new TimeDismissed(task, timeDoneMs, nowMs);
+        if (timeDoneMs != 0 && tables.Version.Has(Rule.StepsDoneByHand))
+            _events.AddFirst(dismissed);
+        else
+            _events.AddLast(dismissed);
+    }
 
     /// <summary>Follows the change of a step.</summary>
     public void StepChanged(TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended)
@@ -117,11 +128,9 @@ internal sealed class Backfills(StateTables tables)
         foreach (var run in ended)
         {
             if (run is { Sequence: not 0, HasOwnBody: false })
-                _events.Enqueue(new RunEnded(after.Id, run));
+                _events.AddLast(new RunEnded(after.Id, run));
         }
     }
-
-    private static TaskId TurnOf(Backfill backfill) => new(backfill.Steps[backfill.Step].TaskId);
 
     /// <summary>The steps that have yet to do the current time, and whose predecessors have passed it on.</summary>
     private static IEnumerable<BackfillStep> NextSteps(Backfill backfill)
@@ -148,7 +157,12 @@ internal sealed class Backfills(StateTables tables)
     {
         var backfill = first.Backfill!.Active!;
         if (TurnOf(backfill) == dismissed.Step && backfill.Times[0] == dismissed.TimeDoneMs)
+        {
+            if (tables.Version.Has(Rule.StepsDoneByHand))
+                Change(BackfillRules.EndWaiting(tables.Find(dismissed.Step)!, dismissed.NowMs));
             PassTurn(first.Id, leavesOutLaterSteps: false, dismissed.NowMs);
+        }
+
         Advance(first.Id, dismissed.NowMs);
     }
 

@@ -1,8 +1,10 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -14,8 +16,15 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 {
     private const int MaxNamed = 10;
 
+    private static readonly ApiError InBackfill =
+        new(ApiCode.Conflict, ActionRefusals.InBackfill, ApiReason.BackfillInProgress);
+
     private readonly TaskRecord _task = account.Task;
     private readonly long _lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
+
+    // Whether a person has done work by hand that a backfill has yet to finish.
+    private readonly bool _isDoneInBackfill =
+        command.RunsFollowers && Backfills.HasYetToDo(account.Task, command.ScheduledMs, state.Tasks);
 
     /// <summary>Whether the schedule, or a step before the task, has yet to bring a time up to the last one.</summary>
     private bool IsComing => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs)
@@ -37,18 +46,15 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
                 ApiReason.LimitReached);
         }
 
+        if (_isDoneInBackfill && RefuseInBackfill() is { } refusal)
+            return refusal;
         if (!_task.Ordering.DismissalStopsSending)
         {
             return skips && !_task.IsFollower && IsComing ? ApiError.BadRequest(ActionRefusals.SkipWithoutOrder) : null;
         }
 
         if (account.Runs.Find(run => Covers(run.ScheduledMs) && run.Open is { } open && IsAtWork(open)) is { } busy)
-        {
-            return new ApiError(
-                ApiCode.Conflict,
-                ActionRefusals.AttemptInProgress(RunId.Format(_task.Id, busy.Sequence)),
-                ApiReason.RunInProgress);
-        }
+            return InProgress(busy.Sequence);
 
         var isUntried = command.Ahead || (command.UntilMs > account.DismissedUntilMs && IsComing)
             || account.Unsettled.Any(time => Covers(time.ScheduledMs)
@@ -73,6 +79,27 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
             : [];
 
     private bool Covers(long timeMs) => timeMs != 0 && command.ScheduledMs <= timeMs && timeMs <= _lastMs;
+
+    /// <summary>Only the backfill starts the later steps. It must have reached this one, and be able to end it.
+    /// </summary>
+    private ApiError? RefuseInBackfill()
+    {
+        if (_task.Runs.OfBackfill is { } run && Covers(run.ScheduledMs))
+        {
+            return run.IsUnderWay && !_task.Ordering.DismissalStopsSending ? InProgress(run.Sequence)
+                : state.Tasks.Version.Has(Rule.StepsDoneByHand) ? null
+                : InBackfill;
+        }
+
+        // If the turn is with a later step, the call is a repeat.
+        var isReached = Backfills.FirstOf(_task, state.Tasks)?.Backfill!.Active is { } backfill
+            && Covers(backfill.Times[0]) && state.Tasks.Find(Backfills.TurnOf(backfill)) is { } turn
+            && state.Tasks.Order.Up(turn).Any(step => step.Id == _task.Id);
+        return isReached || _task.Followers.IsEmpty ? null : InBackfill;
+    }
+
+    private ApiError InProgress(long sequence) => new(
+        ApiCode.Conflict, ActionRefusals.AttemptInProgress(RunId.Format(_task.Id, sequence)), ApiReason.RunInProgress);
 
     private bool IsAtWork(OpenRun run) =>
         run.CanExpire || (run.State == RunState.Claimed && state.Tasks.Ownership.IsAlive(run.ClaimedBy));
@@ -108,7 +135,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         }
 
         var open = account.Runs.Find(run => run.Open is { State: not RunState.Stopping } && Covers(run.ScheduledMs));
-        if (open is not null)
+        if (open is not null && !(_isDoneInBackfill && open.Open!.IsOfBackfill))
         {
             return RunWarnings.StillOpen(RunId.Format(task.Id, open.Sequence));
         }
