@@ -31,8 +31,8 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </remarks>
 internal sealed class TaskAgenda
 {
-    /// <summary>A task enters its line this long before its time. That is enough to sort a million.</summary>
-    public const long SortAheadMs = 2000;
+    /// <summary>A task enters its line this long before its time. A slow core needs 2.5 s to sort a million.</summary>
+    public const long SortAheadMs = 4000;
 
     /// <summary>The tasks of this period are sorted together, so that the loop does not wake twice for each.</summary>
     private const long SortTogetherMs = 128;
