@@ -109,7 +109,7 @@ internal static class LineDefinition
         var format = fields.Text(TaskFields.Format);
         var isFollower = ScheduleParser.ReadAfter(format) is not null;
         var hasBegun = context.IsBackup || RestoredTask.HasWork(record) || line.IsFinished || isFollower
-            || (record.Phase == (int)TaskPhase.Paused && ScheduleParser.ReadDelayMs(format) != 0);
+            || (record.Phase == (int)TaskPhase.Paused && WaitsForResume(record, fields.Type, format));
         fields.DueMs = !hasBegun ? 0 : record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
         var fromMs = hasBegun ? 0 : fields.Type == TaskType.Periodic ? nowMs : record.CreateTimeMs;
         if (context.Validator.Complete(ref fields, fromMs) is { } error)
@@ -136,4 +136,9 @@ internal static class LineDefinition
             HasFollowers = line.HasFollowers,
         };
     }
+
+    /// <summary>Whether a paused task has no due time because its resume finds the next one, or finishes it.</summary>
+    private static bool WaitsForResume(TaskRecordMessage record, TaskType type, string format) =>
+        ScheduleParser.ReadDelayMs(format) != 0
+        || (type == TaskType.Periodic && record is not { RunSequence: 0, MissedCount: 0, Plan: null });
 }
