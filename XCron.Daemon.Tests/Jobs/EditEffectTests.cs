@@ -50,6 +50,74 @@ internal sealed class EditEffectTests : IDisposable
         Assert.That(Sent, Is.EqualTo(sent));
     }
 
+    [TestCase("hour bank")]
+    [TestCase("hour closed")]
+    [TestCase("bank hour closed")]
+    [TestCase("hour closed bank")]
+    [TestCase("hour bank next")]
+    [TestCase("bank hour next")]
+    [TestCase("hour end")]
+    [TestCase("bank hour end")]
+    public async Task Another_edit_after_a_new_hour_gives_today_no_second_run(string edits)
+    {
+        await _world.DoAsync("setCalendar", """{"name": "bank", "on": ["2027-01-16"]}""");
+        await _world.DoAsync("setCalendar", """{"name": "closed", "on": ["2027-01-16"], "off": ["2027-01-15"]}""");
+        await _world.CreateAsync("job", "30 9 * * *", InOrder);
+        await PassHoursAsync(2);
+
+        foreach (var edit in edits.Split())
+        {
+            await _world.OnJobAsync("updateTask", edit switch
+            {
+                "hour" => """ "format": "0 11 * * *" """,
+                "next" => """ "day_off": "next" """,
+                "end" => """ "end_at": "2028-01-01 00:00" """,
+                _ => $""" "calendar": "{edit}" """,
+            });
+        }
+
+        await PassHoursAsync(2);
+        await _world.DoAsync("setCalendar", """{"name": "closed", "on": ["2027-01-16"]}""");
+        await PassHoursAsync(24);
+
+        Assert.That(Sent, Is.EqualTo("15 09:30, 16 11:00"));
+    }
+
+    [Test]
+    public async Task A_calendar_after_a_new_hour_that_has_passed_leaves_today_its_run([Values(0, 2)] int pausedHours)
+    {
+        await _world.DoAsync("setCalendar", """{"name": "bank", "on": ["2027-01-16"]}""");
+        await _world.CreateAsync("job", "30 9 * * *", InOrder);
+        await _world.OnJobAsync("updateTask", """ "format": "0 7 * * *" """);
+        await _world.OnJobAsync("pauseTask");
+        await PassHoursAsync(pausedHours);
+
+        await _world.OnJobAsync("updateTask", """ "calendar": "bank" """);
+        await _world.OnJobAsync("resumeTask");
+        await PassHoursAsync(24);
+
+        Assert.That(Sent, Is.EqualTo("15 09:30, 16 07:00"));
+    }
+
+    [TestCase("\"max_runs\": 1")]
+    [TestCase("\"end_at\": 1800000061")]
+    public async Task A_task_that_was_paused_in_its_last_run_is_imported_without_another(string end)
+    {
+        _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
+        await _world.CreateAsync("job", "* * * * *", $$""" {{InOrder}}, {{end}}, "async": {"timeout": 600} """);
+        await _world.PassAsync(62);
+        await _world.OnJobAsync("pauseTask");
+        await _world.ReportAsync(_world.Calls[0], "ok");
+        using var other = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.OK) };
+        await other.PassAsync(65);
+
+        await other.DoAsync("import", await _world.BackupAsync("export"));
+        await other.OnJobAsync("resumeTask");
+        await other.PassAsync(65);
+
+        Assert.That((other.Calls.Count, await other.StateAsync("job")), Is.EqualTo((0, "completed")));
+    }
+
     [Test]
     public async Task A_new_hour_is_refused_while_a_dismissed_time_is_to_come()
     {

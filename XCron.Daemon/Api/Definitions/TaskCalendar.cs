@@ -71,8 +71,17 @@ internal static class TaskCalendar
         if (CalendarPlanner.Of(after, calendars) is not { } planner)
             return;
 
-        if (!isKept && task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
-            && task.IsSame(TaskFields.WorkingDays, in before))
+        var hasSameTimes = task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
+            && task.IsSame(TaskFields.WorkingDays, in before);
+        if (hasSameTimes && record.Plan is null or { UsedMark: 0 }
+            && PassedOverMs(record, calendars, nowMs) is not 0 and var usedMs
+            && planner.Zone.DateOf(usedMs) == planner.Zone.DateOf(nowMs))
+        {
+            plan.UsedMs = usedMs;
+            plan.UsedMark = CalendarPlanner.Of(record, calendars)?.Schedule.MarkOf(usedMs)
+                ?? planner.MarkWithoutCalendar(usedMs);
+        }
+        else if (hasSameTimes && !isKept)
         {
             plan.UsedMs = record.Plan?.UsedMs ?? new RecordAccount(record).PassedDueMs;
             plan.UsedMark = record.Plan?.UsedMark ?? (plan.UsedMs == 0 ? 0 : planner.MarkWithoutCalendar(plan.UsedMs));
@@ -83,5 +92,19 @@ internal static class TaskCalendar
         if (new RecordAccount(record).DebtCount == 0
             && planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
             (update.NextDueMs, update.NextDelayMs, update.Plan) = (claim.NextDueMs, claim.NextDelayMs, claim.Plan);
+    }
+
+    /// <summary>
+    /// The coming time that a task in order leaves out, or 0. After a new hour, only its next due time says that today
+    /// has had its run.
+    /// </summary>
+    private static long PassedOverMs(TaskRecord task, CalendarTable calendars, long nowMs)
+    {
+        task = CalendarPlanner.AsReplanned(task, calendars, nowMs);
+        return task is { IsInOrder: true, NextDueMs: not 0 }
+            && new ScheduleCache().FindDueTimes(task, calendars) is { } due && due.NextAfter(nowMs) is var timeMs
+            && due.NextAfter(timeMs) == task.NextDueMs
+                ? timeMs
+                : 0;
     }
 }

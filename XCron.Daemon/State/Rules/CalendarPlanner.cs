@@ -120,7 +120,7 @@ internal sealed class CalendarPlanner
             TaskId = task.Id.Value, Revision = task.Revision, Action = ClaimAction.Replan, Plan = plan,
         };
         if (plan is { StartMs: 0, UsedMark: 0 })
-            plan.StartMs = task.NextDueMs != 0 ? Math.Min(task.NextDueMs - 1, nowMs) : nowMs;
+            plan.StartMs = task.NextDueMs != 0 ? Math.Min(AtNewHour(task) - 1, nowMs) : nowMs;
 
         // A time that waits for the open run has not started. If it is no longer due, it is unused again.
         if (task.QueuedDueMs != 0 && !IsDue(task.QueuedDueMs))
@@ -153,6 +153,15 @@ internal sealed class CalendarPlanner
     /// <summary>The earlier of two times or marks, where 0 means none.</summary>
     private static long Earlier(long one, long other) =>
         one == 0 || other == 0 ? Math.Max(one, other) : Math.Min(one, other);
+
+    /// <summary>The time of the expression for which the next due time stands, if that has kept an old hour.</summary>
+    private long AtNewHour(TaskRecord task)
+    {
+        if (!task.IsInOrder || _parsed.Schedule is not CrontabSchedule schedule)
+            return task.NextDueMs;
+        var firstMs = schedule.NextAfter(Zone.StartOf(Zone.DateOf(task.NextDueMs)) - 1);
+        return IsSameDay(firstMs, schedule.NextAfter(firstMs)) ? task.NextDueMs : Earlier(firstMs, task.NextDueMs);
+    }
 
     private long FirstUnused(CalendarPlan plan)
     {
