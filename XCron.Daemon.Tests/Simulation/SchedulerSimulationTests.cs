@@ -42,7 +42,7 @@ internal sealed class SchedulerSimulationTests
     [Category("Slow")]
     public void Seeds_with_grey_faults_ask_for_the_status_while_creates_fail()
     {
-        int[] seeds = [7, 13, 19];
+        int[] seeds = [7, 13, 19, 22, 25];
 
         Assert.That(
             seeds.SelectMany(static seed => Run(WorkloadKind.General, seed, seeds: 1).Status.Keys).ToArray(),
