@@ -78,7 +78,7 @@ internal static class BackfillRules
                 RunEnding.PhaseAfterSkip(task),
                 expireAtMs: 0);
 
-    /// <summary>The run of a backfill that waits for an attempt gets none. An attempt under way goes on.</summary>
+    /// <summary>Ends the run of a backfill, unless it has an attempt under way.</summary>
     public static TaskRecord EndWaiting(TaskRecord task, long nowMs) =>
         task.Runs.OfBackfill is { IsUnderWay: false } run
             ? RunEnding.End(task, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs), expireAtMs: 0)

@@ -154,7 +154,7 @@ internal sealed class CalendarPlanner
     private static long Earlier(long one, long other) =>
         one == 0 || other == 0 ? Math.Max(one, other) : Math.Min(one, other);
 
-    /// <summary>The time of the expression for which the next due time stands, if that has kept an old hour.</summary>
+    /// <summary>The next due time. If the task has moved to an earlier hour, that hour of the same day.</summary>
     private long AtNewHour(TaskRecord task)
     {
         if (!task.IsInOrder || _parsed.Schedule is not CrontabSchedule schedule)

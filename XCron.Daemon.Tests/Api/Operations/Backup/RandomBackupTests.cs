@@ -117,7 +117,7 @@ internal sealed class RandomBackupTests
         }
     }
 
-    /// <summary>The second backfill leaves out the step that the first one has done. That is rare by chance.</summary>
+    /// <summary>Random calls rarely make a backfill leave out a step that an earlier one has done.</summary>
     private static async Task FailBackfillAsync(StoredState stored)
     {
         using var world = new JobWorld();

@@ -137,7 +137,7 @@ internal static class LineDefinition
         };
     }
 
-    /// <summary>Whether a paused task has no due time because its resume finds the next one, or finishes it.</summary>
+    /// <summary>Whether a paused task stays without a due time. A resume then plans it or finishes it.</summary>
     private static bool WaitsForResume(TaskRecordMessage record, TaskType type, string format) =>
         ScheduleParser.ReadDelayMs(format) != 0
         || (type == TaskType.Periodic && record is not { RunSequence: 0, MissedCount: 0, Plan: null });
