@@ -82,6 +82,26 @@ internal sealed class LeaseTests
         Assert.That(OwnedBy(world), Is.EquivalentTo([85, 85, 86]), "it is back");
     }
 
+    [Test]
+    public void A_former_member_with_a_long_hold_loses_its_shards_at_once_and_its_claims_after_the_hold()
+    {
+        var world = new SessionWorld(3) { FlushMs = 5000 };
+        world.GoOn(40_000);
+        var gone = world.Nodes[2];
+        gone.IsPaused = true;
+        world.GoOn(5000);
+        Assert.That(world.Log.Tasks.Ownership.Owners, Has.Some.EqualTo(gone.Session));
+
+        world.FlushMs = 5;
+        world.Remove(gone);
+        world.GoOn(2100);
+
+        Assert.That(world.Log.Tasks.Ownership.Owners, Has.None.EqualTo(gone.Session));
+        Assert.That(world.Log.Tasks.Ownership.IsAlive(gone.Session), Is.True, "it may still be sending");
+        world.GoOn(30_000);
+        Assert.That(world.Log.Tasks.Ownership.IsAlive(gone.Session), Is.False);
+    }
+
     [TestCase(20_000, 28_500)]
     [TestCase(int.MaxValue, 45_000)]
     public void A_process_whose_full_disk_stops_its_log_keeps_its_session_for_its_last_callbacks(

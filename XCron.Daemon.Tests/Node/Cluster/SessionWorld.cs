@@ -13,8 +13,8 @@ namespace XCron.Daemon.Tests.Node.Cluster;
 internal sealed class SessionWorld
 {
     private readonly VirtualTime _time = new();
-    private readonly Membership _members;
     private readonly Agenda _agenda;
+    private Membership _members;
 
     public SessionWorld(int nodes)
     {
@@ -35,6 +35,9 @@ internal sealed class SessionWorld
     public int FlushMs { get; set; } = 5;
 
     public long NowMs => _time.NowMs;
+
+    public void Remove(Node node) =>
+        _members = new Membership(_members.ClusterId, _members.Members.Where(member => member.Id != node.Self));
 
     public void GoOn(long ms, Action? each = null)
     {

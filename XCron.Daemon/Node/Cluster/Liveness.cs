@@ -105,6 +105,7 @@ internal sealed class Liveness(
         while (true)
         {
             await EndSilentAsync();
+            await DrainRemovedAsync();
             await Task.Delay(UntilNext(), time, stopping);
         }
     }
@@ -125,6 +126,19 @@ internal sealed class Liveness(
             var outcome = await raft.ProposeAsync(TaskCommands.EncodeEnd(session));
             if (outcome is ProposeOutcome.Applied && !tasks.Ownership.IsAlive(session.Session))
                 trace.SessionEnded(id, session.Hold.TotalSeconds);
+        }
+    }
+
+    /// <summary>
+    /// Gives the shards of former members to others. A node that lost its data is replaced without a drain, and after
+    /// slow writes its session can hold for half a minute. Only the attempts that it has claimed must wait for that.
+    /// </summary>
+    private async Task DrainRemovedAsync()
+    {
+        foreach (var live in tasks.Ownership.Live)
+        {
+            if (!live.IsDraining && lease.MayJudge && raft.Membership.Find(live.Session.Node) is null)
+                await raft.ProposeAsync(TaskCommands.EncodeDrain(live.Session.Node, MemberDrain.DrainedRenewals));
         }
     }
 

@@ -11,7 +11,7 @@ internal sealed class MemberDrain(IRaftAccess raft, ITaskReader tasks, PeerOptio
     /// For how many renewals a drained member gets no shards. If its removal fails, it gets shards again after some
     /// seconds, without anybody having to undo anything.
     /// </summary>
-    private const int DrainedRenewals = 16;
+    public const int DrainedRenewals = 16;
 
     /// <summary>
     /// Gives a member's shards to others and waits until the member reports that it knows this and has no callbacks in
