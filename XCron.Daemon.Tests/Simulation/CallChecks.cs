@@ -177,6 +177,10 @@ internal sealed class CallChecks(
             var run = happened.Recorded.Run;
             if (happened.After?.Runs.Find(run) is { IsWithWorker: true })
                 continue;
+
+            // A run that was never sent has not failed, and runTask may start it again with the same id.
+            if (happened.IsSkip && !task.Calls.Exists(call => call.Run == run && call.StartMs <= happened.AtMs))
+                continue;
             var count = failures[run] = failures.GetValueOrDefault(run) + 1;
             var definition = TaskChronicle.DefinitionOf(happened.Before!);
             if (count > definition.MaxAttempts)

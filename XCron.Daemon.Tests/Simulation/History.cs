@@ -109,6 +109,9 @@ internal sealed record LogEvent(long AtMs, LogKind Kind, TaskId Task, TaskRecord
     /// <summary>Of a result that was recorded.</summary>
     public (long Run, int Attempt, bool Succeeded) Recorded { get; init; }
 
+    /// <summary>Whether the recorded result is that the attempt was not sent before its deadline.</summary>
+    public bool IsSkip { get; init; }
+
     /// <summary>The attempts that it opened.</summary>
     public IEnumerable<OpenRun> Granted()
     {

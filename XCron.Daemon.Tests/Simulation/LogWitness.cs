@@ -105,6 +105,7 @@ internal sealed class LogWitness(History history)
                         ? LogKind.Announce
                         : LogKind.Finish,
                     Recorded = (attempt.RunSequence, attempt.Attempt, succeeded),
+                    IsSkip = attempt.Outcome == AttemptOutcome.Skipped,
                 };
             }
 
