@@ -16,15 +16,14 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 {
     private const int MaxNamed = 10;
 
-    private static readonly ApiError InBackfill =
-        new(ApiCode.Conflict, ActionRefusals.InBackfill, ApiReason.BackfillInProgress);
-
     private readonly TaskRecord _task = account.Task;
     private readonly long _lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
 
     // Whether a person has done work by hand that a backfill has yet to finish.
     private readonly bool _isDoneInBackfill =
         command.RunsFollowers && Backfills.HasYetToDo(account.Task, command.ScheduledMs, state.Tasks);
+
+    private ApiError? InBackfill => state.ErrorOf(ResultCode.InBackfill, default(Subject));
 
     /// <summary>Whether the schedule, or a step before the task, has yet to bring a time up to the last one.</summary>
     private bool IsComing => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs)
