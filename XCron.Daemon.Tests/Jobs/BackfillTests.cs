@@ -134,7 +134,7 @@ internal sealed class BackfillTests : IDisposable
     }
 
     [Test]
-    public async Task A_backup_of_0_6_with_two_open_runs_of_a_backfill_is_restored()
+    public async Task A_backup_of_0_6_with_two_open_runs_of_a_backfill_is_restored([Values] bool isCancelled)
     {
         using var old = new JobWorld(ClusterVersion.V06) { Respond = JobWorld.Always(HttpStatusCode.BadGateway) };
         await old.CreateAsync("job", "* * * * *", Slowly);
@@ -153,10 +153,13 @@ internal sealed class BackfillTests : IDisposable
 
         await _world.DoAsync("import", await old.BackupAsync());
         Assert.That(_world.Tasks.FindByName("job")!.Runs.Count(static run => run.IsOfBackfill), Is.EqualTo(2));
-        await _world.OnJobAsync("backfill", Past);
+        await _world.OnJobAsync("backfill", isCancelled ? "\"cancel\": true" : Past);
         await _world.PassAsync(40);
 
-        Assert.That((await ProgressAsync(), await ProblemsAsync(_world)), Is.EqualTo(("done 3", "")));
+        if (isCancelled)
+            Assert.That((Sent, _world.Tasks.FindByName("job")!.Runs.Count), Is.EqualTo(("", 0)));
+        else
+            Assert.That((await ProgressAsync(), await ProblemsAsync(_world)), Is.EqualTo(("done 3", "")));
     }
 
     [Test]

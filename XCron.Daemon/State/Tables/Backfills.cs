@@ -89,7 +89,13 @@ internal sealed class Backfills(StateTables tables)
     {
         var backfill = first.Backfill!.Active!;
         foreach (var step in StepsOf(backfill).Where(static step => step.Runs.OfBackfill is not null))
-            Change(BackfillRules.EndWaiting(BackfillRules.Withdraw(step), nowMs));
+        {
+            // A step from before this rule can have several runs of the backfill.
+            var runs = tables.Version.Has(Rule.StepsDoneByHand) ? step.Runs.Count(static run => run.IsOfBackfill) : 1;
+            for (; runs > 0; runs--)
+                Change(BackfillRules.EndWaiting(BackfillRules.Withdraw(tables.Find(step.Id)!), nowMs));
+        }
+
         End(first.Id, nowMs);
         if (backfill.FirstSequence == 0 || !tables.Version.Has(Rule.OwedRepetitions))
             return;
