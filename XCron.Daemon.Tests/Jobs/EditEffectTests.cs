@@ -58,6 +58,14 @@ internal sealed class EditEffectTests : IDisposable
     [TestCase("bank hour next")]
     [TestCase("hour end")]
     [TestCase("bank hour end")]
+    [TestCase("hour bank+next")]
+    [TestCase("bank hour none")]
+    [TestCase("hour+bank")]
+    [TestCase("hour+bank+next none")]
+    [TestCase("bank hour+next")]
+    [TestCase("bank hour+none")]
+    [TestCase("hour bank none")]
+    [TestCase("hour bank+next none bank")]
     public async Task Another_edit_after_a_new_hour_gives_today_no_second_run(string edits)
     {
         await _world.DoAsync("setCalendar", """{"name": "bank", "on": ["2027-01-16"]}""");
@@ -65,22 +73,34 @@ internal sealed class EditEffectTests : IDisposable
         await _world.CreateAsync("job", "30 9 * * *", InOrder);
         await PassHoursAsync(2);
 
-        foreach (var edit in edits.Split())
-        {
-            await _world.OnJobAsync("updateTask", edit switch
-            {
-                "hour" => """ "format": "0 11 * * *" """,
-                "next" => """ "day_off": "next" """,
-                "end" => """ "end_at": "2028-01-01 00:00" """,
-                _ => $""" "calendar": "{edit}" """,
-            });
-        }
-
+        await EditAsync(edits);
         await PassHoursAsync(2);
         await _world.DoAsync("setCalendar", """{"name": "closed", "on": ["2027-01-16"]}""");
         await PassHoursAsync(24);
 
         Assert.That(Sent, Is.EqualTo("15 09:30, 16 11:00"));
+    }
+
+    [TestCase("early bank+next")]
+    [TestCase("early bank next")]
+    [TestCase("bank early next")]
+    [TestCase("bank early none")]
+    [TestCase("early bank+next none bank")]
+    [TestCase("early+bank")]
+    [TestCase("early+bank+next none")]
+    [TestCase("bank early+next")]
+    [TestCase("bank early+none")]
+    [TestCase("early end")]
+    [TestCase("bank early end")]
+    public async Task Another_edit_after_a_new_hour_does_not_leave_today_out(string edits)
+    {
+        await _world.DoAsync("setCalendar", """{"name": "bank", "on": ["2027-01-16"]}""");
+        await _world.CreateAsync("job", "30 9 * * *", InOrder);
+
+        await EditAsync(edits);
+        await PassHoursAsync(26);
+
+        Assert.That(Sent, Is.EqualTo("15 09:30, 16 07:00"));
     }
 
     [Test]
@@ -300,6 +320,23 @@ internal sealed class EditEffectTests : IDisposable
         {
             await _world.RestartAsync((Hour / 2) - 1);
             await _world.PassAsync(1);
+        }
+    }
+
+    /// <summary>Each word is an update. A plus joins the edits of one update.</summary>
+    private async Task EditAsync(string edits)
+    {
+        foreach (var update in edits.Split())
+        {
+            await _world.OnJobAsync("updateTask", string.Join(',', update.Split('+').Select(static edit => edit switch
+            {
+                "hour" => """ "format": "0 11 * * *" """,
+                "early" => """ "format": "0 7 * * *" """,
+                "next" => """ "day_off": "next" """,
+                "none" => """ "calendar": null, "day_off": null """,
+                "end" => """ "end_at": "2028-01-01 00:00" """,
+                _ => $""" "calendar": "{edit}" """,
+            })));
         }
     }
 }

@@ -13,7 +13,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Keeps the days of a task in order that runs at most once a day, when only its time of day changes. The day of its
+/// Keeps the days of a task in order that runs at most once a day, when its time of day changes. The day of its
 /// next due time keeps its one run: at the new hour if that is still to come, and otherwise at the old one. Nothing is
 /// stored for this, because the next due time already says which day has the turn.
 /// </summary>
@@ -38,7 +38,6 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         var after = UpdateTaskHandler.Preview(record, update, state.Version);
         var (old, terms) = (record.Definition.Terms, after.Definition.Terms);
         if (!after.Definition.IsInOrder || terms.Timezone != old.Timezone
-            || after.Definition.Calendar != record.Definition.Calendar
             || ScheduleParser.Parse(old.Format, old.Timezone, nowMs) is not ScheduleParse.Parsed before
             || ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) is not ScheduleParse.Parsed parsed
             || !HaveSameDays(before, parsed))
@@ -48,6 +47,8 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         if (isNewHour && RefuseDismissed(parsed.Zone) is { } refusal)
             return refusal;
         update.KeepsDay = isNewHour && state.Version.Has(Rule.KeptDays);
+        if (after.Definition.Calendar != record.Definition.Calendar)
+            return KeepToday(update, after, parsed.Zone);
         if (record.Plan is null)
             return Move(update, after, parsed.Zone);
         if (terms.Format != old.Format && terms.StartAtMs == old.StartAtMs)
@@ -73,6 +74,37 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         }
 
         return true;
+    }
+
+    /// <summary>If today has a run by both the old and the new calendar, it keeps exactly that one.</summary>
+    private ApiError? KeepToday(UpdateTask update, TaskRecord after, Zone zone)
+    {
+        var today = zone.DateOf(nowMs);
+        var (beforeMs, endMs) = (zone.StartOf(today) - 1, zone.EndOf(today));
+        var planned = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
+        if (new ScheduleCache().FindDueTimes(after, calendars) is not { } due
+            || new ScheduleCache().FindDueTimes(planned, state.Calendars) is not { } oldDue)
+            return null;
+        var todayMs = due.NextAfter(beforeMs);
+        if (zone.DateOf(todayMs) != today || zone.DateOf(oldDue.NextAfter(beforeMs)) != today)
+            return null;
+
+        if (planned.NextDueMs > endMs && update.NextDueMs == todayMs)
+        {
+            // Today has had its run at the old hour.
+            (update.NextDueMs, update.NextDelayMs) = due.NextRunAfter(endMs);
+            update.Plan = CalendarPlanner.Of(after, calendars)?.Use(update.Plan, todayMs);
+        }
+        else if (todayMs <= nowMs && nowMs < planned.NextDueMs && planned.NextDueMs <= endMs)
+        {
+            // Today's run is still to come at the old hour.
+            (update.NextDueMs, update.NextDelayMs) = (planned.NextDueMs, planned.NextDelayMs);
+            update.KeepsDay = state.Version.Has(Rule.KeptDays);
+            if (update.Plan is { } plan && plan.StartMs >= todayMs)
+                update.Plan = new CalendarPlan(plan) { CalendarHash = 0, StartMs = todayMs - 1 };
+        }
+
+        return update.NextDueMs == 0 ? HasNoDayLeft : null;
     }
 
     /// <summary>A dismissal names a time, so its day would be sent at the new hour.</summary>
