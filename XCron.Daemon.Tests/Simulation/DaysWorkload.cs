@@ -108,7 +108,8 @@ internal sealed class DaysWorkload(SimulationPlan plan, SimulationWorld world)
         switch (Random.Next(10))
         {
             case 0 or 1:
-                Declare(_declared with { Hour = Random.Next(1, 23) });
+                var hour = Random.Next(1, 23);
+                Declare(_declared with { Hour = hour, HasCalendar = _declared.HasCalendar ^ (hour % 4 == 0) });
                 break;
             case 2:
                 Declare(Random.Next(2) == 0
