@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
 
@@ -17,10 +18,10 @@ internal sealed class SimulateCommand
     private const int MaxFailuresShown = 10;
 
     private readonly Lock _gate = new();
-    private readonly List<string> _failures = [];
     private readonly List<long> _lateness = [];
     private SimulationReport _total = new() { Wrongs = [] };
     private (long LateMs, int Seed) _latest;
+    private int _failures;
 
     private int Seeds { get; set; } = 200;
 
@@ -51,15 +52,14 @@ internal sealed class SimulateCommand
         var start = Stopwatch.GetTimestamp();
         // Without a limit, the pool adds threads until a hundred simulations share the processors and the memory.
         var eachCore = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount };
-        Parallel.For(0, Seeds, eachCore, number => RunOne(From + (number * Step)));
-        foreach (var failure in _failures.Take(MaxFailuresShown))
-            Console.WriteLine(failure);
+        var oneByOne = Partitioner.Create(Enumerable.Range(0, Seeds), EnumerablePartitionerOptions.NoBuffering);
+        Parallel.ForEach(oneByOne, eachCore, number => RunOne(From + (number * Step)));
         var minutes = Stopwatch.GetElapsedTime(start).TotalMinutes;
         Console.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"{Seeds} seeds from {From}, {Seeds / minutes:0} a minute, {_failures.Count} failed; ")
+            $"{Seeds} seeds from {From}, {Seeds / minutes:0} a minute, {_failures} failed; ")
             + (_total with { Lateness = _lateness }) + $"; latest in seed {_latest.Seed}");
-        return _failures.Count == 0 ? 0 : 1;
+        return _failures == 0 ? 0 : 1;
     }
 
     private void RunOne(int seed)
@@ -84,8 +84,8 @@ internal sealed class SimulateCommand
             _lateness.AddRange(report?.Lateness ?? []);
             if (report is { Lateness.Count: > 0 } && report.Lateness.Max() is var lateMs && lateMs > _latest.LateMs)
                 _latest = (lateMs, seed);
-            if (failure is not null)
-                _failures.Add($"seed {seed}, {simulation.Plan}: {failure}");
+            if (failure is not null && ++_failures <= MaxFailuresShown)
+                Console.WriteLine($"seed {seed}, {simulation.Plan}: {failure}");
             if (HistoryFile is not null)
                 File.WriteAllLines(failure is null ? HistoryFile : $"{HistoryFile}.{seed}", simulation.History.Lines());
         }
