@@ -68,7 +68,7 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             Show(row.ScheduledMs, row.LastScheduledMs, row.Sequence == 0);
             CheckRow(watched, task, row, step);
             foreach (var next in tasks.Values.Where(one => one.Predecessor == watched && one.CreatedMs < step.AtMs))
-                CheckFollower(next.View.Id, row, step);
+                CheckFollower(next.View.Id, before, row, step);
         }
 
         if (step.Version < ClusterVersion.V04)
@@ -103,7 +103,7 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
     }
 
     /// <summary>A follower gets a run for each success that it follows, and the same row for missed times.</summary>
-    private void CheckFollower(TaskId follower, FinishedRun row, DebtStep step)
+    private void CheckFollower(TaskId follower, DebtView predecessor, FinishedRun row, DebtStep step)
     {
         var task = Array.Find(step.Tasks, task => task.Id == follower) ?? _known[follower];
         if (task.IsGone)
@@ -112,9 +112,14 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
             && (own.ScheduledMs, own.Missed, own.MissedUntilMs) == (row.ScheduledMs, row.Missed, row.MissedUntilMs)))
             verdict.Wrong(task, $"lacks the row of its predecessor for {row.ScheduledMs}", step.AtMs);
         if (row.Status == RunStatus.Ok && !RunsOf(task).Any(run => run.ScheduledMs == row.ScheduledMs)
-            && !_succeeded.Contains((follower, row.ScheduledMs))
+            && !_succeeded.Contains((follower, row.ScheduledMs)) && !IsLeftToPerson()
             && !task.Definition.Format.EndsWith(" fails", StringComparison.Ordinal))
             verdict.Wrong(task, $"has no run after the success of {row.ScheduledMs}", step.AtMs);
+
+        // It has forgotten runs as late as this time, so it owes the time instead, as guarantees.md says.
+        bool IsLeftToPerson() => task.Owed.Contains(row.ScheduledMs) && !predecessor.Owed.Contains(row.ScheduledMs)
+            && _openedMs.Keys.Any(opened => opened.Item1 == follower && opened.Sequence >= row.ScheduledMs
+                && !RunsOf(task).Any(run => run.Sequence == opened.Sequence));
     }
 
     /// <summary>Each due time up to the given one has had a run or a row, or is the next to get one.</summary>
