@@ -87,6 +87,27 @@ internal sealed class RestoredFailureTests
     }
 
     [Test]
+    public async Task The_retry_of_a_failure_that_is_newer_than_the_backup_hides_no_other_failure()
+    {
+        using var world = new JobWorld { Respond = JobWorld.Always(HttpStatusCode.InternalServerError) };
+        await world.CreateAsync("job", "5 0 * * * *", Once);
+        var backup = await world.BackupAsync();
+        await world.OnJobAsync("runTask", $"\"scheduled_time\": {(JobWorld.StartMs / 1000) - 3595}");
+        await world.PassAsync(2);
+        await world.DoAsync("deleteTask", Key);
+        await world.DoAsync("import", backup);
+        await world.PassAsync(6);
+        world.Respond = JobWorld.Always(HttpStatusCode.OK);
+
+        await world.DoAsync("retryRun", $$"""{"run_id": "{{world.Calls[0].RunId}}"}""");
+        await world.PassAsync(2);
+
+        var task = world.Tasks.FindByName("job")!;
+        Assert.That((world.Calls.Count, task.RunCount, task.FailCount), Is.EqualTo((3, 2L, 1L)));
+        Assert.That(task.OpenFailure?.ScheduledMs, Is.EqualTo(JobWorld.StartMs + 5000));
+    }
+
+    [Test]
     public async Task A_failure_that_is_newer_than_the_backup_is_sent_once_by_the_schedule_and_not_by_a_repair(
         [Values("+5s", "5 0 * * * *")] string format)
     {

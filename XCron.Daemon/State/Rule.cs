@@ -203,4 +203,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>If a step of a backfill was done by hand, its waiting run ends and the later steps go on.</summary>
     public static Rule StepsDoneByHand => new(ClusterVersion.V07);
+
+    /// <summary>After a retry by hand, a task still counts all the other runs and failures that it remembers.</summary>
+    public static Rule KeptCounts => new(ClusterVersion.V07);
 }

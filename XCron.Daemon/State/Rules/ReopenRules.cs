@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
@@ -35,7 +36,7 @@ internal static class ReopenRules
             // The earlier tokens still count for ok, and the next claim adds a new one.
             Job = ended.Secrets.IsEmpty ? null : new() { Secrets = ended.Secrets, IsRevoked = true, TimeoutMs = 0 },
         };
-        return record with
+        var reopened = record with
         {
             Revision = record.Revision + 1,
             Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
@@ -51,6 +52,23 @@ internal static class ReopenRules
             RunSequence = Math.Max(record.RunSequence, ended.Sequence),
             RunCount = Math.Max(0, record.RunCount - 1),
             FailCount = Math.Max(0, record.FailCount - (ended.IsFailure ? 1 : 0)),
+        };
+        return version.Has(Rule.KeptCounts) ? CountRemembered(reopened) : reopened;
+    }
+
+    /// <summary>
+    /// A restored task has never counted a run that is newer than its backup. Taking that run off must not take off
+    /// another one, because nothing looks for failures in a task that counts none.
+    /// </summary>
+    private static TaskRecord CountRemembered(TaskRecord task)
+    {
+        var ended = new RecordAccount(task).Rows.Append(task.KeptFailure).OfType<FinishedRun>()
+            .Where(run => run.Status != RunStatus.Skipped && task.Runs.Find(run.Sequence) is null)
+            .DistinctBy(static run => run.Sequence).ToList();
+        return task with
+        {
+            RunCount = Math.Max(task.RunCount, ended.Count),
+            FailCount = Math.Max(task.FailCount, ended.Count(static run => run.IsFailure)),
         };
     }
 
