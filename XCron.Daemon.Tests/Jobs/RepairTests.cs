@@ -78,6 +78,21 @@ internal sealed class RepairTests : IDisposable
         Assert.That(await RunFailedAsync(), Is.EqualTo("20"));
     }
 
+    [TestCase(""" "done_within": null """)]
+    [TestCase(""" "alert": false """)]
+    public async Task An_update_that_also_skips_times_ends_the_alert(string change)
+    {
+        await RunAsync(Every10, "\"keep_runs\": 10", 15);
+        await _world.OnJobAsync("pauseTask");
+        await _world.OnJobAsync("updateTask", "\"done_within\": 600");
+        await _world.PassAsync(20);
+        Assert.That(_world.Tasks.OpenIncidents, Is.Not.Empty);
+
+        await _world.OnJobAsync("updateTask", $"\"format\": \"@every 6s\", {change}");
+
+        Assert.That(_world.Tasks.OpenIncidents, Is.Empty);
+    }
+
     [TestCase("fire_all", "scheduled_time", "10 none dismissed, 20 retry")]
     [TestCase("fire_all", "until", "10 none dismissed, 20 retry")]
     [TestCase("fire_once", "scheduled_time", "10 none dismissed, 20 retry")]

@@ -206,4 +206,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>After a retry by hand, a task still counts all the other runs and failures that it remembers.</summary>
     public static Rule KeptCounts => new(ClusterVersion.V07);
+
+    /// <summary>A change that ends a failure ends its incident, even if it also skips or cancels runs.</summary>
+    public static Rule IncidentsIgnoreSkips => new(ClusterVersion.V07);
 }

@@ -312,6 +312,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     private void TellFailure(TaskRecord before, RecordChange change)
     {
         var (after, ended) = (change.After, change.Ended);
+        if (before.HasAnyFailure && Version.Has(Rule.IncidentsIgnoreSkips))
+            ended = ended.RemoveAll(static run => run.Status is RunStatus.Skipped or RunStatus.Cancelled);
         if (OrderRules.FindFailure(before, after) is { } failure)
             Incidents.KeepsFailing(after, failure, before.ScheduledFailure is not null, Version);
         else if (before.HasAnyFailure && (ended.IsEmpty || ended[0].IsDismissed || after.OwnBodies is not null)
