@@ -28,6 +28,21 @@ internal sealed class InOrderTests : IDisposable
     private string Booked => string.Join(", ", _booked);
 
     [Test]
+    public async Task A_dismissed_time_that_has_just_come_waits_for_nothing()
+    {
+        await FailAsync(Once, 12);
+        await _world.CreateAsync("month", Every30, $"{Once}, \"needs\": [\"job\"]");
+        await _world.DoAsync("dismissRun", $$"""{"name": "month", "scheduled_time": {{At(30)}} {{Skip}} }""");
+        await _world.PassAsync(17);
+
+        _world.Clock.Advance(1000);
+
+        Assert.That(_world.Tasks.FindByName("month")!.NextDueMs, Is.EqualTo(_world.Clock.NowMs));
+        var month = $"{await _world.GetAsync("queryTask?name=month")}";
+        Assert.That(month, Does.Not.Contain("next_repair").And.Not.Contain("waits_for"));
+    }
+
+    [Test]
     public async Task A_failing_time_holds_the_later_ones_back_until_it_succeeds([Values] bool isRestored)
     {
         await FailAsync(Nightly, 37);

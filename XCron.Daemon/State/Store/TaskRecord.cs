@@ -171,6 +171,9 @@ internal sealed record TaskRecord
         timeMs != 0 && Ledger?.Dismisses(timeMs) == true
         && (timeMs <= Ledger.SkipUntilMs || Ordering.DismissalStopsSending);
 
+    /// <summary>Whether the owner has yet to record the skip of this time. The skip waits for no other run.</summary>
+    public bool IsAboutToSkip(long timeMs) => timeMs == NextDueMs && Skips(timeMs);
+
     /// <summary>The task after which this one runs; 0 for none.</summary>
     public TaskId Predecessor => Links?.Predecessor ?? default;
 

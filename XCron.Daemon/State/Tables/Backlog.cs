@@ -30,6 +30,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         var order = state.Order;
         if (!task.Ordering.WaitsForEarlierTimes || order.EarlierThan(task, nowMs + 1) is not { } first)
             return null;
+        if (first.Task!.IsAboutToSkip(first.ScheduledMs) && CountDue(first.Task, state, nowMs) == 0)
+            return null;
 
         // Only an import can have made a cycle.
         var (root, seen) = (first, new HashSet<(TaskId, long)>());
@@ -42,7 +44,7 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         // The first unsettled time of the chain waits too, unless it is the root.
         var head = order.FirstOf(task);
         var waiting = CountDue(head, state, nowMs) + (ReferenceEquals(root, first) ? 0 : 1)
-            - (first.Task!.Id == head.Id && head.IsStillDue(first.ScheduledMs) ? 1 : 0);
+            - (first.Task.Id == head.Id && head.IsStillDue(first.ScheduledMs) ? 1 : 0);
         var time = root.Task is null ? null : new TaskAccount(root.Task, state.Failures).At(root.ScheduledMs);
         var backlog = new Backlog(root, time, Math.Max(0, waiting));
         return waiting > 0 || backlog.NeedsPerson || time!.Result is not null ? backlog : null;

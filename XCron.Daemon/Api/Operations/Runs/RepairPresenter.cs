@@ -35,7 +35,8 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 
     /// <summary>Null unless the time has come, and another one holds it back.</summary>
     public TaskTime? WaitOf(TaskRecord task, long timeMs) =>
-        timeMs != 0 && timeMs <= state.NowMs && state.Tasks.Order.HoldOf(task, timeMs) is { } hold
+        timeMs != 0 && timeMs <= state.NowMs && !task.IsAboutToSkip(timeMs)
+        && state.Tasks.Order.HoldOf(task, timeMs) is { } hold
             ? Of(hold)
             : null;
 
