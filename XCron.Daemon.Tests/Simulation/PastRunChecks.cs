@@ -38,9 +38,12 @@ internal sealed class PastRunChecks(SimulationWorld world)
                 yield return $"the history of {machine.Address} has other runs than the log";
             foreach (var gap in FindGaps(machine, until).Where(gap => !mayLose || world.Machines.Any(
                 other => CoverageOf(other).Spans.Any(span => span.Within(gap) is not null))))
-                yield return $"the history of {machine.Address} lacks {gap}";
+                yield return $"the history of {machine.Address} lacks {gap}. {ShowSpans()}";
         }
     }
+
+    private string ShowSpans() => string.Join("; ", world.Machines.Select(static machine => $"{machine.Address} has "
+        + string.Join(", ", CoverageOf(machine).Spans.Select(static span => $"{span.After} to {span.Until}"))));
 
     private static Coverage CoverageOf(SimulatedMachine machine) =>
         new(machine.HistoryStore.List().Select(file => machine.HistoryStore.Open(file.Name)));

@@ -38,6 +38,9 @@ internal readonly record struct Position(long Term, long Entry, int Ordinal) : I
     public PositionMessage ToMessage() => new() { Term = Term, Entry = Entry, Ordinal = Ordinal };
 
     public int CompareTo(Position other) => (Term, Entry, Ordinal).CompareTo((other.Term, other.Entry, other.Ordinal));
+
+    // The generated one would print Before, and so never end.
+    public override string ToString() => $"{Term}/{Entry}/{Ordinal}";
 }
 
 /// <summary>A part of the log, of which somebody has all rows.</summary>
