@@ -38,6 +38,14 @@ public interface IStateMachine
     ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken);
 
     /// <summary>
+    /// Says which entry will be the last one in the snapshot that a node is about to capture. It can be later than the
+    /// last command, because Raft has entries of its own. By default, it does nothing.
+    /// </summary>
+    void SnapshotBegins(LogIndex index, Term term)
+    {
+    }
+
+    /// <summary>
     /// Says which entry was the last one in the snapshot that a node has just restored. Implement this if you derive
     /// something from each command, and must know which commands you have missed. By default, it does nothing.
     /// </summary>

@@ -17,6 +17,8 @@ internal sealed class WatchedState(SchedulerState state, LogWitness witness) : I
         }
     }
 
+    public void SnapshotBegins(LogIndex index, Term term) => state.SnapshotBegins(index, term);
+
     public void SnapshotRestored(LogIndex index, Term term) => state.SnapshotRestored(index, term);
 
     public ISnapshotView Capture() => state.Capture();

@@ -129,6 +129,7 @@ internal sealed class SnapshotTrigger
         {
             Proposals = Proposals, Lineage = _lineage,
         };
+        stateMachine.SnapshotBegins(applied, term);
         _write(mark, stateMachine.Capture());
     }
 }

@@ -58,6 +58,8 @@ internal class VersionFilter : IStateMachine
         RequireVersion(version ?? 0, nameof(RestoreAsync));
     }
 
+    public void SnapshotBegins(LogIndex index, Term term) => _state.SnapshotBegins(index, term);
+
     public void SnapshotRestored(LogIndex index, Term term) => _state.SnapshotRestored(index, term);
 
     private void Raise(uint version, LogIndex index)

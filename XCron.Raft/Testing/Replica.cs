@@ -72,6 +72,8 @@ internal class Replica<TState> : IVersionedStateMachine
 
     public ISnapshotView Capture() => State.Capture();
 
+    public void SnapshotBegins(LogIndex index, Term term) => State.SnapshotBegins(index, term);
+
     public void SnapshotRestored(LogIndex index, Term term) => State.SnapshotRestored(index, term);
 
     public ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)

@@ -171,6 +171,23 @@ internal sealed class HistoryFaultTests : IDisposable
     }
 
     [Test]
+    public async Task A_snapshot_that_ends_with_an_entry_of_raft_leaves_no_gap()
+    {
+        using var store = new MemoryHistoryStore();
+        var failed = new HistoryNode(store, _clock, new());
+        failed.Apply(1, 20);
+        failed.Station.Recorder.SnapshotBegins(new(21), new(2));
+        await failed.Station.SyncAsync(default);
+
+        store.LosePower();
+        var node = new HistoryNode(store, _clock, new());
+        node.Restore(21, term: 2);
+        node.Apply(23, 30, term: 3);
+
+        await node.ExpectAsync([.. Numbers(1, 20), .. Numbers(23, 30)], isWhole: true);
+    }
+
+    [Test]
     public async Task The_view_has_the_columns_of_the_manual()
     {
         using var database = new SqliteDatabase(PathOf(await StartAsync(), 2));

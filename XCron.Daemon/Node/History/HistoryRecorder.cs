@@ -128,6 +128,13 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         }
     }
 
+    /// <summary>The files must cover Raft's own entries too. After a start, they would look like a gap.</summary>
+    public void SnapshotBegins(LogIndex index, Term term)
+    {
+        lock (_gate)
+            Reach(Position.EndOf(term, index));
+    }
+
     public void SnapshotRestored(LogIndex index, Term term)
     {
         lock (_gate)

@@ -130,6 +130,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     public ISnapshotView Capture() => new SnapshotView(_tables) { BeforeEnd = BeforeSnapshotEnds };
 
+    public void SnapshotBegins(LogIndex index, Term term) => _observers.SnapshotBegins(index, term);
+
     public void SnapshotRestored(LogIndex index, Term term) => _observers.SnapshotRestored(index, term);
 
     public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)

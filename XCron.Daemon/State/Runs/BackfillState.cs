@@ -35,7 +35,7 @@ internal sealed record BackfillState
     public Backfill? Active => All is [.., { Times.Count: > 0 } last] ? last : null;
 
     /// <summary>Null if there is nothing to store.</summary>
-    public BackfillState? OrNull =>
+    internal BackfillState? OrNull =>
         this is { FirstTask.Value: 0, StoppedRun: null, DelayedUntilMs: 0, All: [] } ? null : this;
 
     /// <exception cref="InvalidDataException">The message is invalid.</exception>

@@ -388,7 +388,7 @@ internal sealed record TaskRecord
     {
         public static readonly RareFields None = new(null, null, null, null, 0, null, "");
 
-        public RareFields? OrNull => this == None ? null : this;
+        internal RareFields? OrNull => this == None ? null : this;
     }
 }
 

@@ -122,6 +122,11 @@ internal interface IStateObserver
     {
     }
 
+    /// <inheritdoc cref="IStateMachine.SnapshotBegins"/>
+    void SnapshotBegins(LogIndex index, Term term)
+    {
+    }
+
     /// <inheritdoc cref="IStateMachine.SnapshotRestored"/>
     void SnapshotRestored(LogIndex index, Term term)
     {
@@ -273,6 +278,12 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.StateReplaced();
+    }
+
+    public void SnapshotBegins(LogIndex index, Term term)
+    {
+        foreach (var observer in _observers)
+            observer.SnapshotBegins(index, term);
     }
 
     public void SnapshotRestored(LogIndex index, Term term)
