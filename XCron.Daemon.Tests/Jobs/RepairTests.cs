@@ -78,9 +78,88 @@ internal sealed class RepairTests : IDisposable
         Assert.That(await RunFailedAsync(), Is.EqualTo("20"));
     }
 
-    [TestCase(""" "done_within": null """)]
-    [TestCase(""" "alert": false """)]
-    public async Task An_update_that_also_skips_times_ends_the_alert(string change)
+    [Test]
+    public async Task Neither_adding_nor_removing_done_within_settles_a_failure(
+        [Values(1, 20)] int kept, [Values("", ", \"in_order\": true")] string order, [Values] bool isRestored)
+    {
+        await RunAsync(Every10, $"{Once}, \"keep_runs\": {kept}", 35);
+        await OnTimeAsync("dismissRun", 20);
+
+        await _world.OnJobAsync("updateTask", $"\"done_within\": 2{order}");
+        if (isRestored)
+            await RestoreAsync();
+        Assert.That(await RepairsAsync("&status=unsettled"), Is.EqualTo("10 retry, 30 retry"));
+        Assert.That(await RepairsAsync("&status=outstanding"), Is.Empty);
+
+        await _world.OnJobAsync("updateTask", """ "done_within": null, "in_order": null """);
+        Assert.That((await FailureAsync(), await RunFailedAsync()), Is.EqualTo(("open 30, next 30", "10 30")));
+    }
+
+    [Test]
+    public async Task A_failure_from_before_done_within_blocks_nothing_and_is_repaired_once([Values(1, 20)] int kept)
+    {
+        await RunAsync(Every10, $"{Once}, \"keep_runs\": {kept}", 25);
+        await _world.OnJobAsync("updateTask", """ "done_within": 2, "in_order": true """);
+        Mend();
+        await _world.PassAsync(10);
+        Assert.That(_world.Calls, Has.Count.EqualTo(3));
+
+        await OnTimeAsync("dismissRun", 20);
+
+        Assert.That((await RunFailedAsync(), await RunFailedAsync()), Is.EqualTo(("10", "")));
+        Assert.That(await RepairsAsync("&status=unsettled"), Is.Empty);
+    }
+
+    [TestCase(""" "retry": {"max_attempts": 2, "min_backoff": 4} """, false)]
+    [TestCase($"{Once}, \"paused\": true", true)]
+    public async Task A_run_from_before_done_within_that_fails_later_needs_a_retry(string options, bool isPaused)
+    {
+        await RunAsync(Every10, options, 11);
+
+        await _world.OnJobAsync("updateTask", "\"done_within\": 2");
+        if (isPaused)
+            await _world.OnJobAsync("resumeTask");
+        await _world.PassAsync(8);
+
+        Assert.That(await RepairsAsync(), Is.EqualTo("10 retry"));
+    }
+
+    [Test]
+    public async Task A_failure_from_before_done_within_does_not_make_only_latest_forget_a_dismissal()
+    {
+        await RunAsync(Every10, $"{Once}, \"misfire\": \"fire_once\"", 15);
+        await _world.OnJobAsync("updateTask", "\"done_within\": 2");
+        await _world.OnJobAsync("pauseTask");
+        await _world.PassAsync(20);
+        await _world.OnJobAsync("resumeTask");
+        await OnTimeAsync("dismissRun", 20);
+
+        await _world.OnJobAsync("updateTask", "\"only_latest\": true");
+
+        Assert.That(await RepairsAsync(), Is.EqualTo("10 none, 20 none dismissed, 30 retry"));
+    }
+
+    [Test]
+    public async Task A_follower_that_inherits_done_within_keeps_its_failure([Values] bool isImported)
+    {
+        _world.Respond = call => Task.FromResult((HttpStatusCode?)(call.Task == "job" ? 200 : 500));
+        await _world.CreateAsync("job", Every10, Once);
+        await _world.CreateAsync("next", "@after job", Once);
+        await _world.PassAsync(15);
+        var backup = await _world.BackupAsync();
+        if (isImported)
+            await _world.DoAsync("deleteTask", """{"name": "next"}""");
+
+        await _world.OnJobAsync("updateTask", "\"done_within\": 2");
+        if (isImported)
+            Assert.That((await _world.PostAsync("import", backup)).Text, Does.Contain("different content"), "of job");
+
+        Assert.That($"{await _world.GetAsync("queryTask?name=next")}", Does.Contain("\"watched\":true"));
+        Assert.That(await RepairsAsync(name: "next"), Is.EqualTo("10 retry"));
+    }
+
+    [Test]
+    public async Task An_update_that_also_skips_times_ends_the_alert()
     {
         await RunAsync(Every10, "\"keep_runs\": 10", 15);
         await _world.OnJobAsync("pauseTask");
@@ -88,7 +167,7 @@ internal sealed class RepairTests : IDisposable
         await _world.PassAsync(20);
         Assert.That(_world.Tasks.OpenIncidents, Is.Not.Empty);
 
-        await _world.OnJobAsync("updateTask", $"\"format\": \"@every 6s\", {change}");
+        await _world.OnJobAsync("updateTask", """ "format": "@every 6s", "alert": false """);
 
         Assert.That(_world.Tasks.OpenIncidents, Is.Empty);
     }

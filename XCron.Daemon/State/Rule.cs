@@ -209,4 +209,7 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A change that ends a failure ends its incident, even if it also skips or cancels runs.</summary>
     public static Rule IncidentsIgnoreSkips => new(ClusterVersion.V07);
+
+    /// <summary>A run that was due before its task got done_within still needs its success.</summary>
+    public static Rule WatchSettlesNothing => new(ClusterVersion.V07);
 }

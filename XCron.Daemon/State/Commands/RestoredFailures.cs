@@ -37,7 +37,7 @@ internal static class RestoredFailures
             if (run.Status == RunStatus.Ok && isListed)
                 tables.Reopen(task.Id, run.Sequence);
             else if (run.IsDismissed)
-                log.Dismiss(task.Id, run.ScheduledMs, run.ScheduledMs);
+                log.Mark(task.Id, run.ScheduledMs, run.ScheduledMs, RunMarks.Dismissed);
         }
     }
 

@@ -42,7 +42,7 @@ internal static class UpdateTaskHandler
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
 
         if (definition.Watch.OnlyLatest && tables.Version.Has(Rule.LastingDismissals))
-            after = DebtRules.FreeDismissed(after, tables.Failures);
+            after = DebtRules.FreeDismissed(after, tables.Failures, tables.Version);
 
         // A follower has no option of its own. Its chain decides whether it stays watched.
         if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))

@@ -119,13 +119,14 @@ internal static class DebtRules
     /// With only_latest, a task owes every skipped time after <see cref="Ledger.FreeUntilMs"/>. Before the switch, this
     /// moves that limit past the dismissed skips, but not past the oldest unsettled time.
     /// </summary>
-    public static TaskRecord FreeDismissed(TaskRecord task, IFailedRuns failures)
+    public static TaskRecord FreeDismissed(TaskRecord task, IFailedRuns failures, ClusterVersion version)
     {
         if (task is not { IsFollower: false, Ledger: { Terms.OnlyLatest: false } ledger })
             return task;
         var account = new TaskAccount(task, failures);
         var firstMs = account.FirstUnsettledMs;
-        var last = account.Times.Select(account.At).TakeWhile(time => time.IsSettled && time.ScheduledMs < firstMs)
+        var last = account.Times.Where(timeMs => timeMs > ledger.FreeUntilMs || !version.Has(Rule.WatchSettlesNothing))
+            .Select(account.At).TakeWhile(time => time.IsSettled && time.ScheduledMs < firstMs)
             .LastOrDefault(static time => time is { Standing: Standing.Dismissed, Skip: not null });
         return last?.ScheduledMs > ledger.FreeUntilMs
             ? task with { Ledger = ledger with { FreeUntilMs = last.ScheduledMs } }

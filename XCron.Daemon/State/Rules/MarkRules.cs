@@ -30,16 +30,32 @@ internal static class MarkRules
             task.IsWatched ? run.Touches(firstMs, lastMs) : firstMs <= run.ScheduledMs && run.LastScheduledMs <= lastMs;
     }
 
+    /// <summary>Whether a task has just got a ledger, by which its earlier runs would look settled.</summary>
+    public static bool BeginsLedger(TaskRecord before, TaskRecord after, ClusterVersion version) =>
+        !before.IsWatched && after.Ledger is { Terms.OnlyLatest: false } && version.Has(Rule.WatchSettlesNothing);
+
+    /// <summary>Marks all runs that may still need a success as unknown to the ledger.</summary>
+    public static TaskRecord MarkExtra(TaskRecord task) => task with
+    {
+        Runs = task.Runs.Map(static run => run with { Marks = run.Marks | RunMarks.Extra }),
+        History = task.History?.Map(MarkExtra),
+        KeptFailure = task.KeptFailure is { } kept ? MarkExtra(kept) : null,
+        Backfill = task.Backfill is { StoppedRun: { } stopped }
+            ? task.Backfill with { StoppedRun = MarkExtra(stopped) }
+            : task.Backfill,
+    };
+
     /// <summary>Marks the runs that a rule has just opened, and the times that it has skipped.</summary>
-    public static TaskRecord Carry(TaskRecord before, TaskRecord after)
+    public static TaskRecord Carry(TaskRecord before, TaskRecord after, ClusterVersion version)
     {
         if (after.Ledger is not { } ledger)
             return after;
 
         after = after with
         {
-            Runs = after.Runs.Map(run =>
-                before.Runs.Find(run.Sequence) is null ? run with { Marks = run.Marks | MarksOf(run, ledger) } : run),
+            Runs = after.Runs.Map(run => before.Runs.Find(run.Sequence) is null
+                ? run with { Marks = run.Marks | MarksOf(run, ledger, version) }
+                : run),
         };
         return after.JustEnded.Any(SkipsDismissed)
             ? after with { History = after.History!.Map(row => SkipsDismissed(row) ? Dismiss(row) : row) }
@@ -53,9 +69,16 @@ internal static class MarkRules
     private static FinishedRun Dismiss(FinishedRun run) =>
         run.Status == RunStatus.Ok ? run : run with { Marks = run.Marks | RunMarks.Dismissed };
 
-    private static RunMarks MarksOf(OpenRun run, Ledger ledger) =>
-        !run.IsByHand && ledger.Dismisses(run.ScheduledMs) ? RunMarks.Dismissed
-        : ledger.Find(run.ScheduledMs) is null && (run.IsByHand || run.ScheduledMs > ledger.FreeUntilMs)
-            ? RunMarks.Extra
-            : RunMarks.None;
+    private static FinishedRun MarkExtra(FinishedRun run) =>
+        run.Status is RunStatus.Ok or RunStatus.Skipped ? run : run with { Marks = run.Marks | RunMarks.Extra };
+
+    private static RunMarks MarksOf(OpenRun run, Ledger ledger, ClusterVersion version)
+    {
+        if (!run.IsByHand && ledger.Dismisses(run.ScheduledMs))
+            return RunMarks.Dismissed;
+
+        var isFree = !run.IsByHand && run.ScheduledMs <= ledger.FreeUntilMs
+            && (ledger.Terms.OnlyLatest || !version.Has(Rule.WatchSettlesNothing));
+        return isFree || ledger.Find(run.ScheduledMs) is not null ? RunMarks.None : RunMarks.Extra;
+    }
 }

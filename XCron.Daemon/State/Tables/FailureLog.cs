@@ -180,13 +180,13 @@ internal sealed class FailureLog : IFailedRuns
     }
 
     /// <summary>Marks the runs of a task from one scheduled time up to and including another.</summary>
-    public void Dismiss(TaskId task, long firstMs, long lastMs)
+    public void Mark(TaskId task, long firstMs, long lastMs, RunMarks marks)
     {
         lock (_lock)
         {
             // Readers and snapshots may have the old messages.
             foreach (var entry in Between(task, firstMs, lastMs).SelectMany(run => _runs.Find(task, run.Sequence)))
-                (entry.Value = entry.Value.Clone()).Run.Marks |= (int)RunMarks.Dismissed;
+                (entry.Value = entry.Value.Clone()).Run.Marks |= (int)marks;
         }
     }
 
@@ -198,7 +198,7 @@ internal sealed class FailureLog : IFailedRuns
             _forgottenUntilMs = version.Has(Rule.NotedForgetting) ? Math.Max(_forgottenUntilMs, endMs) : 0;
     }
 
-    /// <summary>The run may have been dismissed since.</summary>
+    /// <summary>The run may have got marks since.</summary>
     private bool Has(FailedRun failed) => _runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence)
         .Any(known => failed.Run.Equals(new FinishedRunMessage(known.Value.Run) { Marks = failed.Run.Marks }));
 

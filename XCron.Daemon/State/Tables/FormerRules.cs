@@ -26,7 +26,7 @@ internal static class FormerRules
             account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null });
         foreach (var timeMs in settled.ToList())
         {
-            failures.Dismiss(after.Id, timeMs, timeMs);
+            failures.Mark(after.Id, timeMs, timeMs, RunMarks.Dismissed);
             after = MarkRules.Dismiss(after, timeMs, timeMs);
         }
 

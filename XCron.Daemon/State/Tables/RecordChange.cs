@@ -26,9 +26,14 @@ internal readonly record struct RecordChange(
         if (after is { KeptUntilMs: not 0 } and ({ IsUnrepairedOneTime: false } or { IsNeverSwept: true }))
             after = after with { KeptUntilMs = 0 };
 
-        // 2. The marks of new runs and skipped times. This reads dismissals that pass 6 removes.
+        // 2. The marks of runs and skipped times. This reads dismissals that pass 6 removes.
         if (version.Has(Rule.StoredDismissals))
-            after = MarkRules.Carry(before, FormerRules.KeepDismissalsOf04(before, after, failures));
+            after = MarkRules.Carry(before, FormerRules.KeepDismissalsOf04(before, after, failures), version);
+        if (MarkRules.BeginsLedger(before, after, version))
+        {
+            failures.Mark(after.Id, 0, long.MaxValue, RunMarks.Extra);
+            after = MarkRules.MarkExtra(after);
+        }
 
         // 3. In order, a run that fails stays open, so pass 1 has missed it. A pause holds such runs, and those
         // with retry.for.

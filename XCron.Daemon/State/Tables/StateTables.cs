@@ -195,7 +195,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>Marks the runs of these times in the log of failures, and in the record that it returns.</summary>
     public TaskRecord Dismiss(TaskRecord task, long firstMs, long lastMs)
     {
-        Failures.Dismiss(task.Id, firstMs, lastMs);
+        Failures.Mark(task.Id, firstMs, lastMs, RunMarks.Dismissed);
         task = SettledRules.Dismiss(new TaskAccount(WithSettled(task, task), Failures), firstMs, lastMs);
         return MarkRules.Dismiss(task, firstMs, lastMs);
     }

@@ -113,7 +113,11 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         var (task, nowMs) = (RestoredTask.RecordOf(line, null, target.Queues), state.NowMs);
         var joined = task.IsFollower ? FindJoined(task.Definition) : null;
         if (!task.IsFollower || (joined is not null && !task.IsWatched))
-            task = DebtRules.Watch(task, joined?.Ledger!.Terms ?? task.Definition.Watch, 0);
+        {
+            var watched = DebtRules.Watch(task, joined?.Ledger!.Terms ?? task.Definition.Watch, 0);
+            task = MarkRules.BeginsLedger(task, watched, state.Tasks.Version) ? MarkRules.MarkExtra(watched) : watched;
+        }
+
         var replaced = unit is null ? null : FindReplaced(line);
         if (replaced is not null)
         {
