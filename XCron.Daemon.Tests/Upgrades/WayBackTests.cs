@@ -3,6 +3,7 @@ using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Upgrades;
 
+/// <summary>Each case starts up to four servers. Side by side, they would starve each other on two cores.</summary>
 [Category("Slow")]
 [Category("EndToEnd")]
 [NonParallelizable]
@@ -13,7 +14,6 @@ internal sealed class WayBackTests
     [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04", Category = "Release")]
     [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05", Category = "Release")]
     [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
-    [Parallelizable(ParallelScope.Children)]
     public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(
         ClusterVersion version, string variable) => await WayBack.CheckAsync(await ReleaseAsync(version, variable));
 
