@@ -18,6 +18,12 @@ internal sealed class SoakChecker(IReadOnlyCollection<FaultWindow> windows)
     /// <summary>Results of what was sent before a fault may not be recorded yet.</summary>
     private const long UnrecordedMs = 2000;
 
+    /// <summary>A finished task with a name stays this long, even when memory is full.</summary>
+    private const long NameKeptMs = 60_000;
+
+    /// <summary>The other members learn within this time that one of them has enough memory again.</summary>
+    private const long MemoryNewsMs = 2000;
+
     private static readonly FaultKind[] Excuses =
     [
         FaultKind.Kill, FaultKind.KillAll, FaultKind.Wipe, FaultKind.Pause, FaultKind.Cut, FaultKind.Slow,
@@ -114,11 +120,25 @@ internal sealed class SoakChecker(IReadOnlyCollection<FaultWindow> windows)
 
     private void CheckThere(TaskStory story, int sent)
     {
-        if ((!story.WasMissed && story.Deleted != Ending.Missing) || IsSweptEarly(story, sent))
+        var isMissed = story.WasMissed || (story.Deleted == Ending.Missing && !MayBeSweptBeforeDelete(story));
+        if (!isMissed || IsSweptEarly(story, sent))
             return;
 
         _lost++;
         Find(story, "was acknowledged, and an answer said that there is no such task");
+    }
+
+    /// <summary>Full memory removes a finished task early, so a delete after its last run may not find it.</summary>
+    private bool MayBeSweptBeforeDelete(TaskStory story)
+    {
+        var successesMs = story.Calls.Where(call => call.IsOk).GroupBy(call => call.ScheduledMs)
+            .Select(run => run.Min(call => call.ArrivedMs)).ToArray();
+        if (successesMs.Length < story.Runs)
+            return false;
+
+        var fromMs = successesMs.Max() + (story.HasName ? NameKeptMs : 0);
+        return fromMs <= story.DeletedMs && windows.Any(window =>
+            window.Kind == FaultKind.MemoryFull && window.Touches(fromMs - MemoryNewsMs, story.DeletedMs));
     }
 
     private void CheckDue(TaskStory story, int sent)

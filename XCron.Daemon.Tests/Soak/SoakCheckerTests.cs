@@ -96,6 +96,38 @@ internal sealed class SoakCheckerTests
     }
 
     [Test]
+    public void A_delete_may_miss_a_task_only_if_it_had_finished_and_memory_was_full()
+    {
+        var full = new FaultWindow(FaultKind.MemoryFull, 0, DueMs - 9000, DueMs + 4000);
+        var success = Call(DueMs + 3);
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(Check(Missed(), [success], full).Findings, Is.Empty);
+            Assert.That(Check(Missed(), [success], Killed).Lost, Is.EqualTo(1), "another fault");
+            Assert.That(Check(Missed(), [success], full with { ToMs = DueMs - 3000 }).Lost, Is.EqualTo(1), "before");
+            Assert.That(Check(Missed(), [success], full with { FromMs = DueMs + 900 }).Lost, Is.EqualTo(1), "after");
+            Assert.That(Check(Missed(), [], full).Lost, Is.EqualTo(1), "never called");
+            Assert.That(Check(Missed(), [success with { IsOk = false }], full).Lost, Is.EqualTo(1), "failed");
+            Assert.That(Check(Missed(), [Call(DueMs + 900)], full).Lost, Is.EqualTo(1), "called after the answer");
+            Assert.That(Check(Missed(runs: 2), [success], full).Lost, Is.EqualTo(1), "a run is left");
+            Assert.That(Check(Missed(hasName: true), [success], full).Lost, Is.EqualTo(1), "a name stays a minute");
+        }
+
+        static TaskStory Missed(int runs = 1, bool hasName = false) => new()
+        {
+            Key = "k1",
+            DueMs = DueMs,
+            Runs = runs,
+            HasName = hasName,
+            Created = Ending.Done,
+            DeleteAskedMs = DueMs + 490,
+            Deleted = Ending.Missing,
+            DeletedMs = DueMs + 500,
+        };
+    }
+
+    [Test]
     public void A_run_that_is_not_recorded_in_the_end_is_found()
     {
         var story = Story;

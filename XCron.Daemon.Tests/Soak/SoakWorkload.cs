@@ -66,11 +66,12 @@ internal sealed class SoakWorkload(
             DueMs = isPeriodic ? 0 : (SoakTime.NowMs / 1000 + inSeconds) * 1000,
             PeriodMs = periodSeconds * 1000,
             Runs = runs,
+            HasName = _random.Next(3) == 0,
         };
         var lifeSeconds = isPeriodic ? periodSeconds * runs : inSeconds;
         return new Plan(story)
         {
-            Name = _random.Next(3) == 0 ? $"soak/{story.Key}" : null,
+            Name = story.HasName ? $"soak/{story.Key}" : null,
             Failures = !isPeriodic && _random.Next(30) == 0 ? _random.Next(1, 3) : 0,
             SlowMs = _random.Next(30) == 0 ? _random.Next(100, 2500) : 0,
             // A third of the deletes are aimed at the due time itself.

@@ -34,6 +34,8 @@ internal sealed class TaskStory
     /// <summary>How many runs it has in all.</summary>
     public int Runs { get; init; } = 1;
 
+    public bool HasName { get; init; }
+
     public Ending Created { get; set; }
 
     /// <summary>
