@@ -78,13 +78,19 @@ internal sealed class OutboxDatabase(string kind, int port) : IAsyncDisposable
 
     public async Task CreateAsync()
     {
-        await StartAsync();
         var guide = await File.ReadAllTextAsync(Path.Join(Root, "docs", "guides", "orders.md"));
         var tables = guide.Split("```sql")[1..].Select(static block => block.Split("```")[0]).ToArray();
-        var statements = (tables[0] + tables[1 + Array.IndexOf(Kinds, kind)]).Trim()
-            .Split(';', StringSplitOptions.RemoveEmptyEntries);
-        foreach (var statement in kind == "sqlite" ? statements.Prepend("PRAGMA journal_mode = WAL") : statements)
-            await RunAsync(statement);
+        await CreateFromAsync(tables[0] + tables[1 + Array.IndexOf(Kinds, kind)]);
+    }
+
+    /// <summary>Creates the table of a release, with the rows that its client has written.</summary>
+    public async Task CreateAsRecordedAsync(string release)
+    {
+        var file = Path.Join(Root, "XCron.Daemon.Tests", "Fixtures", $"outbox-{release}.sql");
+        var parts = (await File.ReadAllTextAsync(file)).Split("-- ")[1..]
+            .Select(static part => part.Split('\n', 2))
+            .ToDictionary(static part => part[0], static part => part[1]);
+        await CreateFromAsync(parts[kind] + parts["rows"]);
     }
 
     public async Task StartAsync()
@@ -127,5 +133,13 @@ internal sealed class OutboxDatabase(string kind, int port) : IAsyncDisposable
         }
 
         _folder.Delete(recursive: true);
+    }
+
+    private async Task CreateFromAsync(string script)
+    {
+        await StartAsync();
+        var statements = script.Trim().Split(';', StringSplitOptions.RemoveEmptyEntries);
+        foreach (var statement in kind == "sqlite" ? statements.Prepend("PRAGMA journal_mode = WAL") : statements)
+            await RunAsync(statement);
     }
 }

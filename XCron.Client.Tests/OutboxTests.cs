@@ -67,6 +67,33 @@ internal sealed class OutboxTests(string kind)
     }
 
     [Test]
+    public async Task The_rows_that_0_7_has_left_are_sent_and_its_table_takes_new_ones()
+    {
+        await using var old = new OutboxDatabase(kind, FreePorts.Take(1)[0]);
+        await old.CreateAsRecordedAsync("0.7.0");
+        await using var shop = new Shop(_server, "old", add: services => services.AddXCronOutbox(_ => old.Connect()));
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob("old/job");
+        await old.RunAsync($"UPDATE xcron_outbox SET task = REPLACE(task, 'http://shop.example', '{shop.Url}')");
+        await old.InTransactionAsync(
+            transaction => shop.Outbox.ScheduleAsync(transaction, XCronTask.After("old/new", Hour, "/a")));
+
+        await shop.StartAsync(HealthStatus.Healthy, "declared");
+        await shop.RunOfAsync("old/due", XCronRunStatus.Ok);
+        await Shop.EventuallyAsync(
+            () => old.RunAsync("SELECT name FROM xcron_outbox"),
+            static rows => rows.Count == 0,
+            static rows => string.Join(' ', rows));
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(
+            await NamesAsync(shop, "old/"), Is.EquivalentTo(["old/job", "old/due", "old/replaced", "old/new"]));
+        var replaced = (await shop.Client.QueryAsync("old/replaced"))!;
+        Assert.That(replaced.Url, Is.EqualTo($"{shop.Url}/second"));
+        Assert.That(replaced.NextRunTime?.Year, Is.EqualTo(2099));
+        Assert.That($"{replaced.Json.GetProperty("callback").GetProperty("body").GetProperty("id")}", Is.EqualTo("42"));
+    }
+
+    [Test]
     public async Task The_rows_of_a_name_keep_their_order_with_two_instances_and_lost_responses()
     {
         await using var one = NewShop(set: null, new LosesResponses());

@@ -94,6 +94,8 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
             await work.FallBehindAsync($"behind-{place}");
             if (old.Version >= ClusterVersion.V06)
                 await work.BackfillAsync($"past-{place}");
+            if (old.Version >= ClusterVersion.V07)
+                await work.RetryAsync($"order-{place}");
 
             // An export has no calendars.
             await empty.CallAsync("setCalendar", LastingWork.CalendarOf($"settles-{place}"));

@@ -6,20 +6,23 @@ namespace XCron.Daemon.Tests.Upgrades;
 /// <summary>Each case starts up to four servers. Side by side, they would starve each other on two cores.</summary>
 [Category("Slow")]
 [Category("EndToEnd")]
+[Category("Release")]
 [NonParallelizable]
 internal sealed class WayBackTests
 {
-    [TestCase(ClusterVersion.V02, "XCRON_TEST_SERVER_02", Category = "Release")]
-    [TestCase(ClusterVersion.V03, "XCRON_TEST_SERVER_03", Category = "Release")]
-    [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04", Category = "Release")]
-    [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05", Category = "Release")]
+    [TestCase(ClusterVersion.V02, "XCRON_TEST_SERVER_02")]
+    [TestCase(ClusterVersion.V03, "XCRON_TEST_SERVER_03")]
+    [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04")]
+    [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05")]
     [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
+    [TestCase(ClusterVersion.V07, "XCRON_TEST_SERVER_07")]
     public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(
         ClusterVersion version, string variable) => await WayBack.CheckAsync(await ReleaseAsync(version, variable));
 
-    [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04", Category = "Release")]
-    [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05", Category = "Release")]
+    [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04")]
+    [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05")]
     [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
+    [TestCase(ClusterVersion.V07, "XCRON_TEST_SERVER_07")]
     public async Task Old_and_new_nodes_form_a_cluster_and_replace_each_other(ClusterVersion version, string variable)
     {
         var old = await ReleaseAsync(version, variable);

@@ -61,8 +61,13 @@ public class JobsTest {
     }
 
     @Test
-    public void theLatestReleaseShowsTheDetailsOfARun() throws Exception {
+    public void aServerOf06ShowsTheDetailsOfARun() throws Exception {
         checkDetails("XCRON_TEST_SERVER_06");
+    }
+
+    @Test
+    public void aServerOf07ShowsTheDetailsOfARun() throws Exception {
+        checkDetails("XCRON_TEST_SERVER_07");
     }
 
     @Test
