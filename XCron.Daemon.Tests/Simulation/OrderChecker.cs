@@ -117,12 +117,8 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
             _verdict.Count("dismissed", model.IsInOrder ? (int)step.Dismissed : 0);
         }
 
-        // A failure that was dismissed after the backup stays dismissed.
         if (command.Restore is not null)
-        {
-            foreach (var row in task.Rows.Where(row => WasDismissed(task, row, step.AtMs)))
-                model.Dismiss(new DismissRun { ScheduledMs = row.ScheduledMs }, 1);
-        }
+            FollowRestore(model, task, step.AtMs);
 
         foreach (var run in task.Open)
         {
@@ -144,11 +140,31 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
             (row.ScheduledMs, row.Attempt, row.Status, row.EndMs);
     }
 
-    private bool WasDismissed(DebtView task, FinishedRun row, long beforeMs) =>
-        row is { IsFailure: true, IsDismissed: true } && history.Steps.Exists(step =>
-            step is { Dismissed: > 0, Command.Dismiss: { } dismissal } && dismissal.TaskId == task.Id.Value
-            && history.BackupOf(task.Name)!.TakenMs < step.AtMs && step.AtMs < beforeMs
-            && (dismissal.ScheduledMs == row.ScheduledMs || row.ScheduledMs <= dismissal.UntilMs));
+    /// <summary>
+    /// A failure that was repaired or dismissed after the backup does not come back. The restored task may have
+    /// forgotten its row, so only the log and the service can confirm that.
+    /// </summary>
+    private void FollowRestore(OrderModel model, DebtView task, long atMs)
+    {
+        var takenMs = history.BackupOf(task.Name)!.TakenMs;
+        var lost = history.Steps.FindAll(step => takenMs < step.AtMs && step.AtMs < atMs);
+        var dismissedRows = task.Rows.Where(static row => row is { IsFailure: true, IsDismissed: true });
+        var noLongerOwed = model.GivenUp.Intersect(model.Owed).Except(task.Owed);
+        foreach (var timeMs in noLongerOwed.Union(dismissedRows.Select(static row => row.ScheduledMs)))
+        {
+            if (lost.Exists(step => RecordsSuccess(step, task.Id, timeMs)) && HasSucceeded(task.Id, timeMs))
+                model.Succeeded.Add(timeMs);
+            else if (lost.Exists(step => Dismisses(step, task.Id, timeMs)))
+                model.Dismiss(new DismissRun { ScheduledMs = timeMs }, 1);
+        }
+    }
+
+    private static bool RecordsSuccess(DebtStep step, TaskId id, long timeMs) => step.Tasks.Any(task =>
+        task.Id == id && task.Rows.Any(row => row.ScheduledMs == timeMs && row.Status == RunStatus.Ok));
+
+    private static bool Dismisses(DebtStep step, TaskId id, long timeMs) =>
+        step is { Dismissed: > 0, Command.Dismiss: { } dismissal } && dismissal.TaskId == id.Value
+        && (dismissal.ScheduledMs == timeMs || timeMs <= dismissal.UntilMs);
 
     private void FollowEnd(OrderModel model, FinishedRun row, DebtStep step)
     {
@@ -156,7 +172,7 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
         if (row.Status == RunStatus.Ok)
         {
             model.Succeeded.Add(timeMs);
-            if (!_calls[(task.Id, timeMs)].Any(call => call.IsOk || HasReportedOk(call)))
+            if (!HasSucceeded(task.Id, timeMs))
                 _verdict.Wrong(task, $"has a success for {timeMs} that no service gave", step.AtMs);
             return;
         }
@@ -176,6 +192,9 @@ internal sealed class OrderChecker(History history, SimulationPlan plan, Simulat
             _verdict.Wrong(task, $"has dropped {timeMs}: {row.Error}", step.AtMs);
         model.GivenUp.UnionWith(model.Owed.GetViewBetween(timeMs, row.LastScheduledMs).Append(timeMs));
     }
+
+    private bool HasSucceeded(TaskId id, long timeMs) =>
+        _calls[(id, timeMs)].Any(call => call.IsOk || HasReportedOk(call));
 
     private bool HasReportedOk(TargetCall call) => call.Token != ""
         && history.Operations.Exists(report => report.Body.Contains($"{call.Token}\",\"status\":\"ok\""));
