@@ -24,7 +24,7 @@ internal sealed class BackupLocationTests : CommandFixture
     public async Task FillAsync()
     {
         _bucket = await FakeBucket.StartAsync();
-        _folder = Directory.CreateDirectory(Path.Join(Daemons[0].Directory, "kept")).FullName;
+        _folder = Directory.CreateDirectory(Path.Join(Node.Directory, "kept")).FullName;
         await CreateAsync("pay/night");
         await Pipe.RunAsync("backup", Path.Join(_folder, Newest));
         await Pipe.RunAsync("delete", "pay/night", "--yes");

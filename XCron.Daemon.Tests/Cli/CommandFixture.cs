@@ -6,7 +6,7 @@ using XCron.Daemon.Tests.EndToEnd;
 namespace XCron.Daemon.Tests.Cli;
 
 /// <summary>
-/// One real node with API keys for all tests of a class. Its service fails for the path /fail, and accepts a long job
+/// One node with API keys for all tests of a class. Its service fails for the path /fail, and accepts a long job
 /// for /job. The local zone of the shell is 8 hours ahead of UTC.
 /// </summary>
 internal abstract class CommandFixture
@@ -19,7 +19,7 @@ internal abstract class CommandFixture
 
     private static readonly HttpClient Http = new() { DefaultRequestHeaders = { { "X-Api-Key", Key } } };
 
-    protected DaemonGroup Daemons { get; private set; } = null!;
+    protected InProcessNode Node { get; private set; } = null!;
 
     protected CallbackReceiver Receiver { get; private set; } = null!;
 
@@ -43,15 +43,14 @@ internal abstract class CommandFixture
         };
         Receiver.Text = static callback => callback.Path == "/fail" ? FailureText : "";
         var keys = $"admin:{ApiKeyHash.Hash(Key)},write:pay:{ApiKeyHash.Hash(TeamKey)}:pay/";
-        Daemons = new DaemonGroup();
-        var node = await Daemons.StartOneAsync(["--auth.api_keys", keys, "--default_timezone", "UTC", .. Settings]);
-        Pipe = new FakeShell(node.HttpAddress) { Variables = { ["XCRON_API_KEY"] = Key }, Time = new EasternTime() };
+        Node = await InProcessNode.StartAsync(["--auth.api_keys", keys, "--default_timezone", "UTC", .. Settings]);
+        Pipe = new FakeShell(Node.HttpAddress) { Variables = { ["XCRON_API_KEY"] = Key }, Time = new EasternTime() };
     }
 
     [OneTimeTearDown]
     public async Task StopAsync()
     {
-        await Daemons.DisposeAsync();
+        await Node.DisposeAsync();
         await Receiver.DisposeAsync();
     }
 

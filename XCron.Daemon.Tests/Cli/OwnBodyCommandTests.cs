@@ -15,7 +15,7 @@ internal sealed class OwnBodyCommandTests : CommandFixture
     public async Task A_body_is_sent_as_written_and_the_journal_has_it([Values("argument", "file", "input")] string way)
     {
         var id = await CreateAsync($"body/{way}");
-        var path = Path.Combine(Daemons[0].Directory, "body.json");
+        var path = Path.Combine(Node.Directory, "body.json");
         await File.WriteAllTextAsync(path, $"{Body}\n");
         var value = way switch { "file" => $"@{path}", "input" => "-", _ => Body };
 

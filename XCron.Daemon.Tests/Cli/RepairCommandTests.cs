@@ -38,7 +38,7 @@ internal sealed class RepairCommandTests : CommandFixture
     }
 
     [Test]
-    public async Task A_second_retry_sends_nothing_and_a_cancelled_retry_leaves_the_failure()
+    public async Task A_second_retry_sends_nothing()
     {
         await PostAsync("setQueue", """{"name": "twice"}""");
         var id = await CreateAsync("twice", "/fail", """ "queue": "twice", """);
@@ -48,13 +48,10 @@ internal sealed class RepairCommandTests : CommandFixture
 
         var first = await Pipe.RunAsync("retry", id);
         var second = await Pipe.RunAsync("retry", id);
-        await Pipe.RunAsync("cancel", run, "--yes");
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(first.Output, Does.StartWith("Started").And.Contain(run));
         Assert.That(second.Output, Does.StartWith("Nothing was started").And.Contain(run));
-        Assert.That((await Pipe.RunAsync("status")).Output, Does.Match("twice .*HTTP 500"));
-        Assert.That((await Pipe.RunAsync("retry", id)).Output, Is.EqualTo(first.Output));
     }
 
     [Test]

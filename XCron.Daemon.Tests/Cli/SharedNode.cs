@@ -1,26 +1,23 @@
 using System.Text.Json;
-using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Cli;
 
-/// <summary>One real node for all tests of a class, and a folder for the files of each test.</summary>
+/// <summary>One node for all tests of a class, and a folder for the files of each test.</summary>
 internal abstract class SharedNode
 {
     private DirectoryInfo _folder = null!;
 
-    protected DaemonGroup Daemons { get; private set; } = null!;
-
-    protected DaemonProcess Node => Daemons[0];
+    protected InProcessNode Node { get; private set; } = null!;
 
     protected FakeShell Shell => new(Node.HttpAddress);
 
     protected string Folder => _folder.FullName;
 
     [OneTimeSetUp]
-    public Task StartAsync() => (Daemons = new DaemonGroup()).StartOneAsync();
+    public async Task StartAsync() => Node = await InProcessNode.StartAsync([]);
 
     [OneTimeTearDown]
-    public async Task StopAsync() => await Daemons.DisposeAsync();
+    public async Task StopAsync() => await Node.DisposeAsync();
 
     [SetUp]
     public void CreateFolder() => _folder = Directory.CreateTempSubdirectory("xcron-files-");
@@ -47,7 +44,7 @@ internal abstract class SharedNode
     /// <summary>Returns the data of a call that must succeed.</summary>
     protected async Task<JsonElement> CallAsync(string call, string? body = null)
     {
-        var answer = await (body is null ? Node.GetAsync($"/xcron/{call}") : Node.PostAsync($"/xcron/{call}", body));
+        var answer = await Node.CallAsync(call, body);
         Assert.That(answer.GetProperty("code").GetInt32(), Is.Zero, answer.ToString());
         return answer.GetProperty("data");
     }

@@ -107,16 +107,17 @@ internal static class DaemonHost
         api.MapRest(app);
     }
 
+    /// <summary>A name in another encoding must not fail the call. This decoder replaces what is not UTF-8.</summary>
+    internal static Encoding? EncodingOfHeader(string name) =>
+        name.Equals(ApiLimits.UserHeader, StringComparison.OrdinalIgnoreCase) ? Encoding.UTF8 : null;
+
     private static void Listen(KestrelServerOptions kestrel, XCronOptions options, bool isDamaged)
     {
         var tls = kestrel.ApplicationServices.GetRequiredService<TlsStation>();
         kestrel.AddServerHeader = false;
         kestrel.Limits.MaxRequestLineSize = MemoryShares.RequestHead;
         kestrel.Limits.MaxRequestHeadersTotalSize = MemoryShares.RequestHead;
-
-        // A name in another encoding must not fail the call. This decoder replaces what is not UTF-8.
-        kestrel.RequestHeaderEncodingSelector = static name =>
-            name.Equals(ApiLimits.UserHeader, StringComparison.OrdinalIgnoreCase) ? Encoding.UTF8 : null;
+        kestrel.RequestHeaderEncodingSelector = EncodingOfHeader;
         kestrel.Limits.MaxRequestBufferSize = ReadBufferBytes;
         kestrel.Limits.MaxResponseBufferSize = ClientMemory.UncountedBytes;
         kestrel.Limits.MinRequestBodyDataRate = LeastPace;
