@@ -13,6 +13,8 @@ namespace XCron.Client.Tests;
 
 /// <summary>Several versions of an application, of which only some get callbacks.</summary>
 [Parallelizable(ParallelScope.All)]
+[Category("Slow")]
+[Category("EndToEnd")]
 internal sealed class DeploymentTests
 {
     private const string Yearly = "0 0 1 1 *";

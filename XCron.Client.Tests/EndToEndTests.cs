@@ -244,6 +244,8 @@ internal sealed class EndToEndTests
     }
 
     [Test]
+    [Category("Slow")]
+    [Category("EndToEnd")]
     public async Task A_long_job_ends_while_the_server_is_dead_and_its_follower_runs_after_the_restart()
     {
         var job = new XCronTaskOptions { JobTimeout = TimeSpan.FromHours(1), JobHeartbeat = TimeSpan.FromSeconds(30) };

@@ -12,6 +12,8 @@ namespace XCron.Client.Tests;
 
 /// <summary>Applications that declare their jobs, beside a real server.</summary>
 [Parallelizable(ParallelScope.All)]
+[Category("Slow")]
+[Category("EndToEnd")]
 internal sealed class JobTests
 {
     private const string Yearly = "0 0 1 1 *";
@@ -332,8 +334,6 @@ internal sealed class JobTests
     [TestCase("03")]
     [TestCase("04")]
     [Category("Release")]
-    [Category("EndToEnd")]
-    [Category("Slow")]
     public async Task Jobs_work_on_an_earlier_release_and_get_their_full_form_after_the_upgrade(string release)
     {
         if (Environment.GetEnvironmentVariable($"XCRON_TEST_SERVER_{release}") is not { Length: > 0 } program)

@@ -10,6 +10,8 @@ namespace XCron.Client.Tests;
 
 /// <summary>The calls that manage tasks, against a real server. Nobody receives the callbacks.</summary>
 [Parallelizable]
+[Category("Slow")]
+[Category("EndToEnd")]
 internal sealed class ManagementTests
 {
     private const string Yearly = "0 0 1 1 *";
@@ -411,9 +413,7 @@ internal sealed class ManagementTests
     [TestCase("02", Category = "Release")]
     [TestCase("03", Category = "Release")]
     [TestCase("04", Category = "Release")]
-    [TestCase("05")]
-    [Category("EndToEnd")]
-    [Category("Slow")]
+    [TestCase("05", Category = "Release")]
     public async Task A_task_is_updated_on_the_server_of_an_earlier_release(string release)
     {
         if (Environment.GetEnvironmentVariable($"XCRON_TEST_SERVER_{release}") is not { Length: > 0 } program)

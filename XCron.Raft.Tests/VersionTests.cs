@@ -51,6 +51,7 @@ internal sealed class VersionTests
 
     [Test]
     [Category("EndToEnd")]
+    [Category("Slow")]
     public async Task Applications_with_AddRaft_raise_the_version(CancellationToken cancellation)
     {
         using var folder = new TemporaryDirectory();

@@ -130,6 +130,7 @@ internal sealed class ListTasksEndpointTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task The_one_task_that_a_filter_matches_is_found_among_very_many_at_once()
     {
         const int Count = 50_000;
@@ -158,6 +159,7 @@ internal sealed class ListTasksEndpointTests
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_listing_never_repeats_or_misses_a_task_that_was_there_all_along([Range(1, 4)] int seed)
     {
         var random = new Random(seed);

@@ -97,6 +97,7 @@ internal sealed class MemoryReservationTests
     [TestCase(0.75, false)]
     [TestCase(0.97, false)]
     [Category("Slow")]
+    [Category("Release")]
     public async Task The_note_of_a_bulk_pause_takes_no_memory_that_is_short(double share, bool isInAllTasks)
     {
         const string Order = """{"type": 2, "format": "+1h", "callback": {"url": "http://a.test"}}""";
@@ -165,6 +166,7 @@ internal sealed class MemoryReservationTests
     [TestCase(3_000_000)]
     [TestCase(Limit)]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_full_node_can_be_restored_paused_and_so_can_that_copy(long limit)
     {
         const string Small = """{"type": 2, "format": "+1d", "callback": {"url": "http://a.test"}}""";

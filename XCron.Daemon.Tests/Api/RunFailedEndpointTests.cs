@@ -147,6 +147,7 @@ internal sealed class RunFailedEndpointTests
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public async Task One_call_repeats_more_failed_runs_than_listRuns_shows()
     {
         var running = new RunningHost();
@@ -227,6 +228,7 @@ internal sealed class RunFailedEndpointTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task The_response_says_so_if_selected_runs_may_have_been_forgotten()
     {
         var running = new RunningHost();

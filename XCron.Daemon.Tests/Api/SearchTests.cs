@@ -92,6 +92,8 @@ internal sealed class SearchTests
     }
 
     [Test]
+    [Category("Slow")]
+    [Category("Release")]
     public async Task A_search_that_runs_out_of_time_continues_at_its_cursor_and_finds_every_task_once()
     {
         const string Fields = """ "type":2,"format":"+1h","callback":{"url":"http://shop/"} """;

@@ -79,6 +79,7 @@ internal sealed class TimelineEndpointTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Very_many_tasks_are_counted_in_several_calls_and_until_then_it_says_so()
     {
         const int Tasks = 3000;

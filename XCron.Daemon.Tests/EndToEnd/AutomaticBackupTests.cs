@@ -9,6 +9,7 @@ namespace XCron.Daemon.Tests.EndToEnd;
 internal sealed class AutomaticBackupTests : DaemonFixture
 {
     [Test]
+    [Category("Smoke")]
     public async Task A_bucket_that_refuses_is_a_problem_until_it_gets_a_backup_that_restores()
     {
         await using var bucket = await FakeBucket.StartAsync();

@@ -39,6 +39,8 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("docs/zh/start/quick-start.md", Category = "Slow")]
     [TestCase("docs/zh/reference/api.md", Category = "Slow")]
     [Platform(Exclude = "Win", Reason = "The documents use bash.")]
+    [Category("Slow")]
+    [Category("Smoke")]
     public async Task Every_curl_of_a_document_succeeds(string document)
     {
         var daemon = await Daemons.StartOneAsync(["--alerts.to", Receiver.Url]);

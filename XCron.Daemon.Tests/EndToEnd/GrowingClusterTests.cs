@@ -52,6 +52,7 @@ internal sealed class GrowingClusterTests : DaemonFixture
     }
 
     [Test]
+    [Category("Smoke")]
     public async Task One_node_grows_to_three_without_a_restart_and_survives_its_own_loss()
     {
         var first = await Daemons.StartOneAsync();

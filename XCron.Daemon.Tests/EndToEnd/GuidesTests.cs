@@ -82,6 +82,7 @@ internal sealed class GuidesTests : DaemonFixture
     }
 
     [Test]
+    [Category("Smoke")]
     public async Task An_order_is_paid_or_cancelled_but_never_both()
     {
         await StartAsync("orders", "order/sweep");

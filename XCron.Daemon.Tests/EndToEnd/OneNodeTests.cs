@@ -37,6 +37,7 @@ internal sealed class OneNodeTests : DaemonFixture
 
     [Test]
     [Category("Slow")]
+    [Category("Smoke")]
     public async Task A_one_shot_goes_out_at_its_second_byte_for_byte_with_the_headers()
     {
         const string Body = """{"b":1.0,"a":"é漢\u0041","n":12345678901234567890}""";
@@ -82,6 +83,7 @@ internal sealed class OneNodeTests : DaemonFixture
 
     [Test]
     [Category("Slow")]
+    [Category("Smoke")]
     public async Task After_kill_9_every_acknowledged_task_is_there_and_runs_and_no_recorded_run_is_sent_again()
     {
         var early = await _daemon.CreateOneShotAsync(NowMs / 1000, $"{Receiver.Url}/early");
@@ -150,6 +152,7 @@ internal sealed class OneNodeTests : DaemonFixture
 
     [Test]
     [Category("Slow")]
+    [Category("Smoke")]
     public async Task A_crontab_task_with_seconds_runs_again_and_again_on_the_grid()
     {
         var answer = await _daemon.PostAsync(

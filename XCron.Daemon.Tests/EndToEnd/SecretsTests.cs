@@ -38,6 +38,8 @@ internal sealed class SecretsTests : DaemonFixture
     public void EndClient() => _http.Dispose();
 
     [Test]
+    [Category("Slow")]
+    [Category("Smoke")]
     public async Task No_secret_is_ever_in_a_log_or_an_answer_and_callbacks_are_signed()
     {
         var dueSeconds = (NowMs / 1000) + 1;

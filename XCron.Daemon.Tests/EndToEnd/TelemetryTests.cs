@@ -65,6 +65,7 @@ internal sealed class TelemetryTests : DaemonFixture
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_run_that_failed_for_good_is_a_warning_that_leads_to_its_trace_and_metrics_come_too()
     {
         Receiver.Answer = static _ => HttpStatusCode.BadGateway;

@@ -69,6 +69,7 @@ internal sealed class ThreeNodeTests : ThreeDaemons
 
     [Test]
     [Category("Slow")]
+    [Category("Smoke")]
     public async Task Killing_the_leader_loses_no_run_and_the_others_notice_without_a_timeout()
     {
         var due = NowMs / 1000 + 5;
@@ -109,6 +110,7 @@ internal sealed class ThreeNodeTests : ThreeDaemons
 
     [Test]
     [Category("Slow")]
+    [Category("Smoke")]
     public async Task A_rolling_restart_under_load_sends_everything_once_and_no_run_waits_for_a_silent_node()
     {
         const int RunsASecond = 8;

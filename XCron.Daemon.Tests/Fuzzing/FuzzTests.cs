@@ -1,6 +1,7 @@
 namespace XCron.Daemon.Tests.Fuzzing;
 
 /// <summary>One seed for each parser. <see cref="FuzzCommand"/> runs more.</summary>
+[Category("Slow")]
 internal sealed class FuzzTests
 {
     private static IEnumerable<string> Parsers => Fuzzer.All.Keys;

@@ -51,6 +51,7 @@ internal sealed class BindCheckTests
 
     [Test]
     [Category("EndToEnd")]
+    [Category("Slow")]
     public async Task A_node_with_an_IPv6_address_that_listens_on_IPv4_says_so_in_its_log_and_its_reason()
     {
         await using var daemons = new DaemonGroup();

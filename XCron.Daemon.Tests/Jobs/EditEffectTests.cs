@@ -66,6 +66,7 @@ internal sealed class EditEffectTests : IDisposable
     [TestCase("bank hour+none")]
     [TestCase("hour bank none")]
     [TestCase("hour bank+next none bank")]
+    [Category("Slow")]
     public async Task Another_edit_after_a_new_hour_gives_today_no_second_run(string edits)
     {
         await _world.DoAsync("setCalendar", """{"name": "bank", "on": ["2027-01-16"]}""");
@@ -92,6 +93,7 @@ internal sealed class EditEffectTests : IDisposable
     [TestCase("bank early+none")]
     [TestCase("early end")]
     [TestCase("bank early end")]
+    [Category("Slow")]
     public async Task Another_edit_after_a_new_hour_does_not_leave_today_out(string edits)
     {
         await _world.DoAsync("setCalendar", """{"name": "bank", "on": ["2027-01-16"]}""");

@@ -25,9 +25,14 @@ internal sealed class EditedYearTests
         Monthly,
     }
 
-    [Test]
-    public async Task Each_period_has_exactly_one_run_or_a_warning_has_named_it(
-        [Values] Rhythm rhythm, [Values] bool isInOrder)
+    [TestCase(Rhythm.Daily, false, Category = "Release")]
+    [TestCase(Rhythm.Daily, true, Category = "Release")]
+    [TestCase(Rhythm.Weekly, false)]
+    [TestCase(Rhythm.Weekly, true, Category = "Release")]
+    [TestCase(Rhythm.Monthly, false, Category = "Release")]
+    [TestCase(Rhythm.Monthly, true)]
+    [Category("Slow")]
+    public async Task Each_period_has_exactly_one_run_or_a_warning_has_named_it(Rhythm rhythm, bool isInOrder)
     {
         var seeds = int.TryParse(Environment.GetEnvironmentVariable("XCRON_SEEDS"), out var asked) ? asked : 2;
         var excused = 0;

@@ -208,6 +208,7 @@ internal sealed class JournalTests : IDisposable
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_full_journal_forgets_entries_of_whoever_has_most_and_says_so()
     {
         await _world.CreateAsync("job", "@daily");

@@ -15,8 +15,9 @@ internal sealed class LongChainTests
     private const string Head = $"{Step}, \"done_within\": 5";
     private const int Names = 7;
 
-    [Test]
-    public async Task After_any_change_the_same_times_are_held_and_all_others_are_sent([Range(1, 12)] int seed)
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 12 })]
+    [Category("Slow")]
+    public async Task After_any_change_the_same_times_are_held_and_all_others_are_sent(int seed)
     {
         using var world = new JobWorld();
         var (random, down, held) = (new Random(seed), new HashSet<string>(), 0);

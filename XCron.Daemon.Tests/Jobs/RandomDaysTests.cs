@@ -17,6 +17,7 @@ internal sealed class RandomDaysTests
         1, int.TryParse(Environment.GetEnvironmentVariable("XCRON_SEEDS"), out var asked) ? asked : 30);
 
     [TestCaseSource(nameof(Seeds))]
+    [Category("Slow")]
     public async Task No_day_is_paid_twice(int seed)
     {
         var (random, story, paid) = (new Random(seed), new List<string>(), new List<JobWorld.Call>());

@@ -5,8 +5,8 @@ using XCron.Daemon.Tests.EndToEnd;
 namespace XCron.Daemon.Tests.Peers;
 
 /// <summary>
-/// A server of this folder, written by others than us. .ci/run installs their packages into artifacts/peers. Without
-/// these, the test is skipped.
+/// A server of this folder, written by others than us. .ci/release installs their packages into artifacts/peers.
+/// Without these, the test is skipped.
 /// </summary>
 internal sealed class NodePeer : IAsyncDisposable
 {
@@ -21,7 +21,7 @@ internal sealed class NodePeer : IAsyncDisposable
     {
         var folder = Path.Join(DocumentsTests.Root, "artifacts", "peers");
         if (!Directory.Exists(Path.Join(folder, "node_modules")))
-            Assert.Ignore($"{folder} has no packages; .ci/run installs them (install_peers)");
+            Assert.Ignore($"{folder} has no packages; .ci/release installs them (install_peers)");
 
         // A module finds its imports only beside the packages.
         var source = await File.ReadAllTextAsync(Path.Join(DocumentsTests.Root, "XCron.Daemon.Tests", "Peers", script));

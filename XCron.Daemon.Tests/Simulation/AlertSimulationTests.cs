@@ -23,6 +23,7 @@ internal sealed class AlertSimulationTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Orders_that_retry_cause_one_alert_and_one_all_clear([Values] bool alerts)
     {
         var cluster = SimulatedCluster.Form(1);

@@ -61,6 +61,7 @@ internal sealed class ClockFaultTests
     }
 
     [Test]
+    [Category("Slow")]
     public void What_a_clock_that_is_ahead_has_claimed_and_not_sent_when_its_node_dies_waits_for_its_time(
         [Values(1, 2)] int seed)
     {
@@ -151,10 +152,15 @@ internal sealed class ClockFaultTests
         Assert.That(cluster.Leader.Process!.Raft.Term, Is.EqualTo(term));
     }
 
-    [Test]
+    [TestCase(1, false)]
+    [TestCase(1, true)]
+    [TestCase(2, false, Category = "Release")]
+    [TestCase(2, true, Category = "Release")]
+    [TestCase(3, false, Category = "Release")]
+    [TestCase(3, true, Category = "Release")]
     [Category("Slow")]
     public void Between_leaders_whose_clocks_differ_by_two_seconds_no_due_time_is_skipped_or_repeated(
-        [Values(1, 2, 3)] int seed, [Values] bool isKilled)
+        int seed, bool isKilled)
     {
         var cluster = SimulatedCluster.Form(seed);
         cluster.History.HadClockFaults = true;

@@ -4,6 +4,7 @@ using XCron.Daemon.Tests.Node.Firing;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>The clock of a single node is wrong for long enough to be believed.</summary>
+[Category("Slow")]
 internal sealed class CorrectedClockTests
 {
     private const long HourMs = 3_600_000;

@@ -22,9 +22,14 @@ internal sealed class DaylightSavingFailoverTests
         ("2026-10-25", 0, 3), ("2026-11-01", 3, 8),
     ];
 
-    [Test]
-    public void With_the_leader_changing_in_the_hour_of_daylight_saving_each_due_time_is_served_once(
-        [Range(0, 6)] int night)
+    [TestCase(0)]
+    [TestCase(1)]
+    [TestCase(2, Category = "Release")]
+    [TestCase(3, Category = "Release")]
+    [TestCase(4, Category = "Release")]
+    [TestCase(5, Category = "Release")]
+    [TestCase(6, Category = "Release")]
+    public void With_the_leader_changing_in_the_hour_of_daylight_saving_each_due_time_is_served_once(int night)
     {
         var (date, fromHour, hours) = Nights[night];
         var fromMs = new DateTimeOffset(DateTime.Parse(date, System.Globalization.CultureInfo.InvariantCulture)

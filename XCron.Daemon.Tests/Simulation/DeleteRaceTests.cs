@@ -11,9 +11,15 @@ internal sealed class DeleteRaceTests
     private const int AroundMs = 5;
     private const int PairsAtOnce = 250;
 
-    [Test]
-    public void An_acknowledged_delete_tells_the_truth_and_nothing_is_sent_after_it(
-        [Values(1, 2, 3, 4)] int seed, [Values] bool isLeaderKilled)
+    [TestCase(1, false)]
+    [TestCase(1, true)]
+    [TestCase(2, false, Category = "Release")]
+    [TestCase(2, true, Category = "Release")]
+    [TestCase(3, false, Category = "Release")]
+    [TestCase(3, true, Category = "Release")]
+    [TestCase(4, false, Category = "Release")]
+    [TestCase(4, true, Category = "Release")]
+    public void An_acknowledged_delete_tells_the_truth_and_nothing_is_sent_after_it(int seed, bool isLeaderKilled)
     {
         var cluster = SimulatedCluster.Form(seed, delayMs: 2, snapshotLogBytes: 2_000_000);
         var dueMs = cluster.NowMs / 1000 * 1000 + 6000;

@@ -11,6 +11,7 @@ namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>What status and alerts say while every process lives, and disks or links half work.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+[Category("Slow")]
 internal sealed class GreyFailureTests
 {
     private SimulatedCluster _cluster = null!;
@@ -226,9 +227,9 @@ internal sealed class GreyFailureTests
     }
 
     [TestCase(17, 4, 0)]
-    [TestCase(17, 4, 1)]
-    [TestCase(17, 4, 2)]
-    [TestCase(17, 1, 0)]
+    [TestCase(17, 4, 1, Category = "Release")]
+    [TestCase(17, 4, 2, Category = "Release")]
+    [TestCase(17, 1, 0, Category = "Release")]
     [TestCase(6, 4, 0)]
     public void A_node_that_is_cut_off_in_pieces_is_one_alert(int cutSeconds, int mendedSeconds, int victim)
     {

@@ -12,8 +12,8 @@ internal sealed class GrowingUnderLoadTests
 
     private SimulatedMachine? _leaving;
 
-    [Test]
-    public void From_one_to_three_to_five_and_back_to_three_nothing_is_lost_doubled_or_late([Values(1, 2)] int seed)
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 2 })]
+    public void From_one_to_three_to_five_and_back_to_three_nothing_is_lost_doubled_or_late(int seed)
     {
         var cluster = SimulatedCluster.Form(seed, nodes: 1, snapshotLogBytes: 30_000);
         var ticks = Enumerable.Range(0, 20).Select(_ => cluster.Create("* * * * * *", 1)).ToArray();

@@ -9,6 +9,7 @@ internal sealed class HandoverTests
     private const string Once = ""","retry":{"max_attempts":1}""";
 
     [Test]
+    [Category("Slow")]
     public void The_work_moves_within_five_seconds_and_comes_back([Values] bool isSilent, [Values] bool isLeader)
     {
         var cluster = SimulatedCluster.Form(1);
@@ -139,6 +140,7 @@ internal sealed class HandoverTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_node_that_keeps_losing_a_service_stays_out()
     {
         var (cluster, sick, _) = HandedOver();
@@ -151,6 +153,7 @@ internal sealed class HandoverTests
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public void Thousands_of_dead_targets_cause_few_probes_and_do_not_hide_a_real_service()
     {
         var cluster = SimulatedCluster.Form(5);

@@ -18,6 +18,7 @@ internal sealed class LaggingOwnerTests
     private const long MostLateMs = 7000;
 
     [Test]
+    [Category("Slow")]
     public void What_is_due_at_a_member_that_the_log_does_not_reach_is_sent_by_others_once_and_soon(
         [Values(1, 2, 3, 4)] int seed)
     {

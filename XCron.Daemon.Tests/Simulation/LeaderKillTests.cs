@@ -19,9 +19,10 @@ internal sealed class LeaderKillTests
     /// </summary>
     private const long OwnerTimeoutAndLookMs = 2000 + 300;
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 4 })]
+    [Category("Slow")]
     public void A_leader_killed_10_ms_before_a_thousand_are_due_loses_none_and_all_are_sent_within_the_owner_timeout(
-        [Values(1, 2, 3, 4)] int seed)
+        int seed)
     {
         var cluster = SimulatedCluster.Form(seed);
         var dueMs = cluster.NowMs / 1000 * 1000 + 15_000;

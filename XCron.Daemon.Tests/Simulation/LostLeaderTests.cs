@@ -47,6 +47,7 @@ internal sealed class LostLeaderTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_leader_that_hears_nobody_sends_nothing_more_before_its_share_is_given_away_and_answers_nothing(
         [Values(-10, 3, 40, 700)] int cutAfterMs)
     {

@@ -19,9 +19,8 @@ internal sealed class NoQuorumTests
     /// <summary>An election of up to three rounds, and the new leader's first look.</summary>
     private const long MostElectionMs = 8000;
 
-    [Test]
-    public void After_five_minutes_without_a_majority_all_is_made_up_for_by_its_rule_and_nothing_twice(
-        [Values(1, 2, 3)] int seed)
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 3 })]
+    public void After_five_minutes_without_a_majority_all_is_made_up_for_by_its_rule_and_nothing_twice(int seed)
     {
         var cluster = SimulatedCluster.Form(seed);
         var once = cluster.Create("* * * * *", 1, ",\"misfire\":\"fire_once\"");

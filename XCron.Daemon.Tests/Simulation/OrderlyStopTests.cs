@@ -15,10 +15,9 @@ internal sealed class OrderlyStopTests
     /// <summary>After a whole second: what was due at it is on its way to be claimed.</summary>
     private const int JustClaimedMs = 15;
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 8 })]
     [Category("Slow")]
-    public void A_node_that_is_stopped_in_order_sends_nothing_that_its_successors_send(
-        [Values(1, 2, 3, 4, 5, 6, 7, 8)] int seed)
+    public void A_node_that_is_stopped_in_order_sends_nothing_that_its_successors_send(int seed)
     {
         var cluster = Begin(seed);
         foreach (var machine in cluster.World.Machines)
@@ -37,10 +36,9 @@ internal sealed class OrderlyStopTests
         RequireAllOnce(cluster);
     }
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 8 })]
     [Category("Slow")]
-    public void A_node_that_is_removed_sends_nothing_that_its_successors_send(
-        [Values(1, 2, 3, 4, 5, 6, 7, 8)] int seed)
+    public void A_node_that_is_removed_sends_nothing_that_its_successors_send(int seed)
     {
         var cluster = Begin(seed);
         var machine = cluster.World.Machines[seed % 3];
@@ -57,6 +55,7 @@ internal sealed class OrderlyStopTests
     }
 
     [Test]
+    [Category("Slow")]
     public void However_long_callbacks_of_a_node_that_stops_take_what_falls_due_meanwhile_is_sent_in_time(
         [Values(1, 2, 3, 4)] int seed)
     {

@@ -12,10 +12,9 @@ internal sealed class QueueFailoverTests
     private const int PerSecond = 20;
     private const int AtOnce = 15;
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 6 })]
     [Category("Slow")]
-    public void Through_kills_cuts_and_pauses_no_limit_is_exceeded_and_each_run_has_its_turn(
-        [Values(1, 2, 3, 4, 5, 6)] int seed)
+    public void Through_kills_cuts_and_pauses_no_limit_is_exceeded_and_each_run_has_its_turn(int seed)
     {
         var random = new Random(seed);
         var cluster = SimulatedCluster.Form(seed);
@@ -81,7 +80,7 @@ internal sealed class QueueFailoverTests
 
     /// <summary>With flushes of a second, single seeds use 79 to 100 % of the rate, so a mean needs many.</summary>
     [TestCase(150, 8)]
-    [TestCase(600, 8)]
+    [TestCase(600, 8, Category = "Release")]
     [TestCase(1000, 48, Category = "Release")]
     [Category("Slow")]
     public void With_slow_disks_the_rate_is_used_and_it_is_not_exceeded_when_they_are_fast_again(

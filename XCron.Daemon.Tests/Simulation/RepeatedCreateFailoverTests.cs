@@ -9,9 +9,12 @@ internal sealed class RepeatedCreateFailoverTests
 {
     private const int DelayMs = 10;
 
-    [Test]
+    [TestCase(false, false, Category = "Release")]
+    [TestCase(false, true, Category = "Release")]
+    [TestCase(true, false)]
+    [TestCase(true, true, Category = "Release")]
     public void However_a_create_is_repeated_through_a_change_of_leader_there_is_one_task_and_it_runs_once(
-        [Values] bool isLeaderAsked, [Values] bool isCutOff)
+        bool isLeaderAsked, bool isCutOff)
     {
         var (wasMade, wasNot) = (0, 0);
         for (var lostAfterMs = 0; lostAfterMs < 45; lostAfterMs += 3)

@@ -8,10 +8,14 @@ internal sealed class RunsAtOnceTests
 {
     private const long OwnerTimeoutMs = 2000;
 
-    [Test]
+    [TestCase("queue", "slow1", Category = "Release")]
+    [TestCase("queue", "failing1")]
+    [TestCase("queue", "silent1", Category = "Release")]
+    [TestCase("skip", "slow1")]
+    [TestCase("skip", "failing1", Category = "Release")]
+    [TestCase("skip", "silent1", Category = "Release")]
     [Category("Slow")]
-    public void Run_by_hand_due_and_retried_at_once_there_are_never_two_open(
-        [Values("queue", "skip")] string overlap, [Values("slow1", "failing1", "silent1")] string host)
+    public void Run_by_hand_due_and_retried_at_once_there_are_never_two_open(string overlap, string host)
     {
         for (var offsetMs = -12; offsetMs <= 12; offsetMs += 6)
         {
@@ -36,6 +40,7 @@ internal sealed class RunsAtOnceTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_run_whose_node_dies_is_open_until_the_owner_timeout_and_no_longer(
         [Values("queue", "skip", "allow")] string overlap, [Values(1, 2, 3)] int seed)
     {

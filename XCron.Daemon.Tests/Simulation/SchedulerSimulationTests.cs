@@ -9,7 +9,8 @@ namespace XCron.Daemon.Tests.Simulation;
 internal sealed class SchedulerSimulationTests
 {
     [TestCase(1, 2)]
-    [TestCase(3, 10, Category = "Slow")]
+    [TestCase(3, 4, Category = "Slow")]
+    [TestCase(7, 6, Category = "Slow,Release")]
     public void Whatever_fails_no_run_is_lost_early_or_sent_again_without_a_crash(int firstSeed, int seeds)
     {
         var total = new SimulationReport { Wrongs = [] };
@@ -50,7 +51,8 @@ internal sealed class SchedulerSimulationTests
     }
 
     [TestCase(1, 1)]
-    [TestCase(2, 4, Category = "Slow")]
+    [TestCase(2, 4, Category = "Release")]
+    [Category("Slow")]
     public void Every_due_time_has_succeeded_was_dismissed_or_is_outstanding(int firstSeed, int seeds)
     {
         var total = Run(WorkloadKind.Watched, firstSeed, seeds);
@@ -60,7 +62,8 @@ internal sealed class SchedulerSimulationTests
     }
 
     [TestCase(2, 1)]
-    [TestCase(4, 5, Category = "Slow")]
+    [TestCase(4, 5)]
+    [Category("Slow")]
     public void Times_start_in_order_after_their_needs_and_catch_up_by_themselves(int firstSeed, int seeds) =>
         Assert.That(
             Run(WorkloadKind.Ordered, firstSeed, seeds).Debts.Keys,
@@ -77,6 +80,7 @@ internal sealed class SchedulerSimulationTests
         Run(WorkloadKind.Days, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
 
     [Test]
+    [Category("Slow")]
     public void Backfills_end_and_give_a_step_another_id_only_with_again() => Assert.That(
         Run(WorkloadKind.Backfills, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
 

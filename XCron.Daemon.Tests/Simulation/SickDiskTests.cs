@@ -9,6 +9,7 @@ internal sealed class SickDiskTests
     private const int OneShots = 90;
 
     [Test]
+    [Category("Slow")]
     public void A_leader_whose_disk_is_full_acknowledges_nothing_that_is_lost_and_recovers_with_the_space(
         [Values(1, 3)] int nodes, [Values(0, 3000)] int bytesLeft)
     {

@@ -12,9 +12,12 @@ internal sealed class SnapshotCrashTests
 {
     private const int Crashes = 200;
 
-    [Test]
+    [TestCase(false, false, Category = "Release")]
+    [TestCase(false, true, Category = "Release")]
+    [TestCase(true, false, Category = "Release")]
+    [TestCase(true, true)]
     public void Whatever_operation_of_its_disk_a_node_dies_at_its_state_is_that_of_a_replay(
-        [Values] bool losesPower, [Values] bool ofLeader)
+        bool losesPower, bool ofLeader)
     {
         var cluster = SimulatedCluster.Form(12, delayMs: 2, snapshotLogBytes: 4000);
         for (var task = 0; task < 12; task++)

@@ -12,9 +12,13 @@ internal sealed class UpdateRaceTests
     private const int AroundMs = 8;
     private const long PostponedByMs = 15_000;
 
-    [Test]
-    public void A_payment_that_is_postponed_around_its_due_time_is_made_once(
-        [Values(1, 2, 3)] int seed, [Values] bool isLeaderKilled)
+    [TestCase(1, false)]
+    [TestCase(1, true)]
+    [TestCase(2, false, Category = "Release")]
+    [TestCase(2, true, Category = "Release")]
+    [TestCase(3, false, Category = "Release")]
+    [TestCase(3, true, Category = "Release")]
+    public void A_payment_that_is_postponed_around_its_due_time_is_made_once(int seed, bool isLeaderKilled)
     {
         var cluster = SimulatedCluster.Form(seed, delayMs: 2, snapshotLogBytes: 2_000_000);
         var payments = RaceUpdates(
@@ -40,9 +44,13 @@ internal sealed class UpdateRaceTests
         Assert.That(tooLate, Is.GreaterThan(Payments / 50), "and after it");
     }
 
-    [Test]
-    public void A_run_sends_the_body_that_it_began_with_to_its_end(
-        [Values(1, 2, 3)] int seed, [Values] bool isLeaderKilled)
+    [TestCase(1, false)]
+    [TestCase(1, true)]
+    [TestCase(2, false, Category = "Release")]
+    [TestCase(2, true, Category = "Release")]
+    [TestCase(3, false, Category = "Release")]
+    [TestCase(3, true, Category = "Release")]
+    public void A_run_sends_the_body_that_it_began_with_to_its_end(int seed, bool isLeaderKilled)
     {
         var cluster = SimulatedCluster.Form(seed, delayMs: 2, snapshotLogBytes: 2_000_000);
         var payments = RaceUpdates(

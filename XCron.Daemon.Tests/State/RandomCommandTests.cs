@@ -11,9 +11,9 @@ internal sealed class RandomCommandTests
 {
     private const int CommandCount = 4000;
 
-    [Test]
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 4 })]
     [Category("Slow")]
-    public async Task Equal_logs_give_equal_snapshots_also_over_a_restore_and_in_batches([Range(1, 4)] int seed)
+    public async Task Equal_logs_give_equal_snapshots_also_over_a_restore_and_in_batches(int seed)
     {
         var log = new List<byte[]>();
         var first = new SchedulerState();
@@ -88,6 +88,7 @@ internal sealed class RandomCommandTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_capture_is_written_by_another_thread_and_read_by_many_while_applying_goes_on()
     {
         const int Seed = 21;

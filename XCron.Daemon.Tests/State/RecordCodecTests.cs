@@ -26,6 +26,7 @@ internal sealed class RecordCodecTests
     }
 
     [Test]
+    [Category("Slow")]
     public void A_frame_is_measured_in_any_room_that_is_too_small()
     {
         var record = RecordCodec.Read(RecordOf(new Random(1), share: 1).ToByteArray(), queue: null);

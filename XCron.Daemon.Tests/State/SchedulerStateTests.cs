@@ -83,6 +83,7 @@ internal sealed class SchedulerStateTests
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public void A_pending_task_costs_at_most_400_bytes_beyond_its_definition([Values] bool named)
     {
         const int Count = 100_000;

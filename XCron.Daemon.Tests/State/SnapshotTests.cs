@@ -93,6 +93,7 @@ internal sealed class SnapshotTests
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_snapshot_with_any_byte_changed_is_refused_or_read_and_nothing_else_happens()
     {
         Fill();

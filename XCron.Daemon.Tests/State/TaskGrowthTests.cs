@@ -21,7 +21,7 @@ internal sealed class TaskGrowthTests
 
     [TestCase(false, 1)]
     [TestCase(true, 1)]
-    [TestCase(true, EncodedDefinition.DefaultKeptRuns)]
+    [TestCase(true, EncodedDefinition.DefaultKeptRuns, Category = "Release")]
     [Category("Slow")]
     public void Tasks_never_take_more_than_is_counted_for_them_however_often_they_run(bool isPeriodic, int runs)
     {

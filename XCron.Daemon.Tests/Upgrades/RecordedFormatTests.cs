@@ -43,6 +43,8 @@ internal sealed class RecordedFormatTests : DaemonFixture
     }
 
     [TestCaseSource(nameof(Directories))]
+    [Category("Slow")]
+    [Category("Smoke")]
     public async Task A_data_directory_is_opened_with_all_its_tasks(string file)
     {
         var daemon = await OpenAsync(file);
@@ -59,6 +61,8 @@ internal sealed class RecordedFormatTests : DaemonFixture
     }
 
     [TestCaseSource(nameof(Histories))]
+    [Category("Slow")]
+    [Category("Smoke")]
     public async Task A_data_directory_is_opened_with_its_history(string file)
     {
         var recorded = await File.ReadAllTextAsync(Path.Combine(RecordCommand.Folder, file));
@@ -101,6 +105,7 @@ internal sealed class RecordedFormatTests : DaemonFixture
 
     [Test]
     [Category("Slow")]
+    [Category("Smoke")]
     public async Task Every_released_route_field_setting_and_flag_is_still_there()
     {
         var released = Files("names-*.txt")
@@ -113,6 +118,7 @@ internal sealed class RecordedFormatTests : DaemonFixture
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Data_of_an_unreleased_build_is_refused_with_the_way_out_and_its_export_is_taken_over()
     {
         var former = await OpenAsync(Unreleased);

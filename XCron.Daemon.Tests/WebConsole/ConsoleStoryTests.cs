@@ -87,6 +87,7 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
+    [Category("Smoke")]
     public async Task A_repeating_task_is_explained_tried_created_and_seen_to_fire()
     {
         await _page.GoToAsync("/");
@@ -126,6 +127,7 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
+    [Category("Smoke")]
     public async Task A_failure_is_found_understood_mended_and_retried()
     {
         await CreateAsync("invoices", $"{_receiver.Url}/broken");
@@ -269,6 +271,7 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
+    [Category("Smoke")]
     public async Task What_strangers_wrote_is_shown_as_they_wrote_it()
     {
         const string Markup = "<img src=x onerror=alert(1)>";
@@ -299,6 +302,7 @@ internal sealed class ConsoleStoryTests(int nodes)
     }
 
     [Test]
+    [Category("Smoke")]
     public async Task With_API_keys_it_asks_for_one_and_shows_what_that_key_may_do()
     {
         const string Key = "read-key-0123456789abcdef";

@@ -14,6 +14,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
     private const string EverySecond = "* * * * * *";
 
     [Test]
+    [Category("Smoke")]
     public async Task Outstanding_times_come_first_and_end_by_a_retry_under_the_same_id_or_by_a_dismissal()
     {
         var id = await CreateAsync("settle", EverySecond, ""","done_within":1,"max_runs":2""");

@@ -9,6 +9,7 @@ namespace XCron.Daemon.Tests.WebConsole;
 
 /// <summary>What a payments team does with the console: long jobs, chains, repetitions and calendars.</summary>
 [Category("EndToEnd")]
+[Category("Slow")]
 internal sealed class SettlementStoryTests
 {
     private DaemonGroup _daemons = null!;
@@ -68,6 +69,7 @@ internal sealed class SettlementStoryTests
     }
 
     [Test]
+    [Category("Smoke")]
     public async Task A_failed_step_of_a_chain_is_retried_for_the_same_time_and_the_chain_goes_on()
     {
         _receiver.Answer = static call => call.Path == "/reconcile" ? HttpStatusCode.BadGateway : HttpStatusCode.OK;
@@ -139,7 +141,6 @@ internal sealed class SettlementStoryTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task A_calendar_is_loaded_changed_by_a_click_and_moves_the_runs_of_a_new_task()
     {
         await _page.GoToAsync("/calendars");
@@ -185,7 +186,6 @@ internal sealed class SettlementStoryTests
     }
 
     [Test]
-    [Category("Slow")]
     public async Task A_list_gives_a_calendar_its_end_and_trading_days_are_refused()
     {
         var weekdays = from day in Enumerable.Range(1, 31) where day % 7 < 5 select $"2097-10-{day}";

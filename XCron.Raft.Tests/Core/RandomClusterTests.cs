@@ -7,10 +7,10 @@ internal sealed class RandomClusterTests
     private const int DefaultSeeds = 60;
 
     [TestCase(1, 0, Category = "Slow")]
-    [TestCase(2, 0, Category = "Slow")]
+    [TestCase(2, 0, Category = "Slow,Release")]
     [TestCase(3, 0, Category = "Slow")]
     [TestCase(3, 1)]
-    [TestCase(4, 0, Category = "Slow")]
+    [TestCase(4, 0, Category = "Slow,Release")]
     [TestCase(5, 0, Category = "Slow")]
     public void Whatever_happens_Raft_holds_and_the_cluster_converges(int voters, int learners)
     {

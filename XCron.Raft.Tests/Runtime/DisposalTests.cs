@@ -22,6 +22,7 @@ internal sealed class DisposalTests
     [TestCase(1)]
     [TestCase(50)]
     [TestCase(Proposals)]
+    [Category("Slow")]
     public async Task Whenever_a_node_is_disposed_every_task_that_it_gave_ends(int ended)
     {
         using var directory = RaftDirectory.Open(_path.FullName);

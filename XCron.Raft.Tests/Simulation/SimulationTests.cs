@@ -14,6 +14,7 @@ internal sealed class SimulationTests
     ];
 
     [Test]
+    [Category("Slow")]
     public void Whatever_fails_nothing_acknowledged_is_lost_and_the_cluster_converges()
     {
         var total = new SimulationFigures();

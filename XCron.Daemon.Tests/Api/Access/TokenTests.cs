@@ -46,6 +46,7 @@ internal sealed class TokenTests : IDisposable
     public void Dispose() => _issuer.Dispose();
 
     [TestCaseSource(nameof(CallsAndRoles))]
+    [Category("Slow")]
     public async Task Each_call_needs_its_role_from_a_token_as_from_a_key(ApiCall call, ApiRole role)
     {
         foreach (var names in (string?[])[null, "pay/"])

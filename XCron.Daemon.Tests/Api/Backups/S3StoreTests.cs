@@ -31,6 +31,7 @@ internal sealed class S3StoreTests
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_backup_of_several_parts_arrives_whole()
     {
         var content = new byte[_store.PartBytes + 1000];

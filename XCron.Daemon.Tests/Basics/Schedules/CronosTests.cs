@@ -10,6 +10,7 @@ namespace XCron.Daemon.Tests.Basics.Schedules;
 internal sealed class CronosTests
 {
     [Test]
+    [Category("Slow")]
     public void Random_expressions_agree_in_utc([Range(1, 8)] int seed)
     {
         var random = new Random(seed);

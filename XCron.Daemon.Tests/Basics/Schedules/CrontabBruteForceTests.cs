@@ -29,6 +29,7 @@ internal sealed class CrontabBruteForceTests
     [TestCase("Australia/Lord_Howe", 2025, Category = "Release")]
     [TestCase("America/Sao_Paulo", 2018, Category = "Release")]
     [Category("Slow")]
+    [Category("Release")]
     public void Every_minute_of_two_years_agrees(string timezone, int year)
     {
         var walk = new NaiveCron.ZoneWalk(timezone, new DateTime(year, 1, 1), new DateTime(year + 2, 1, 1), 60);
@@ -66,6 +67,7 @@ internal sealed class CrontabBruteForceTests
     [TestCase("Pacific/Chatham", 2025, 9)]
     [TestCase("Asia/Kathmandu", 1985, 12)]
     [Category("Slow")]
+    [Category("Release")]
     public void Every_minute_around_a_change_of_offset_agrees(string timezone, int year, int month)
     {
         var first = new DateTime(year, month, 1);
@@ -97,6 +99,7 @@ internal sealed class CrontabBruteForceTests
     [TestCase("America/New_York", "2026-10-29")]
     [TestCase("Australia/Lord_Howe", "2026-09-30")]
     [TestCase("Pacific/Apia", "2011-12-27")]
+    [Category("Slow")]
     public void Random_lists_of_expressions_agree(string timezone, string from)
     {
         var start = DateTime.Parse(from, System.Globalization.CultureInfo.InvariantCulture);

@@ -84,6 +84,7 @@ internal sealed class CrontabWordsTests
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public void Lines_described_alike_fire_alike([Range(1, 4)] int seed, [Values] bool isChinese)
     {
         var language = isChinese ? Language.Chinese : Language.English;

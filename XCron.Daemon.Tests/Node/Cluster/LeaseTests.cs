@@ -135,6 +135,7 @@ internal sealed class LeaseTests
     [TestCase(600)]
     [TestCase(1200)]
     [TestCase(5000)]
+    [Category("Slow")]
     public void Where_every_flush_takes_long_sessions_hold_longer_and_nobody_falls_silent(int flushMs)
     {
         var world = new SessionWorld(3) { FlushMs = flushMs };

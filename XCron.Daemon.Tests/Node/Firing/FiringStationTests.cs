@@ -19,6 +19,7 @@ internal sealed class FiringStationTests
 
     [TestCase(3000)]
     [TestCase(50_000)]
+    [Category("Slow")]
     public async Task All_that_is_due_at_once_is_sent_once_and_recorded(int count, CancellationToken token)
     {
         var sent = new ConcurrentDictionary<string, int>();

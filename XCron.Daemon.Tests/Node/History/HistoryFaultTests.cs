@@ -40,6 +40,7 @@ internal sealed class HistoryFaultTests : IDisposable
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_read_that_somebody_keeps_open_costs_no_rows()
     {
         var node = new HistoryNode(_store, _clock, new() { MaxBytes = 4_000_000, MaxFileRows = 5000 });

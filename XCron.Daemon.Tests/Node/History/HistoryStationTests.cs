@@ -99,6 +99,7 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Rows_that_wait_too_long_leave_a_gap_which_another_node_fills()
     {
         const int Last = 14_000;
@@ -201,6 +202,7 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
     }
 
     [Test]
+    [Category("Slow")]
     public async Task A_clock_that_is_a_year_ahead_removes_a_day_in_an_hour()
     {
         var node = Start(0, new());
@@ -248,6 +250,8 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
     }
 
     [Test]
+    [Category("Slow")]
+    [Category("Release")]
     public async Task The_files_stay_within_max_bytes_and_keep_the_newest_rows()
     {
         const int MaxBytes = 4_000_000;

@@ -4,6 +4,7 @@ namespace XCron.Raft.Tests.Simulation.Seats;
 internal sealed class SeatSimulationTests
 {
     [Test]
+    [Category("Slow")]
     public void No_move_copy_clone_or_empty_disk_splits_a_cluster_or_loses_a_write() =>
         Assert.That(SeatsCommand.Simulate(from: 1, seeds: 20, threads: 1).Failures, Is.Empty);
 

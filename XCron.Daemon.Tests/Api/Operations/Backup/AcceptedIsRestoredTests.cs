@@ -19,14 +19,11 @@ internal sealed class AcceptedIsRestoredTests
     private static readonly int[] RequestLimits = [1024, 4096, 20_000, 64 * 1024, 256 * 1024];
 
     private static IEnumerable<int> ManySeeds =>
-        int.TryParse(Environment.GetEnvironmentVariable("XCRON_SEED"), out var one) ? [one] : Enumerable.Range(5, 120);
-
-    [Test]
-    public Task A_few_seeds([Range(1, 4)] int seed) => RunAsync(seed);
+        int.TryParse(Environment.GetEnvironmentVariable("XCRON_SEED"), out var one) ? [one] : Enumerable.Range(5, 140);
 
     [Test]
     [Category("Slow")]
-    public Task Some_more_seeds([Range(125, 144)] int seed) => RunAsync(seed);
+    public Task A_few_seeds([Range(1, 4)] int seed) => RunAsync(seed);
 
     [TestCaseSource(nameof(ManySeeds))]
     [Category("Slow")]
@@ -127,6 +124,7 @@ internal sealed class AcceptedIsRestoredTests
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public async Task A_full_journal_is_restored_with_all_its_entries_and_gaps()
     {
         var (old, restored) = (new SchedulerState(), new SchedulerState());

@@ -58,11 +58,7 @@ internal sealed class RandomBackupTests
     });
 
     [Test]
-    public async Task A_restored_state_equals_the_old_one()
-    {
-        foreach (var seed in Enumerable.Range(1, Seeds / 5))
-            await RunAsync(seed, new StoredState());
-    }
+    public Task A_restored_state_equals_the_old_one() => RunAsync(seed: 1, new StoredState());
 
     [Test]
     public async Task An_order_is_restored_while_it_retries_and_while_its_failure_is_kept()

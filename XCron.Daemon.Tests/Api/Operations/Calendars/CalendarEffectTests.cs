@@ -102,6 +102,7 @@ internal sealed class CalendarEffectTests : IDisposable
     }
 
     [Test]
+    [Category("Slow")]
     public async Task The_effect_is_the_difference_between_the_runs_with_and_without_the_change([Range(1, 8)] int seed)
     {
         using var unchanged = NewWorld();

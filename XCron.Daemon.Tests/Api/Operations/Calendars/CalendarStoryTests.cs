@@ -337,8 +337,9 @@ internal sealed class CalendarStoryTests : IDisposable
             Is.EqualTo([1, 0, 0, 1, 0, 1]));
     }
 
-    [Test]
-    public async Task Monthly_tasks_run_once_a_month_whatever_happens([Range(1, 6)] int seed)
+    [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 6 })]
+    [Category("Slow")]
+    public async Task Monthly_tasks_run_once_a_month_whatever_happens(int seed)
     {
         var random = new Random(seed);
         (string Format, string More)[] kinds =
@@ -360,6 +361,7 @@ internal sealed class CalendarStoryTests : IDisposable
     }
 
     [Test]
+    [Category("Slow")]
     public async Task Frequent_tasks_run_only_on_working_days_and_repeat_no_id([Range(1, 4)] int seed)
     {
         var random = new Random(seed);

@@ -164,6 +164,7 @@ internal sealed class EveryCallWithPrefixTests
     }
 
     [TestCaseSource(nameof(AllRequests))]
+    [Category("Slow")]
     public async Task Other_tasks_change_no_response_and_are_not_changed(ApiCall call, string input, bool succeeds)
     {
         var (alone, shared) = (await HostAsync(hasOthers: false), await HostAsync(hasOthers: true));

@@ -163,6 +163,8 @@ internal sealed class PrefixGuardTests
     }
 
     [Test]
+    [Category("Slow")]
+    [Category("Release")]
     public async Task A_scan_finds_each_task_of_the_team_once_among_many_and_large_ones()
     {
         List<long> own = [Own, Own + 1];

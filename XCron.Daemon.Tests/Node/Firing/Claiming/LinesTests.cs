@@ -8,6 +8,7 @@ namespace XCron.Daemon.Tests.Node.Firing.Claiming;
 internal sealed class LinesTests
 {
     [Test]
+    [Category("Slow")]
     public void Tasks_take_their_turns_like_in_sorted_lists_however_often_they_leave([Range(1, 5)] int seed)
     {
         var (random, entries, nowMs) = (new Random(seed), new WheelEntries(), 0L);

@@ -346,6 +346,7 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
+    [Category("Slow")]
     public void Long_lines_take_turns([Values(2, 3, 50)] int targets)
     {
         _loop = LoopOf(new FiringOptions { MaxPerHost = 100_000 });
@@ -361,6 +362,7 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
+    [Category("Slow")]
     public void More_changes_than_fit_are_read_from_the_state()
     {
         _loop = LoopOf(new FiringOptions { MaxPerHost = 100_000 });
@@ -376,6 +378,8 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
+    [Category("Slow")]
+    [Category("Release")]
     public void A_large_shard_is_read_once_in_turns_of_a_few_thousand_tasks()
     {
         const int Count = 100_000;
