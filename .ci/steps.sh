@@ -16,7 +16,6 @@ passed=0
 failed=0
 work="$(mktemp -d)"
 server=""
-building_aot=""
 
 stop_server() {
   if [ -n "$server" ]; then
@@ -78,28 +77,22 @@ install_packages() {
     || echo "apt-get could not install $*."
 }
 
-# Prints the packages that .ci/java needs and that are not installed, one a line.
-missing_for_java() {
-  local package
-  command -v javac > /dev/null || echo default-jdk-headless
-  for package in $(bash .ci/java --packages); do
-    dpkg -s "$package" > /dev/null 2>&1 || echo "$package"
-  done
-}
-
-has_aot_tools() {
-  command -v clang > /dev/null && echo '#include <zlib.h>' | clang -x c -fsyntax-only - > /dev/null 2>&1 \
-    && [ -f "$(clang -print-file-name=libsqlite3.a)" ]
-}
-
+# install_tools COMMAND...: installs the packages of those commands that are missing.
 install_tools() {
   local tool missing=()
-  has_aot_tools || missing+=(clang zlib1g-dev libsqlite3-dev)
-  for tool in curl chromium npm faketime nginx socat shellcheck; do
-    command -v "$tool" > /dev/null || missing+=("$tool")
+  for tool in "$@"; do
+    command -v "$tool" > /dev/null || missing+=("${tool/#go/golang-go}")
   done
-  command -v go > /dev/null || missing+=(golang-go)
-  mapfile -t -O "${#missing[@]}" missing < <(missing_for_java)
+  install_packages "${missing[@]}"
+}
+
+# Installs what .ci/java needs.
+install_java() {
+  local package missing=()
+  command -v javac > /dev/null || missing+=(default-jdk-headless)
+  for package in $(bash .ci/java --packages); do
+    dpkg -s "$package" > /dev/null 2>&1 || missing+=("$package")
+  done
   install_packages "${missing[@]}"
 }
 
@@ -112,28 +105,6 @@ install_peers() {
 # Without a browser, the tests of the web console are skipped.
 has_browser() {
   command -v chromium || { echo "chromium is missing"; return 1; }
-}
-
-# The NativeAOT binary takes minutes, so it is built with the processor time that other steps leave.
-begin_aot() {
-  if ! has_aot_tools; then return; fi
-  { copy_sources "$work/aot" && RunAnalyzers=false nice -n 10 bash "$work/aot/build.sh" --aot; } \
-    > "$work/aot.log" 2>&1 &
-  building_aot=$!
-}
-
-# The following tests use this binary, because it is what users run.
-end_aot() {
-  local code=0
-  if [ -z "$building_aot" ]; then
-    echo "NOT RUN: clang, the zlib headers or a static SQLite is not here"
-    return
-  fi
-  wait "$building_aot" || code=1
-  cat "$work/aot.log"
-  [ "$code" -eq 0 ] || return 1
-  export XCRON_TEST_SERVER="$work/aot/xcron_server"
-  serves "$XCRON_TEST_SERVER"
 }
 
 # run_tests OPTION...: runs dotnet test, and counts its tests.
@@ -170,27 +141,13 @@ sum_of() {
 # missing.
 run_java_tests() {
   local code=0 ok bad skipped
-  timeout --kill-after 10 "$max_test_seconds" bash .ci/java "$@" 2>&1 | tee "$work/java.log" || code=1
+  XCRON_TEST_SERVER="${XCRON_TEST_SERVER:-$PWD/artifacts/bin/XCron.Daemon/debug/XCron.Daemon.dll}" \
+    timeout --kill-after 10 "$max_test_seconds" bash .ci/java "$@" 2>&1 | tee "$work/java.log" || code=1
   read -r ok bad skipped < <(tail -n 1 "$work/java.log" \
     | sed -nE 's/^(.*[^0-9])?([0-9]+) passed, ([0-9]+) failed, ([0-9]+) skipped$/\2 \3 \4/p') || return 1
   passed=$((passed + ok))
   failed=$((failed + bad))
   return "$((code == 0 && ok > 0 && skipped == 0 ? 0 : 1))"
-}
-
-# use_releases VERSION...: gives tests the server of each release, that of 0.3 as XCRON_TEST_SERVER_03.
-use_releases() {
-  local version path
-  for version in "$@"; do
-    path="$(bash .ci/released-server "$version")" || return 1
-    export "XCRON_TEST_SERVER_${version/./}=$path"
-  done
-}
-
-# copy_sources FOLDER: a build in a copy leaves ./xcron_server and the files of dotnet test as they are.
-copy_sources() {
-  mkdir "$1"
-  tar -c --exclude ./artifacts --exclude ./.git --exclude ./xcron_server . | tar -x -C "$1"
 }
 
 # Prints an unused port below the range for outgoing connections.

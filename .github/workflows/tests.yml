@@ -5,23 +5,29 @@ on:
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 19 * * *"
   workflow_call:
 
 permissions:
   contents: read
 
 jobs:
-  # .ci/run takes its tools and the libraries for Java from Debian 12.
+  # The scripts take their tools and the libraries for Java from Debian 12. .ci/release runs each night, and for a tag.
   linux:
+    strategy:
+      fail-fast: false
+      matrix:
+        script: ${{ fromJSON((github.event_name == 'schedule' || github.ref_type == 'tag') && '["run", "release"]' || '["run"]') }}
     runs-on: ubuntu-24.04
     container:
       image: buildpack-deps:bookworm
       options: --init
-    timeout-minutes: 60
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v6
         with:
-          # The tests build the servers of earlier releases.
+          # The scripts look for what has changed, and build the servers of earlier releases.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/setup-dotnet@v5
@@ -31,7 +37,9 @@ jobs:
       - uses: actions/setup-node@v6
         with:
           node-version: 24
-      - run: bash .ci/run
+      - run: bash .ci/${{ matrix.script }}
+        env:
+          CI_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
 
   others:
     strategy:
