@@ -1,3 +1,4 @@
+using System.Globalization;
 using static bench.TroubledService;
 
 namespace bench;
@@ -5,41 +6,61 @@ namespace bench;
 /// <summary>Measures how orders with retry.for treat a service that is down, full, hanging or wrong.</summary>
 internal sealed class OutageProfile(ServerProcess[] servers, HttpClient client)
 {
-    private const string Usage = "usage: outage [--case 1..6] [--nodes N] [--seconds N] [--tasks N] [--server PATH]";
-    private const int OrdersPerSecond = 20;
+    private const string Usage =
+        "usage: outage [--case 1..8] [--nodes N] [--turns N] [--seconds N] [--tasks N] [--server PATH]";
+
+    private const string ForADay = """ "retry":{"for":"24h"},""";
 
     private static readonly TimeProvider Time = TimeProvider.System;
     private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     public static async Task<int> RunAsync(string[] arguments)
     {
-        if (ProfileOptions.Read(arguments, Usage, "--case", "--nodes", "--seconds", "--tasks") is not { } options)
+        var options = ProfileOptions.Read(arguments, Usage, "--case", "--nodes", "--turns", "--seconds", "--tasks");
+        if (options is null)
             return 2;
 
-        Func<OutageProfile, Task>[] cases =
+        (string Title, Func<OutageProfile, Task<Figure[]>> Measure)[] cases =
         [
-            profile => profile.DownAsync(options.Number("--seconds", 120)),
-            static profile => profile.FullAsync(Trouble.Refuses, workers: 20, workMs: 50, orders: 5000),
-            static profile => profile.FullAsync(Trouble.Queues, workers: 4, workMs: 100, orders: 500),
-            static profile => profile.PoisonAsync(),
-            static profile => profile.HangAsync(),
-            profile => profile.ManyAsync(options.Number("--tasks", 1_000_000)),
+            ("a backlog after an outage", profile => profile.DownAsync(options.Number("--seconds", 120))),
+            ("503 beyond 400 a second", static profile => profile.FullAsync(Trouble.Refuses, 20, workMs: 50, 5000)),
+            ("timeouts beyond 40 a second", static profile => profile.FullAsync(Trouble.Queues, 4, workMs: 100, 500)),
+            ("1,500 orders always get 500", static profile => profile.PoisonAsync()),
+            ("/cancel hangs, with a timeout of 5 s", static profile => profile.HangAsync()),
+            ("many orders fail once", profile => profile.ManyAsync(options.Number("--tasks", 1_000_000))),
+            ("2 % of the orders hang", profile => profile.SomeHangAsync(options.Number("--seconds", 600))),
+            ("a healthy burst", profile => profile.HealthyAsync(options.Number("--tasks", 30_000))),
         ];
-        foreach (var measure in cases.Where((_, index) => options.Number("--case", index + 1) == index + 1))
+        foreach (var (index, (title, measure)) in cases.Index())
         {
-            var servers = ServerProcess.Daemons(options.Number("--nodes", 1), options.Server);
-            try
-            {
-                using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{servers[0].Port}") };
-                await measure(new OutageProfile(servers, client));
-            }
-            finally
-            {
-                Array.ForEach(servers, static server => server.Dispose());
-            }
+            if (options.Number("--case", index + 1) != index + 1)
+                continue;
+            List<Figure> figures = [];
+            for (var turn = 0; turn < options.Number("--turns", 3); turn++)
+                figures.AddRange(await OnNewNodesAsync(options, measure));
+            Console.WriteLine($"{index + 1}. {title}");
+            foreach (var turns in figures.GroupBy(static figure => figure.Name, static figure => figure.Value))
+                Console.WriteLine($"  {turns.Key}: {Text(turns.Median())} ({string.Join(", ", turns.Select(Text))})");
         }
 
         return 0;
+
+        static string Text(double value) => value.ToString("0.###", CultureInfo.InvariantCulture);
+    }
+
+    private static async Task<Figure[]> OnNewNodesAsync(
+        ProfileOptions options, Func<OutageProfile, Task<Figure[]>> measure)
+    {
+        var servers = ServerProcess.Daemons(options.Number("--nodes", 1), options.Server);
+        try
+        {
+            using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{servers[0].Port}") };
+            return await measure(new OutageProfile(servers, client));
+        }
+        finally
+        {
+            Array.ForEach(servers, static server => server.Dispose());
+        }
     }
 
     private static decimal SecondsFromNow(int seconds) => Time.GetUtcNow().ToUnixTimeSeconds() + seconds;
@@ -47,81 +68,87 @@ internal sealed class OutageProfile(ServerProcess[] servers, HttpClient client)
     private static Task WaitUntilAsync(decimal seconds) =>
         Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, ((double)seconds * 1000) - NowMs)), Time);
 
-    /// <summary>Returns the first served request of each task, in the order in which they ended.</summary>
-    private static async Task<Request[]> ServedAsync(TroubledService service, int count)
+    /// <summary>Fails if the count stands still for long.</summary>
+    private static async Task WaitForAsync(Func<int> count, int wanted)
     {
-        for (var began = Time.GetTimestamp(); ; await Task.Delay(TimeSpan.FromMilliseconds(200), Time))
+        for (var (last, since) = (0, Time.GetTimestamp()); count() is var now && now < wanted;)
         {
-            Request[] served = [.. service.Requests.Where(static one => one.IsServed).DistinctBy(one => one.Task)];
-            if (served.Length == count)
-                return served;
-            if (Time.GetElapsedTime(began) > Patience)
-                throw new TimeoutException($"{served.Length} of {count} tasks were served.");
+            if (now > last)
+                (last, since) = (now, Time.GetTimestamp());
+            if (Time.GetElapsedTime(since) > Patience)
+                throw new TimeoutException($"The service has got {now} of {wanted} tasks.");
+            await Task.Delay(TimeSpan.FromMilliseconds(200), Time);
         }
     }
 
-    private static double LatenessOf(IEnumerable<Request> requests) =>
-        requests.Max(static one => one.StartMs - one.DueMs);
-
-    private static void Print(FormattableString line) => Console.WriteLine(FormattableString.Invariant(line));
-
-    private Task<double> CreateAsync(string url, int count, Func<int, decimal> dueSeconds, int timeout = 30) =>
-        new TaskLoad(client, url) { Options = """ "retry":{"for":"24h"},""", Timeout = timeout }
-            .RunAsync(count, dueSeconds);
-
-    private async Task DownAsync(int seconds)
+    /// <summary>Returns the first served request of each task, in the order in which they ended.</summary>
+    private static async Task<Request[]> ServedAsync(TroubledService service, int count)
     {
+        await WaitForAsync(() => service.ServedTasks, count);
+        return [.. service.Requests.Where(static one => one.IsServed).DistinctBy(static one => one.Task)];
+    }
+
+    private static double LatenessOf(IEnumerable<Request> requests) =>
+        requests.Max(static one => one.StartMs - one.DueMs) / 1000;
+
+    private static double WastedPercent(IEnumerable<Request> requests) =>
+        requests.Select(static one => one.IsServed ? 0 : 100).DefaultIfEmpty(0).Average();
+
+    private Task<double> CreateAsync(
+        string url, int count, Func<int, decimal> dueSeconds, int timeout = 30, string retry = ForADay) =>
+        new TaskLoad(client, url) { Options = retry, Timeout = timeout }.RunAsync(count, dueSeconds);
+
+    private async Task<Figure[]> DownAsync(int seconds)
+    {
+        const int OrdersPerSecond = 20;
         await using var service = await StartAsync(workers: 20, workMs: 50, Trouble.Down);
-        var (first, orders, log) = (SecondsFromNow(2), OrdersPerSecond * seconds, new ServerFigures(servers[0]));
+        var (first, orders) = (SecondsFromNow(2), OrdersPerSecond * seconds);
         await CreateAsync($"{service.Url}/cancel", orders, i => first + ((decimal)i / OrdersPerSecond));
 
-        await WaitUntilAsync(first + (seconds / 4));
-        var (bytes, requests, fromMs) = (await log.LogBytesAsync(client), service.Requests.Length, NowMs);
         await WaitUntilAsync(first + seconds);
-        (bytes, requests) = (await log.LogBytesAsync(client) - bytes, service.Requests.Length - requests);
         (var backMs, service.Trouble) = (NowMs, Trouble.Refuses);
         var served = await ServedAsync(service, orders);
 
-        var (downSeconds, leastMs) = ((backMs - fromMs) / 1000, 1000 * orders / service.PerSecond);
-        var wasted = service.Requests.Count(one => one.StartMs > backMs && !one.IsServed);
-        Print($"1. down for {seconds} s, with {OrdersPerSecond} orders a second");
-        Print($"  {requests / downSeconds / servers.Length:0.00} requests a second from each node");
-        Print($"  the log grows by {bytes / requests:N0} bytes for each request");
-        Print($"  back: the first order after {served[0].StartMs - backMs:N0} ms, {wasted} requests wasted");
-        Print($"  the backlog in {(served[^1].EndMs - backMs) / leastMs:0.00} times the least time");
-        Print($"  99 % of it in {(served[orders * 99 / 100].EndMs - backMs) / leastMs:0.00} times");
+        var retries = service.Requests.Where(static one => one.IsRetry).ToLookup(one => one.StartMs > backMs);
+        var inSecondHalf = retries[false].Count(one => one.StartMs > backMs - (seconds * 500));
+        return
+        [
+            new("retries a second from each node while it is down", 2.0 * inSecondHalf / seconds / servers.Length),
+            new("the least time, s", orders / service.PerSecond),
+            new("99 % are done after, s", (served[orders * 99 / 100].EndMs - backMs) / 1000),
+            new("all are done after, s", (served[^1].EndMs - backMs) / 1000),
+            new("retries wasted, %", WastedPercent(retries[true])),
+        ];
     }
 
-    private async Task FullAsync(Trouble trouble, int workers, double workMs, int orders)
+    private async Task<Figure[]> FullAsync(Trouble trouble, int workers, double workMs, int orders)
     {
         await using var service = await StartAsync(workers, workMs, trouble);
-        var (due, queues) = (SecondsFromNow(3), trouble == Trouble.Queues);
-        await CreateAsync($"{service.Url}/cancel", orders, _ => due, timeout: queues ? 1 : 30);
+        var due = SecondsFromNow(3);
+        await CreateAsync($"{service.Url}/cancel", orders, _ => due, timeout: trouble == Trouble.Queues ? 1 : 30);
 
         var served = await ServedAsync(service, orders);
 
-        var ratio = (served[^1].EndMs - served[0].DueMs) / (1000 * orders / service.PerSecond);
-        var beyond = queues ? "times out after 1 s" : "answers 503";
-        Print($"{(queues ? 3 : 2)}. takes {service.PerSecond} a second and {beyond} beyond; {orders:N0} at once");
-        Print($"  {1 - ((double)orders / service.Requests.Length):P1} of the requests wasted");
-        Print($"  all done in {ratio:0.00} times the least time");
+        return
+        [
+            new("times the least time", (served[^1].EndMs - served[0].DueMs) / (1000 * orders / service.PerSecond)),
+            new("requests wasted, %", WastedPercent(service.Requests)),
+            new("retries wasted, %", WastedPercent(service.Requests.Where(static one => one.IsRetry))),
+        ];
     }
 
-    private async Task PoisonAsync()
+    private async Task<Figure[]> PoisonAsync()
     {
-        const int Healthy = 15;
+        const int Healthy = 30;
         await using var service = await StartAsync(workers: 20, workMs: 50, Trouble.Refuses);
         var due = SecondsFromNow(3);
         await CreateAsync($"{service.Url}/cancel?poison", 1500, _ => due);
+        await CreateAsync($"{service.Url}/cancel", Healthy, i => due + 3 + (i / 2m));
 
-        // The gaps grow, until the endpoint is no longer trusted when the next one comes.
-        await CreateAsync($"{service.Url}/cancel", Healthy, i => due + 0.1m + (i * i * i / 60m));
-
-        Print($"4. 1,500 orders always get 500");
-        Print($"  healthy orders are at most {LatenessOf(await ServedAsync(service, Healthy)):N0} ms late");
+        return [new("the latest healthy order, s", LatenessOf(await ServedAsync(service, Healthy)))];
     }
 
-    private async Task HangAsync()
+    private async Task<Figure[]> HangAsync()
     {
         const int Prices = 200;
         const int TimeoutSeconds = 5;
@@ -132,26 +159,68 @@ internal sealed class OutageProfile(ServerProcess[] servers, HttpClient client)
 
         var served = await ServedAsync(service, Prices);
 
-        var later = served.Where(one => one.DueMs > (double)(due + TimeoutSeconds + 1) * 1000);
-        Print($"5. /cancel hangs, with a timeout of {TimeoutSeconds} s");
-        Print($"  /price is at most {LatenessOf(served):N0} ms late, and {LatenessOf(later):N0} ms after the timeout");
+        // Each node fills its places by itself, and three take three times as long for that.
+        var later = served.Where(one => one.DueMs > (double)(due + TimeoutSeconds + servers.Length) * 1000);
+        return [new("the latest price, s", LatenessOf(served)), new("after the first timeouts, s", LatenessOf(later))];
     }
 
-    private async Task ManyAsync(int orders)
+    private async Task<Figure[]> ManyAsync(int orders)
     {
-        const int Prices = 200;
+        const int PricesPerSecond = 10;
+        const int MaxSeconds = 1800;
         await using var service = await StartAsync(workers: 1, workMs: 1, Trouble.Down);
         await using var other = await StartAsync(workers: 1, workMs: 1, Trouble.Refuses);
-        var (due, figures) = (SecondsFromNow(5 + (orders * servers.Length / 30_000)), new ServerFigures(servers[0]));
+        var (due, figures) = (SecondsFromNow(5 + (orders * servers.Length / 50_000)), new ServerFigures(servers[0]));
         await CreateAsync($"{service.Url}/cancel", orders, i => due + (10m * i / orders));
-        await CreateAsync($"{other.Url}/price", Prices, i => due + (i / 10m));
-        await WaitUntilAsync(due - 1);
-        var before = figures.ResidentMegabytes();
+        await CreateAsync($"{other.Url}/price", PricesPerSecond * MaxSeconds, i => due + (1m * i / PricesPerSecond));
+        await WaitUntilAsync(due - 5);
+        var (counted, resident) = (await figures.TaskBytesAsync(client), figures.ResidentMegabytes());
 
-        var served = await ServedAsync(other, Prices);
+        await WaitForAsync(() => service.FirstAttempts, orders);
+        var failedMs = NowMs;
+        await WaitUntilAsync(SecondsFromNow(20));
 
-        Print($"6. {orders:N0} orders come due within 10 s, and wait");
-        Print($"  {(figures.ResidentMegabytes() - before) * 1e6 / orders:0} more resident bytes for each");
-        Print($"  {service.Requests.Length} requests; another service is at most {LatenessOf(served):N0} ms late");
+        var prices = other.Requests.ToLookup(one => one.DueMs > failedMs);
+        return
+        [
+            new("all have failed after, s", (failedMs / 1000) - (double)due),
+            new("more task memory for each, bytes", (await figures.TaskBytesAsync(client) - counted) / orders),
+            new("more resident memory for each, bytes", (figures.ResidentMegabytes() - resident) * 1e6 / orders),
+            new("the latest run of another service while they fail, s", LatenessOf(prices[false])),
+            new("and while they wait, s", LatenessOf(prices[true])),
+        ];
     }
+
+    private async Task<Figure[]> SomeHangAsync(int seconds)
+    {
+        const int OrdersPerSecond = 10;
+        const int OneIn = 50;
+        await using var service = await StartAsync(workers: 20, workMs: 50, Trouble.Refuses);
+        var (first, orders) = (SecondsFromNow(3), OrdersPerSecond * seconds);
+        var healthy = orders - (orders / OneIn);
+        await CreateAsync(
+            $"{service.Url}/cancel?hang", orders / OneIn, i => first + (1m * i * OneIn / OrdersPerSecond));
+        await CreateAsync($"{service.Url}/cancel", healthy, i => first + (1m * i * seconds / healthy));
+
+        return [new("the latest healthy order, s", LatenessOf(await ServedAsync(service, healthy)))];
+    }
+
+    /// <summary>The first two bursts warm the node up. The others take turns.</summary>
+    private async Task<Figure[]> HealthyAsync(int orders)
+    {
+        var (counted, timed) = (0.0, 0.0);
+        foreach (var (turn, retry) in ((string[])["", ForADay, "", ForADay, ForADay, ""]).Index())
+        {
+            await using var service = await StartAsync(workers: 1, workMs: 1, Trouble.Refuses);
+            var due = SecondsFromNow(3 + (orders * servers.Length / 50_000));
+            await CreateAsync($"{service.Url}/price", orders, _ => due, retry: retry);
+            var served = await ServedAsync(service, orders);
+            var tookMs = turn < 2 ? 0 : served[^1].EndMs - served[0].DueMs;
+            (counted, timed) = retry == ForADay ? (counted, timed + tookMs) : (counted + tookMs, timed);
+        }
+
+        return [new("times as long as with counted attempts", timed / counted)];
+    }
+
+    private sealed record Figure(string Name, double Value);
 }

@@ -4,19 +4,26 @@ using System.Net;
 namespace bench;
 
 /// <summary>
-/// A web server on loopback with a fixed number of workers. An order with the query "?poison" always gets 500, and the
-/// path /price is always answered at once. Thread-safe.
+/// A web server on loopback with a fixed number of workers. An order with the query "?poison" always gets 500, and one
+/// with "?hang" never gets a response. The path /price is always answered at once. Thread-safe.
 /// </summary>
 internal sealed class TroubledService : IAsyncDisposable
 {
+    private const double HangMs = 3_600_000;
+
     private static readonly TimeProvider Time = TimeProvider.System;
 
     private readonly WebApplication _app;
     private readonly Lock _lock = new();
     private readonly List<Request> _requests = [];
+    private readonly HashSet<long> _served = [];
     private readonly double[] _freeAtMs;
     private readonly double _workMs;
     private volatile Trouble _trouble;
+
+    // Written under the lock, and read without it.
+    private volatile int _firstAttempts;
+    private volatile int _servedTasks;
 
     private TroubledService(WebApplication app, int workers, double workMs) =>
         (_app, _freeAtMs, _workMs) = (app, new double[workers], workMs);
@@ -32,6 +39,10 @@ internal sealed class TroubledService : IAsyncDisposable
         get => _trouble;
         set => _trouble = value;
     }
+
+    public int FirstAttempts => _firstAttempts;
+
+    public int ServedTasks => _servedTasks;
 
     /// <summary>Those that have ended, in that order.</summary>
     public Request[] Requests
@@ -60,8 +71,10 @@ internal sealed class TroubledService : IAsyncDisposable
     {
         var (request, startMs) = (context.Request, NowMs);
         var dueMs = 1000 * double.Parse(request.Headers["X-Xcron-Scheduled-Time"]!, CultureInfo.InvariantCulture);
-        var (task, isPrice) = (request.Headers["X-Xcron-Task-Id"].ToString(), request.Path == "/price");
-        var (status, endMs) = isPrice ? (200, startMs)
+        var task = long.Parse(request.Headers["X-Xcron-Task-Id"]!, CultureInfo.InvariantCulture);
+        var isRetry = request.Headers["X-Xcron-Attempt"] != "1";
+        var (status, endMs) = request.Path == "/price" ? (200, startMs)
+            : request.Query.ContainsKey("hang") ? (504, startMs + HangMs)
             : request.Query.ContainsKey("poison") ? (500, startMs)
             : Take(startMs);
         await Task.Delay(TimeSpan.FromMilliseconds(endMs - startMs), Time, context.RequestAborted)
@@ -70,7 +83,11 @@ internal sealed class TroubledService : IAsyncDisposable
         var isServed = status == 200 && !context.RequestAborted.IsCancellationRequested;
         context.Response.StatusCode = status;
         lock (_lock)
-            _requests.Add(new Request(task, isServed, dueMs, startMs, NowMs));
+        {
+            _requests.Add(new Request(task, isRetry, isServed, dueMs, startMs, NowMs));
+            _firstAttempts += isRetry ? 0 : 1;
+            _servedTasks += isServed && _served.Add(task) ? 1 : 0;
+        }
     }
 
     private (int Status, double EndMs) Take(double nowMs)
@@ -80,7 +97,7 @@ internal sealed class TroubledService : IAsyncDisposable
             var worker = Array.IndexOf(_freeAtMs, _freeAtMs.Min());
             return Trouble switch
             {
-                Trouble.Hangs => (504, nowMs + TimeSpan.FromHours(1).TotalMilliseconds),
+                Trouble.Hangs => (504, nowMs + HangMs),
                 Trouble.Down => (503, nowMs),
                 Trouble.Refuses when _freeAtMs[worker] > nowMs => (503, nowMs),
                 _ => (200, _freeAtMs[worker] = Math.Max(nowMs, _freeAtMs[worker]) + _workMs),
@@ -89,7 +106,8 @@ internal sealed class TroubledService : IAsyncDisposable
     }
 
     /// <summary>Its times are Unix milliseconds. It is served if it got 200 while xcron still waited.</summary>
-    internal sealed record Request(string Task, bool IsServed, double DueMs, double StartMs, double EndMs);
+    internal readonly record struct Request(
+        long Task, bool IsRetry, bool IsServed, double DueMs, double StartMs, double EndMs);
 }
 
 internal enum Trouble

@@ -128,6 +128,50 @@ internal sealed class ShortOfMemoryTests : DaemonFixture
         Assert.That(await CountAsync(node, "completed"), Is.LessThan(created * 2 / 3));
     }
 
+    [Test]
+    [Category("Release")]
+    public async Task Orders_that_fill_the_memory_all_fail_once_and_all_succeed_later()
+    {
+        var (tried, done, isDown) = (new HashSet<string>(), new HashSet<string>(), true);
+        (Receiver.Remembers, Receiver.Text) = (false, static _ => new string('x', 500));
+        Receiver.Answer = callback =>
+        {
+            lock (tried)
+            {
+                (isDown ? tried : done).Add(callback.TaskId);
+                return isDown ? HttpStatusCode.ServiceUnavailable : HttpStatusCode.OK;
+            }
+        };
+        var node = await Daemons.StartOneAsync(prepare: LimitHeap);
+        await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":true}""");
+        var order = $$"""
+            {"type":2,"format":"+0s","queue":"q","retry":{"for":"1h"},"callback":{"url":"{{Receiver.Url}}"} }
+            """;
+        var batch = $$"""{"tasks":[{{string.Join(',', Enumerable.Repeat(order, 1000))}}]}""";
+        for (var answer = ""; !answer.Contains("max_task_memory_bytes", StringComparison.Ordinal);)
+            answer = $"{await node.PostAsync("/xcron/createTasks", batch)}";
+        var stored = await CountAsync(node, "scheduled");
+
+        await node.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
+        await UntilAllAsync(tried);
+        lock (tried)
+            isDown = false;
+        await UntilAllAsync(done);
+
+        Assert.That(stored, Is.GreaterThan(50_000));
+
+        // Each tenth has its own time limit.
+        async Task UntilAllAsync(HashSet<string> orders)
+        {
+            for (var tenth = 1; tenth <= 10; tenth++)
+            {
+                await Eventually.HoldsAsync(
+                    () => Task.FromResult(orders.Count >= stored * tenth / 10),
+                    () => $"{orders.Count} of {stored} orders\n{node.Output}");
+            }
+        }
+    }
+
     [TestCase(200_000, 1, 54_000_000)]
     [TestCase(1, 500, 3_000_000)]
     [Category("Release")]

@@ -21,6 +21,7 @@ internal sealed class RetryForTests : IDisposable
     [Test]
     public async Task It_tries_until_the_end_of_its_time_and_waits_a_tenth_of_its_age()
     {
+        const int LastTenthMs = 54_000;
         await _world.CreateAsync(Name, "+1s", ForAMinute);
 
         await _world.PassAsync(70);
@@ -29,7 +30,7 @@ internal sealed class RetryForTests : IDisposable
         using (Assert.EnterMultipleScope())
         {
             Assert.That(agesMs[^1], Is.InRange(59_000, 60_000));
-            foreach (var (ageMs, nextMs) in agesMs.Zip(agesMs.Skip(1)).SkipLast(1))
+            foreach (var (ageMs, nextMs) in agesMs.Zip(agesMs.Skip(1).TakeWhile(ms => ms < LastTenthMs)))
                 Assert.That(nextMs - ageMs, Is.InRange(0.8 * Math.Max(1000, ageMs / 10), 1450 + (0.12 * ageMs)));
             Assert.That(_world.Calls.Select(static call => call.RunId), Is.All.EqualTo(RunId));
             Assert.That(await _world.StateAsync(Name), Is.EqualTo("failed"));
@@ -67,7 +68,8 @@ internal sealed class RetryForTests : IDisposable
     }
 
     [TestCase("""{"for": 60}""", 30, 31_000, "HTTP 503")]
-    [TestCase("""{"for": 60}""", 100, null, "Retry-After")]
+    [TestCase("""{"for": 60}""", 100, null, "Retry-After was cut short")]
+    [TestCase("""{"for": "24h"}""", 3601, null, "Retry-After was cut short")]
     [TestCase("""{"max_backoff": 5, "max_attempts": 99}""", 30, 6000, "max_backoff")]
     public async Task Retry_After_is_obeyed_or_the_error_says_so(string retry, int seconds, int? nextMs, string says)
     {
@@ -78,6 +80,94 @@ internal sealed class RetryForTests : IDisposable
 
         Assert.That(_world.Calls.ElementAtOrDefault(1)?.AtMs, Is.EqualTo(nextMs));
         Assert.That(Text((await _world.RunsAsync(Name)).Single(), "error"), Does.Contain(says));
+    }
+
+    [Test]
+    public async Task Retry_After_ends_a_run_only_after_its_last_attempt()
+    {
+        (_world.Respond, _world.RetryAfterSeconds) = (JobWorld.Always(HttpStatusCode.ServiceUnavailable), 86_400);
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+
+        await _world.PassAsync(60);
+
+        var run = (await _world.RunsAsync(Name)).Single();
+        Assert.That(_world.Calls.Skip(1).Single().AtMs, Is.InRange(55_000, 58_250));
+        Assert.That(Text(run, "error"), Is.EqualTo("HTTP 503; Retry-After ends after the last retry"));
+    }
+
+    [Test]
+    public async Task A_retry_by_name_needs_no_budget([Values] bool hasFailed)
+    {
+        await _world.CreateAsync("order/0", "+1s", hasFailed ? """ "retry": {"for": 5} """ : ForAMinute);
+        await CreateOrdersAsync(40, ForAMinute);
+        await _world.PassAsync(10);
+        var before = _world.CallsOf("order/0");
+
+        await _world.DoAsync("retryRun", $$"""{"run_id": "{{before[0].RunId}}"}""");
+
+        Assert.That(_world.CallsOf("order/0"), Has.Count.EqualTo(before.Count + 1));
+    }
+
+    [TestCase("ok", 60, 60)]
+    [TestCase(null, 5, 7)]
+    [TestCase("failed", 5, 7)]
+    public async Task A_long_job_earns_retries_by_its_report_and_not_by_its_202(string? report, int least, int most)
+    {
+        await CreateOrdersAsync(60, $$"""{{ForAMinute}}, "async": {"timeout": 600}""");
+        await _world.PassAsync(10);
+        var (failed, reported) = (_world.Calls.Count, _world.Calls.Count);
+
+        _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
+        for (var step = 0; step < 24; step++)
+        {
+            await _world.PassAsync(0.25);
+            while (report is not null && reported < _world.Calls.Count)
+                await _world.StopsAsync(_world.Calls[reported++], report);
+        }
+
+        Assert.That(_world.Calls.Count - failed, Is.InRange(least, most));
+    }
+
+    [Test]
+    public async Task Long_jobs_whose_responses_are_lost_keep_to_the_budget()
+    {
+        _world.Respond = JobWorld.Always(null);
+        await CreateOrdersAsync(40, $$"""{{ForAMinute}}, "async": {"timeout": 600}""");
+
+        await _world.PassAsync(21);
+
+        Assert.That(_world.Calls.Count - 40, Is.InRange(20, 31));
+    }
+
+    [Test]
+    public async Task An_endpoint_is_backing_off_and_then_catching_up_while_retries_wait()
+    {
+        await _world.DoAsync("setQueue", """{"name": "shop", "max_per_second": 10}""");
+        await CreateOrdersAsync(60, $"{ForAMinute}, \"queue\": \"shop\"");
+        List<string?> states = [];
+
+        foreach (var (status, seconds) in new[] { (500, 12), (200, 2), (200, 10) })
+        {
+            _world.Respond = JobWorld.Always((HttpStatusCode)status);
+            await _world.PassAsync(seconds);
+            states.Add(Text((await _world.GetAsync("targets")).GetProperty("endpoints")[0], "state"));
+        }
+
+        Assert.That(states, Is.EqualTo(["backing_off", "catching_up", "healthy"]));
+    }
+
+    [Test]
+    public async Task Orders_that_always_fail_are_no_backlog_that_catches_up()
+    {
+        _world.Respond = static call => Task.FromResult<HttpStatusCode?>(
+            call.Task == "order/999" ? HttpStatusCode.OK : HttpStatusCode.InternalServerError);
+        await CreateOrdersAsync(60, ForAMinute);
+        await _world.CreateAsync("order/999", "+10s", ForAMinute);
+
+        await _world.PassAsync(13);
+
+        var endpoint = (await _world.GetAsync("targets")).GetProperty("endpoints")[0];
+        Assert.That((Text(endpoint, "state"), Text(endpoint, "waiting")), Is.EqualTo(("failing", "60")));
     }
 
     [Test]
@@ -350,6 +440,12 @@ internal sealed class RetryForTests : IDisposable
 
     private static async Task<string> RetryOfAsync(JobWorld world) =>
         (await world.GetAsync($"queryTask?name={Name}")).GetProperty("retry").GetRawText();
+
+    private async Task CreateOrdersAsync(int count, string options)
+    {
+        foreach (var order in Enumerable.Range(1, count))
+            await _world.CreateAsync($"order/{order}", "+1s", options);
+    }
 
     private Task<JsonElement> RetryAsync() => _world.DoAsync("retryRun", $$"""{"run_id": "{{RunId}}"}""");
 }

@@ -74,7 +74,7 @@ internal sealed class UpcomingCallTests : IDisposable
         var failures = _world.Calls.Count - 1;
         Assert.That(
             await EndpointsAsync(),
-            Is.EqualTo([$"order/* failing 50 {failures} {failures}", "price healthy 0 1 0"]));
+            Is.EqualTo([$"order/* backing_off 50 {failures} {failures}", "price healthy 0 1 0"]));
 
         _world.Respond = JobWorld.Always(HttpStatusCode.OK);
         await _world.PassAsync(10);

@@ -7,16 +7,14 @@ namespace XCron.Daemon.Tests.Simulation;
 /// Judges <see cref="OutageWorkload"/> by what the operator was told and the shop has got. The log only tells when the
 /// first failure of an order was recorded.
 /// </summary>
-internal sealed class OutageChecker(History history, OutageWorkload workload)
+internal sealed class OutageChecker(History history, OutageWorkload workload, SimulatedTimeouts timeouts)
 {
-    /// <summary>So long after they began, requests have failed and their node has seen that.</summary>
-    private const long FailedAfterMs = 2500;
-
     /// <summary>late_after, and some time for clocks that differ.</summary>
     private const long LateMs = 65_000;
 
     private const long SkewMs = 1000;
 
+    private readonly PaceChecks _pace = new(history, workload, timeouts);
     private readonly ILookup<int, TargetCall> _calls = history.Calls.ToLookup(static call => call.Story);
 
     private readonly ILookup<int, ClientOperation> _requests = history.Operations
@@ -37,17 +35,16 @@ internal sealed class OutageChecker(History history, OutageWorkload workload)
                 .Select(static calls => $"two run ids: {calls.Last()}"),
             .. history.Calls.Where(IsTooLate).Select(static call => $"after its time or its deadline: {call}"),
             .. Stops().Where(IsIgnored).Select(static stop => $"attempts have gone on after {stop}"),
-            .. Floods(),
+            .. _pace.Wrongs,
             .. history.Calls.Where(IsBeyondQueue).Select(static call => $"beyond the limit of its queue: {call}"),
             .. MustWarn().Where(static status => status.Data.GetProperty("problems").GetArrayLength() == 0)
                 .Select(static status => $"all right at {status.InvokedMs}, although orders fail: {status}"),
         ],
         Sent = history.Calls.Count,
         Operations = history.Operations.Count,
-        Debts = new Dictionary<string, int>
+        Debts = new Dictionary<string, int>(_pace.Counts)
         {
             ["done after a failure"] = _calls.Count(static calls => !calls.First().IsOk && calls.Last().IsOk),
-            ["failed unsent"] = workload.Created.Count(order => !_calls[order].Any()),
             ["pauses and dismissals"] = Stops().Count(),
             ["status during an outage"] = MustWarn().Count(),
             ["restores"] = workload.Lost.ToMs == 0 ? 0 : 1,
@@ -67,7 +64,7 @@ internal sealed class OutageChecker(History history, OutageWorkload workload)
             return isDone ? null : $"order {order} is gone";
 
         var mayFail = history.HadClockFaults
-            || OutageWorkload.KindOf(order) is OrderKind.Short or OrderKind.Poison or OrderKind.Sale;
+            || OutageWorkload.KindOf(order) is OrderKind.Short or OrderKind.Poison or OrderKind.Stuck or OrderKind.Sale;
         return !OutageWorkload.HasEnded(task) ? $"order {order} is stuck: {task}"
             : isDone || (mayFail && StateOf(task) != "completed") ? null
             : $"order {order} is lost: {task}";
@@ -78,7 +75,7 @@ internal sealed class OutageChecker(History history, OutageWorkload workload)
         var lastMs = OutageWorkload.KindOf(call.Story) switch
         {
             OrderKind.Sale => call.ScheduledMs + OutageWorkload.DeadlineMs,
-            OrderKind.Short or OrderKind.Poison
+            OrderKind.Short or OrderKind.Poison or OrderKind.Stuck
                 when _failedMs.TryGetValue(call.Task, out var failedMs) && !IsLost(failedMs) =>
                 failedMs + OutageWorkload.ShortForMs,
             _ => long.MaxValue,
@@ -101,24 +98,6 @@ internal sealed class OutageChecker(History history, OutageWorkload workload)
             .Select(static request => request.InvokedMs).Append(workload.Moods[^1].ToMs).Min();
         return _calls[stop.Story].Count(call => stop.EndedMs < call.StartMs && call.StartMs < untilMs) > 1;
     }
-
-    /// <summary>After 20 different runs have failed, a node sends about one request a second.</summary>
-    private IEnumerable<string> Floods() =>
-        from span in workload.Moods
-        where span.Mood is ShopMood.Down or ShopMood.Unreachable or ShopMood.Hanging
-        from calls in history.Calls
-            .Where(call => span.FromMs + FailedAfterMs <= call.StartMs && call.StartMs < span.ToMs)
-            .Where(call => OutageWorkload.KindOf(call.Story) != OrderKind.Price && !WasAsked(call.Story, "retryRun"))
-            .GroupBy(static call => call.Sender)
-        from last in calls.DistinctBy(static call => call.Task).Skip(19).Take(1)
-        let trials = calls.Where(call => call.StartMs > last.StartMs + FailedAfterMs).ToList()
-        from pair in trials.Zip(trials.Skip(10))
-        where pair.Second.StartMs - pair.First.StartMs < 8000 && !WasFrozen(calls.Key, span.FromMs, span.ToMs)
-        select $"ten requests from {pair.First} to {pair.Second}, while the shop was {span.Mood}";
-
-    /// <summary>A process that stands still sees the failures later.</summary>
-    private bool WasFrozen(OwnerSession session, long fromMs, long toMs) => history.Troubles.Exists(trouble =>
-        trouble.Kind == "Pause" && trouble.Node == session.Node && fromMs <= trouble.FromMs && trouble.FromMs <= toMs);
 
     /// <summary>Only the requests of one session count, because the queue forgets those of a lost one.</summary>
     private bool IsBeyondQueue(TargetCall call) => OutageWorkload.KindOf(call.Story) == OrderKind.Queued

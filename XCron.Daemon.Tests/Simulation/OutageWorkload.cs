@@ -1,9 +1,10 @@
+using System.Globalization;
 using System.Text.Json;
 
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// Orders with retry.for, and a shop that is down, full or hanging in turn, and wrong about some orders all the time.
+/// Orders with retry.for, and a shop that is in one kind of trouble after another, and always fails some orders.
 /// An operator pauses, retries, dismisses and restores. After the faults, a person only resumes what is paused.
 /// </summary>
 internal sealed class OutageWorkload(SimulationPlan plan, SimulationWorld world)
@@ -11,6 +12,7 @@ internal sealed class OutageWorkload(SimulationPlan plan, SimulationWorld world)
     public const int Orders = 400;
     public const long ShortForMs = 10_000;
     public const long DeadlineMs = 8000;
+    public const long TimeoutMs = 2000;
     public const int QueueSlots = 3;
 
     private const int Meddlings = 80;
@@ -21,7 +23,8 @@ internal sealed class OutageWorkload(SimulationPlan plan, SimulationWorld world)
     private const long MaxCatchUpMs = 4_500_000;
 
     private readonly SimulatedClient _client = new(world);
-    private readonly long[] _freeAtMs = new long[Workers];
+    private readonly ModelService.Take _refusing = ModelService.Workers(Workers, static () => WorkMs);
+    private readonly ModelService.Take _queueing = ModelService.Queue(Workers, WorkMs);
     private bool _isRestoring;
 
     public List<(ShopMood Mood, long FromMs, long ToMs)> Moods { get; } = [];
@@ -45,11 +48,17 @@ internal sealed class OutageWorkload(SimulationPlan plan, SimulationWorld world)
 
     public static string NameOf(int order) => $"order/{order}";
 
+    public static int OrderOf(string name) => int.Parse(name.Split('/')[1], CultureInfo.InvariantCulture);
+
     public void Begin()
     {
         world.Target.Shop = Respond;
         for (var fromMs = NowMs + Random.Next(20_000); fromMs < EndMs; fromMs = Moods[^1].ToMs + Random.Next(15_000))
-            Moods.Add(((ShopMood)Random.Next(1, 5), fromMs, Math.Min(EndMs, fromMs + Random.Next(5000, 110_000))));
+        {
+            var mood = (ShopMood)Random.Next(1, Enum.GetValues<ShopMood>().Length);
+            Moods.Add((mood, fromMs, Math.Min(EndMs, fromMs + Random.Next(5000, 90_000))));
+        }
+
         foreach (var (_, fromMs, toMs) in Moods.Where(static one => one.Mood == ShopMood.Unreachable))
             world.Agenda.After(fromMs - NowMs, () => world.Target.Refuse("shop1.test", toMs - fromMs));
 
@@ -86,38 +95,44 @@ internal sealed class OutageWorkload(SimulationPlan plan, SimulationWorld world)
         var options = KindOf(order) switch
         {
             OrderKind.Price => """ "retry":{"max_attempts":100,"max_backoff":5}""",
-            OrderKind.Short or OrderKind.Poison => $$""" "retry":{"for":{{ShortForMs / 1000}}}""",
+            OrderKind.Short or OrderKind.Poison or OrderKind.Stuck => $$""" "retry":{"for":{{ShortForMs / 1000}}}""",
             OrderKind.Sale => $$""" "retry":{"for":"24h"},"deadline":{{DeadlineMs / 1000}}""",
             OrderKind.Queued => """ "retry":{"for":"24h"},"queue":"q" """,
             OrderKind.Plain => """ "retry":{"for":"24h"}""",
         };
         var path = KindOf(order) == OrderKind.Price ? "price" : "cancel";
+
+        // A fifth of the orders comes in a burst.
+        var inSeconds = order > Orders * 4 / 5 ? 25 + (plan.Seed % 100) : Random.Next(1, 130);
         return $$$"""
-            {"type":2,"name":"{{{NameOf(order)}}}","format":"+{{{Random.Next(1, 130)}}}s",{{{options}}},
-             "callback":{"url":"http://shop1.test/{{{path}}}/{{{order}}}","timeout":2}}
+            {"type":2,"name":"{{{NameOf(order)}}}","format":"+{{{inSeconds}}}s",{{{options}}},
+             "callback":{"url":"http://shop1.test/{{{path}}}/{{{order}}}","timeout":{{{TimeoutMs / 1000}}} }}
             """;
     }
 
     private (int Status, int DelayMs) Respond(TargetCall call)
     {
-        var free = Array.FindIndex(_freeAtMs, atMs => atMs <= NowMs);
-        switch (KindOf(call.Story), Moods.Find(one => one.FromMs <= NowMs && NowMs < one.ToMs).Mood)
+        var mood = Moods.Find(one => one.FromMs <= NowMs && NowMs < one.ToMs).Mood;
+        var isOfRefusedTenant = call.Story / 10 % 3 == 0;
+        return (KindOf(call.Story), mood) switch
         {
-            case (OrderKind.Price, _):
-                return (200, Random.Next(1, 20));
-            case (_, ShopMood.Hanging):
-                return (0, 0);
-            case (_, ShopMood.Down):
-            case (_, ShopMood.Full) when free < 0:
-                return (503, 1);
-            case (OrderKind.Poison, _):
-                return (500, Random.Next(1, 20));
-            case (_, ShopMood.Full):
-                _freeAtMs[free] = NowMs + WorkMs;
-                return (200, WorkMs);
-            default:
-                return (200, Random.Next(1, 50));
-        }
+            (OrderKind.Price, _) => (200, Random.Next(1, 20)),
+            (_, ShopMood.Hanging) => (0, 0),
+            (_, ShopMood.Down) => (503, 1),
+            (OrderKind.Stuck, _) => (0, 0),
+            (OrderKind.Poison, _) => (500, Random.Next(1, 20)),
+            (_, ShopMood.RefusesTenant or ShopMood.AllAtOnce) when isOfRefusedTenant => (429, 1),
+            (_, ShopMood.Flaky or ShopMood.AllAtOnce) when Random.Next(3) == 0 => (502, 1),
+            (_, ShopMood.Full or ShopMood.AllAtOnce) => ResponseOf(_refusing),
+            (_, ShopMood.Queueing) => ResponseOf(_queueing),
+            _ => (200, Random.Next(1, 50)),
+        };
+    }
+
+    private (int Status, int DelayMs) ResponseOf(ModelService.Take service)
+    {
+        var (isServed, endMs) = service(NowMs);
+        return (isServed ? 200 : 503, (int)Math.Ceiling(endMs - NowMs));
     }
 
     private void Meddle()
@@ -195,7 +210,15 @@ internal enum ShopMood
     Down,
     Unreachable,
     Hanging,
+
+    /// <summary>It refuses what its workers cannot take at once.</summary>
     Full,
+    Queueing,
+    RefusesTenant,
+    Flaky,
+
+    /// <summary>It is full and flaky, and refuses a tenant.</summary>
+    AllAtOnce,
 }
 
 internal enum OrderKind
@@ -206,6 +229,9 @@ internal enum OrderKind
 
     /// <summary>Like a short one, but the shop always answers it with 500.</summary>
     Poison,
+
+    /// <summary>Like a short one, but the shop never answers it.</summary>
+    Stuck,
 
     /// <summary>It has a deadline.</summary>
     Sale,

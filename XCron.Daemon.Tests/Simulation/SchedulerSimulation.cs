@@ -66,7 +66,8 @@ internal sealed class SchedulerSimulation
             new DebtWorkload(Plan, _world).Begin();
         else
             _workload.Begin();
-        _nemesis.Begin();
+        if (!Plan.IsCalm)
+            _nemesis.Begin();
         for (var sample = 1; sample <= Samples && (Plan.HasSets || Plan.IsWatched); sample++)
             _world.Agenda.After(Plan.LengthMs * sample / Samples, TakeSample);
         _turns.GoOn(Plan.LengthMs);
@@ -82,7 +83,7 @@ internal sealed class SchedulerSimulation
         new EqualStates(_world, _turns).Require();
         _upgrade.RequireDone();
         var report = backfills is not null ? new BackfillChecker(History, backfills).Judge()
-            : outages is not null ? new OutageChecker(History, outages).Judge()
+            : outages is not null ? new OutageChecker(History, outages, _world.Timeouts).Judge()
             : days is not null ? days.Judge()
             : Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
             : Plan.IsWatched ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()

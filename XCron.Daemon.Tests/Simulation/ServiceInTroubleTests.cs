@@ -1,278 +1,269 @@
-using System.Globalization;
-using System.Net;
-using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Sending;
-using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.Tests.Node.Firing;
-using XCron.Daemon.Tests.Node.Firing.Pacing;
-using XCron.Proto.Tasks;
+using static XCron.Daemon.Tests.Simulation.ModelService;
+using static XCron.Daemon.Tests.Simulation.ShopFiring;
 
 namespace XCron.Daemon.Tests.Simulation;
 
-/// <summary>All of firing against a service that is down, full, hanging, or wrong about single runs.</summary>
+/// <summary>How retries with retry.for treat a service that is down, full, or wrong about single runs.</summary>
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class ServiceInTroubleTests : IDisposable
 {
-    private const int Hangs = -1;
-    private const long DayMs = 86_400_000;
-
-    private readonly List<Call> _calls = [];
-    private readonly Dictionary<long, long> _dueMs = [];
-    private readonly long _startMs;
-    private VirtualFiring _firing;
-    private Func<Call, (int Status, int AfterMs)> _respond = static _ => (200, 10);
-
-    public ServiceInTroubleTests()
+    private static readonly Dictionary<string, Func<Random, Take>> Take400ASecond = new()
     {
-        _firing = new VirtualFiring(new FiringOptions(), AnswerAsync);
-        _startMs = _firing.NowMs + 3000;
-        _firing.GoOn(TimeSpan.FromSeconds(3));
-    }
+        ["2 workers"] = static _ => Workers(2, static () => 5),
+        ["20 workers"] = static _ => Workers(20, static () => 50),
+        ["a large token bucket"] = static _ => TokenBucket(400, burst: 400, workMs: 1),
+        ["a small token bucket"] = static _ => TokenBucket(400, burst: 10, workMs: 50),
+        ["a fixed window"] = static _ => FixedWindow(400, workMs: 1),
+        ["8 workers with uneven work"] = static random => Workers(8, () => -20 * Math.Log(1 - random.NextDouble())),
+    };
 
-    private long NowMs => _firing.NowMs - _startMs;
+    private readonly ShopFiring _shop = new();
 
-    public void Dispose() => _firing.Dispose();
+    private static IEnumerable<string> Kinds => Take400ASecond.Keys;
+
+    public void Dispose() => _shop.Dispose();
 
     [Test]
-    public void An_outage_costs_one_request_a_second_and_its_backlog_goes_oldest_first([Values("", "q")] string queue)
+    public void A_dead_service_gets_its_new_runs_and_one_retry_a_second([Values("", "q")] string queue)
     {
-        const int BackMs = 120_000;
-        _firing.Log.Apply(TaskCommands.EncodeQueue(new SetQueue { Name = "q", MaxConcurrent = 100 }));
-        _respond = static call => call.AtMs < BackMs ? (503, 1) : (200, 20);
-        var orders = Create(2400, i => i * 50, task => task.Queue = queue);
+        _shop.SetQueue(new() { Name = "q", MaxConcurrent = 100 });
+        _shop.Respond = static _ => (503, 1);
+        var orders = _shop.Create(2400, static i => i * 50, task => task.Queue = queue);
 
-        GoOnTo(20_000);
-        var entries = _firing.Log.Entries.Count;
-        GoOnTo(BackMs);
-        entries = _firing.Log.Entries.Count - entries;
-        var overdueMs = _firing.OldestOverdueMs;
-        GoOnTo(BackMs + 4000);
+        _shop.GoOnTo(120_000);
 
-        var tried = _calls.Where(static call => call.AtMs < BackMs).Select(static call => call.Task).ToHashSet();
-        var backlog = _calls.Where(static call => call.AtMs >= BackMs).Skip(1)
-            .OrderBy(static call => (call.AtMs, call.Task)).ToList();
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(_calls.Count(static call => call.AtMs is >= 20_000 and < BackMs), Is.InRange(90, 120));
-            Assert.That(entries, Is.LessThan(350), "a claim and a result for each trial, and a few notes");
-            Assert.That(overdueMs, Is.LessThan(2000), "they do not count for runs_late");
-            Assert.That(backlog[0].AtMs, Is.LessThan(BackMs + 1000));
-            Assert.That(backlog.FindIndex(call => tried.Contains(call.Task)), Is.GreaterThan(2400 - tried.Count - 128),
-                "first attempts before retries, except in the claim that has the last of them");
-            Assert.That(backlog.Select(static call => call.Task).Except(tried), Is.Ordered);
-            Assert.That(orders.Count(id => PhaseOf(id) != TaskPhase.Completed), Is.LessThan(120), "with a backoff");
+            Assert.That(orders.Select(_shop.LatenessOf), Is.All.Zero);
+            Assert.That(_shop.RetriesBetween(20_000, 120_000), Has.Count.InRange(99, 101));
+            Assert.That(_shop.Firing.OldestOverdueMs, Is.Zero, "retries do not count for runs_late");
+            Assert.That(_shop.Firing.Endpoints.CountInTrouble(), Is.EqualTo((0, 1)));
+        }
+    }
+
+    [Test]
+    public void Each_queue_and_each_endpoint_has_its_own_budget()
+    {
+        _shop.SetQueue(new() { Name = "q" });
+        _shop.Respond = static call => (call.Task <= 100 ? 503 : 200, 1);
+        _shop.Create(50, static _ => 0);
+        _shop.Create(50, static _ => 0, static task => task.Queue = "q");
+        _shop.Create(600, static i => i * 100, static task => task.Queue = "q");
+        _shop.Create(600, static i => i * 100, static task => task.Url = "http://shop/price");
+
+        _shop.GoOnTo(60_000);
+
+        var retries = _shop.RetriesBetween(20_000, 60_000);
+        Assert.That(retries.Count(static call => call.Task <= 50), Is.InRange(39, 41));
+        Assert.That(retries.Count(static call => call.Task > 50), Is.GreaterThan(400));
+    }
+
+    [Test]
+    public void A_backlog_grows_back_to_the_rate_of_its_service([ValueSource(nameof(Kinds))] string kind)
+    {
+        const int BackMs = 20_500;
+        const int LeastMs = 6000;
+        _shop.Serve(DownUntil(BackMs, Take400ASecond[kind](new Random(1))));
+        var orders = _shop.Create(2400, static i => i * 8);
+
+        _shop.GoOnTo(BackMs + (LeastMs * 13 / 10) + 5000);
+        var left = orders.Count(id => _shop.PhaseOf(id) != TaskPhase.Completed);
+        _shop.GoOnTo(60_000);
+
+        using (Assert.EnterMultipleScope())
+        {
+            // A bucket for 25 ms of work also refuses retries that merely arrive together, and each then waits again.
+            Assert.That(left, Is.AtMost(2400 * (kind == "a small token bucket" ? 2 : 1) / 100));
+            Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+            Assert.That(_shop.RetriesBetween(BackMs, 60_000), Has.Count.AtMost(2400 * 4 / 3), "a quarter is wasted");
+            Assert.That(_shop.Firing.Endpoints.CountInTrouble(), Is.EqualTo((0, 0)));
+        }
+    }
+
+    [Test]
+    public void A_backlog_that_the_service_no_longer_wants_ends_quickly()
+    {
+        _shop.Respond = static call => (call.AtMs < 5000 ? 503 : 410, 10);
+        var orders = _shop.Create(1000, static _ => 0);
+
+        _shop.GoOnTo(10_000);
+
+        Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Failed));
+    }
+
+    [Test]
+    public void A_burst_reaches_a_full_service_once_and_its_retries_keep_it_busy()
+    {
+        _shop.Serve(Workers(20, static () => 50));
+        var orders = _shop.Create(5000, static _ => 0);
+
+        _shop.GoOnTo(21_250);
+
+        Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+        Assert.That(_shop.RetriesBetween(0, 21_250), Has.Count.LessThan(5000 * 4 / 3));
+    }
+
+    [Test]
+    public void A_service_that_queues_is_not_driven_into_its_timeouts([Values(1, 4, 8)] int workers)
+    {
+        _shop.Serve(Queue(workers, workMs: 25 * workers));
+        var orders = _shop.Create(500, static _ => 0, static task => task.TimeoutMs = 1000);
+
+        _shop.GoOnTo(15_000);
+
+        Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+        Assert.That(_shop.Calls, Has.Count.LessThan(550));
+    }
+
+    [Test]
+    public void Three_nodes_do_not_drive_a_service_that_queues_into_its_timeouts([Range(1, 3)] int seed)
+    {
+        var (cluster, service) = (SimulatedCluster.Form(seed), Queue(workers: 4, workMs: 100));
+        var dueMs = ((cluster.NowMs / 1000) + 5) * 1000;
+        cluster.World.Target.Shop = call => (200, (int)(service(call.StartMs).EndMs - call.StartMs));
+        foreach (var order in Enumerable.Range(1, 500))
+        {
+            cluster.Ask("createTask", order, $$$"""
+                {"type":2,"format":"{{{dueMs / 1000}}}","retry":{"for":"1h"},
+                 "callback":{"url":"http://shop1.test/{{{order}}}","timeout":1}}
+                """);
         }
 
-        GoOnTo(BackMs + 10_000);
-        Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+        cluster.GoOnTo(dueMs + (12_500 * 14 / 10));
+
+        Assert.That(cluster.History.Calls.Count(static call => call.IsOk), Is.EqualTo(500));
     }
 
     [Test]
-    public void An_old_order_that_is_refused_in_the_backlog_is_soon_tried_again()
+    public void The_run_with_the_fewest_attempts_goes_first_and_none_starves()
     {
-        const int BackMs = 600_000;
-        Serve(ModelService.DownUntil(BackMs, ModelService.Workers(20, static () => 50)));
-        var orders = Create(6000, static i => i * 100);
+        _shop.Respond = static _ => (500, 1);
+        var old = _shop.Create(10, static _ => 0);
+        _shop.Create(400, static _ => 60_000);
 
-        GoOnTo(BackMs + 19_500);
+        _shop.GoOnTo(240_000);
 
-        Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
-    }
-
-    [Test]
-    public void A_service_that_refuses_beyond_its_capacity_is_kept_busy([Values] bool hasWorkers)
-    {
-        Serve(hasWorkers ? ModelService.Workers(20, static () => 50) : ModelService.TokenBucket(400, 40, workMs: 2));
-        var orders = Create(5000, static _ => 0);
-
-        GoOnTo(16_250);
-
-        Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
-        Assert.That(_calls, Has.Count.LessThan(5500));
-    }
-
-    [Test]
-    public void A_service_that_times_out_beyond_its_capacity_is_kept_busy()
-    {
-        Serve(ModelService.Queue(workers: 4, workMs: 100));
-        var orders = Create(500, static _ => 0, static task => task.TimeoutMs = 1000);
-
-        GoOnTo(16_250);
-
-        Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
-        Assert.That(_calls, Has.Count.LessThan(550));
-    }
-
-    [Test]
-    public void Orders_that_always_fail_hide_no_healthy_ones([Values(300, 15_000)] int everyMs)
-    {
-        _respond = static call => (call.Task <= 1500 ? 500 : 200, 20);
-        Create(1500, static _ => 0);
-        var healthy = Create(60_000 / everyMs, i => 1000 + (i * everyMs));
-
-        GoOnTo(65_000);
-
-        Assert.That(healthy.Select(LatenessOf), Is.All.LessThan(3000));
-    }
-
-    [Test]
-    public void An_endpoint_that_hangs_delays_the_others_of_its_host_once([Values] bool retriesForTime)
-    {
-        _respond = static call => call.Path == "/price" ? (200, 10) : (Hangs, 0);
-        Create(2000, static i => i * 10, task => task.RetryForMs = retriesForTime ? DayMs : 0);
-        var prices = Create(200, static i => i * 1000, static task => task.Url = "http://shop/price");
-
-        GoOnTo(201_000);
-
-        var late = prices.Where(id => _dueMs[id] <= 31_000).ToList();
-        Assert.That(late.Select(LatenessOf), Is.All.AtMost(30_000));
-        Assert.That(prices.Except(late).Select(LatenessOf), Is.All.Zero);
-        Assert.That(_firing.InFlight, Is.InRange(1, 32));
-    }
-
-    [Test]
-    public void A_slow_endpoint_shares_its_host_with_a_quick_one()
-    {
-        _respond = static call => (200, call.Path == "/price" ? 10 : 2000);
-        Create(5000, static i => i);
-        var prices = Create(1000, static _ => 10_000, static task => task.Url = "http://shop/price");
-
-        GoOnTo(14_000);
-
-        Assert.That(prices.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+        var retries = _shop.RetriesBetween(70_000, 150_000);
+        Assert.That(
+            retries.Where(call => !old.Contains(call.Task)).Select(static call => call.Number), Is.All.EqualTo(2));
+        Assert.That(retries.Count(call => old.Contains(call.Task)), Is.InRange(1, retries.Count / 8));
     }
 
     [Test]
     public void A_queue_goes_on_with_other_services_and_keeps_its_rate()
     {
-        _firing.Log.Apply(TaskCommands.EncodeQueue(new SetQueue { Name = "q", MaxPerSecond = 50 }));
-        _respond = static call => call is { Path: not "/price", AtMs: < 30_000 } ? (503, 1) : (200, 5);
-        var orders = Create(1000, static _ => 0, static task => task.Queue = "q");
-        var prices = Create(20, static i => 10_000 + (i * 500), static task =>
+        _shop.SetQueue(new() { Name = "q", MaxPerSecond = 50 });
+        _shop.Respond = static call => call is { Path: not "/price", AtMs: < 40_000 } ? (503, 1) : (200, 5);
+        var orders = _shop.Create(1000, static _ => 0, static task => task.Queue = "q");
+        var prices = _shop.Create(60, static i => 25_000 + (i * 500), static task =>
             (task.Queue, task.Url) = ("q", "http://other/price"));
 
-        GoOnTo(70_000);
+        _shop.GoOnTo(70_000);
 
-        Assert.That(prices.Select(LatenessOf), Is.All.LessThan(100));
-        Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
-        Assert.That(_calls.CountBy(static call => call.AtMs / 1000).Max(static one => one.Value), Is.AtMost(55));
+        Assert.That(prices.Select(_shop.LatenessOf), Is.All.LessThan(100));
+        Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+        Assert.That(
+            _shop.Calls.CountBy(static call => call.AtMs / 10_000).Max(static one => one.Value), Is.AtMost(525));
     }
 
     [Test]
-    public void A_run_that_waits_until_its_deadline_fails_and_is_never_sent([Values(503, Hangs)] int status)
+    public void A_run_succeeds_if_its_service_works_in_the_last_tenth([Values] bool hasDeadline)
     {
-        _respond = call => call.AtMs < 7000 ? (status, 1) : (200, 5);
-        var sales = Create(500, static _ => 0, static task => (task.DeadlineMs, task.TimeoutMs) = (3000, 5000));
+        _shop.Respond = static call => call.AtMs < 90_000 ? (503, 1) : (200, 5);
+        var orders = _shop.Create(180, static _ => 0, task =>
+            (task.RetryForMs, task.DeadlineMs) = hasDeadline ? (DayMs, 100_000) : (100_000, 0));
 
-        GoOnTo(20_000);
+        _shop.GoOnTo(101_000);
 
-        var unsent = sales.Except(_calls.Select(static call => call.Task)).Select(id => Find(id).LastRun!).ToList();
+        Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+    }
+
+    [Test]
+    public void Last_attempts_are_spread_and_limited([Values(100, 1000)] int count)
+    {
+        _shop.Respond = static _ => (503, 1);
+        var orders = _shop.Create(count, static _ => 0, static task => task.DeadlineMs = 200_000);
+
+        _shop.GoOnTo(210_000);
+
+        var last = _shop.RetriesBetween(180_000, 210_000);
         using (Assert.EnterMultipleScope())
         {
-            Assert.That(_calls.Select(static call => call.AtMs), Is.All.AtMost(3000));
-            Assert.That(sales.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Failed));
-            Assert.That(unsent, Has.Count.GreaterThan(300).And.All.Property("Work").EqualTo(Work.NotStarted));
+            Assert.That(last.DistinctBy(static call => call.Task).Count(), Is.AtLeast(Math.Min(count, 380)));
+            Assert.That(last.CountBy(static call => call.AtMs / 1000).Max(static one => one.Value), Is.AtMost(21));
+            Assert.That(last[^1].AtMs, Is.AtMost(200_000));
+            Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Failed));
         }
     }
 
     [Test]
-    public void A_new_owner_learns_the_pace_again_and_lets_no_deadline_pass_silently()
+    public void Retries_that_hang_leave_a_place_for_a_last_attempt()
     {
-        _respond = static call => call.AtMs < 60_000 ? (503, 1) : (200, 5);
-        var orders = Create(1000, static _ => 0);
-        var sale = Create(1, static _ => 5, static task => task.DeadlineMs = 31_000)[0];
-        Create(100, static _ => 10);
-        GoOnTo(30_000);
+        _shop.Respond = static call => call.Task <= 100 ? (Hangs, 0) : (call.AtMs < 209_000 ? 503 : 200, 5);
+        _shop.Create(100, static _ => 0);
+        var sales = _shop.Create(10, static _ => 200_000, static task => task.DeadlineMs = 10_000);
 
-        using var former = _firing;
-        _firing = new VirtualFiring(new FiringOptions(), AnswerAsync, former, downMs: 3000);
-        GoOnTo(33_500);
-        var overdueMs = _firing.OldestOverdueMs;
-        GoOnTo(70_000);
+        _shop.GoOnTo(211_000);
 
-        using (Assert.EnterMultipleScope())
-        {
-            Assert.That(_calls.Count(static call => call.AtMs is >= 33_000 and < 60_000), Is.LessThan(120));
-            Assert.That(overdueMs, Is.LessThan(2000));
-            Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
-            Assert.That(PhaseOf(sale), Is.EqualTo(TaskPhase.Failed));
-        }
+        Assert.That(sales.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+    }
+
+    [TestCase("86400", 60_000, 54_000, 60_000)]
+    [TestCase("1800000000", 60_000, 54_000, 60_000)]
+    [TestCase("86400", DayMs, 3_600_000, 3_605_000)]
+    [TestCase("99999999999999", DayMs, 3_600_000, 3_605_000)]
+    [TestCase("600", DayMs, 600_000, 605_000)]
+    public void A_maintenance_page_loses_no_order(string retryAfter, long retryForMs, long fromMs, long toMs)
+    {
+        _shop.RetryAfter = retryAfter;
+        _shop.Respond = static call => (call.AtMs < 2000 ? 503 : 200, 5);
+        var orders = _shop.Create(60, static _ => 0, task => task.RetryForMs = retryForMs);
+
+        _shop.GoOnTo(toMs);
+
+        Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+        Assert.That(_shop.RetriesBetween(0, fromMs), Is.Empty);
     }
 
     [Test]
-    public void A_long_backlog_does_not_use_up_the_time_of_a_retry()
+    public void A_new_owner_keeps_to_the_budget_and_makes_the_last_attempts()
     {
-        Serve(ModelService.Workers(2, static () => 50));
-        var orders = Create(2000, static _ => 0, static task => task.RetryForMs = 20_000);
+        _shop.Respond = static call => call.Task > 1000 && call.AtMs >= 45_000 ? (200, 5) : (503, 1);
+        _shop.Create(1000, static _ => 0);
+        var sales = _shop.Create(10, static _ => 5, static task => task.DeadlineMs = 50_000);
+        _shop.GoOnTo(30_000);
 
-        GoOnTo(70_000);
+        _shop.ReplaceNode(downMs: 3000);
+        _shop.GoOnTo(51_000);
 
-        Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(_shop.RetriesBetween(33_000, 45_000), Has.Count.InRange(12, 23));
+            Assert.That(_shop.Firing.OldestOverdueMs, Is.Zero);
+            Assert.That(sales.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+        }
     }
 
     [Test]
     public void Tasks_with_a_path_of_their_own_share_one_endpoint()
     {
-        _respond = static call => call.AtMs < 30_000 ? (503, 1) : (200, 5);
+        _shop.Respond = static call => call.AtMs < 30_000 ? (503, 1) : (200, 5);
         var next = 0;
-        var orders = Create(5000, static _ => 0, task => task.Url = $"http://shop/{LettersOf(next++)}");
+        var orders = _shop.Create(5000, static _ => 0, task => task.Url = $"http://shop/{LettersOf(next++)}");
 
-        GoOnTo(30_000);
-        var (endpoints, calls) = (_firing.Endpoints.Count, _calls.Count);
-        GoOnTo(40_000);
+        _shop.GoOnTo(30_000);
+        var endpoints = _shop.Firing.Endpoints.Count;
+        _shop.GoOnTo(40_000);
 
         using (Assert.EnterMultipleScope())
         {
             Assert.That(endpoints, Is.AtMost(Endpoints.MaxIdle + Endpoints.MaxPerTarget + 1));
-            Assert.That(calls, Is.LessThan(3000));
-            Assert.That(orders.Select(PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
+            Assert.That(_shop.RetriesBetween(0, 30_000), Has.Count.LessThan(30 * (Endpoints.MaxPerTarget + 1)));
+            Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
         }
 
         static string LettersOf(int number) => string.Concat($"{number}".Select(static digit => (char)(digit + 49)));
     }
-
-    private List<long> Create(int count, Func<int, long> dueMs, Action<TaskDefinition>? change = null)
-    {
-        var ids = Enumerable.Range(_dueMs.Count + 1, count).Select(static id => (long)id).ToList();
-        foreach (var (index, id) in ids.Index())
-        {
-            var task = Sample.OneShot($"http://shop/orders/{id}/cancel?key={id}");
-            task.RetryForMs = DayMs;
-            change?.Invoke(task);
-            _firing.Log.Create(id, _startMs + (_dueMs[id] = dueMs(index)), task);
-        }
-
-        return ids;
-    }
-
-    private void Serve(ModelService.Take service) => _respond = call =>
-    {
-        var (isServed, endMs) = service(call.AtMs);
-        return (isServed ? 200 : 503, (int)Math.Ceiling(endMs - call.AtMs));
-    };
-
-    private void GoOnTo(long atMs) => _firing.GoOn(TimeSpan.FromMilliseconds(atMs - NowMs));
-
-    private TaskRecord Find(long id) => _firing.Log.Tasks.Find(new TaskId(id))!;
-
-    private TaskPhase PhaseOf(long id) => Find(id).Phase;
-
-    private long LatenessOf(long id) => (_calls.Find(call => call.Task == id)?.AtMs ?? int.MaxValue) - _dueMs[id];
-
-    private Task<HttpResponseMessage> AnswerAsync(HttpRequestMessage request, CancellationToken cancellationToken)
-    {
-        var task = long.Parse(request.Headers.GetValues("X-Xcron-Task-Id").Single(), CultureInfo.InvariantCulture);
-        var answer = new TaskCompletionSource<HttpResponseMessage>();
-        _calls.Add(new Call(task, request.RequestUri!.AbsolutePath, NowMs));
-        var (status, afterMs) = _respond(_calls[^1]);
-        cancellationToken.Register(() => answer.TrySetCanceled(cancellationToken));
-        if (status != Hangs)
-            _firing.Agenda.After(afterMs, () => answer.TrySetResult(new HttpResponseMessage((HttpStatusCode)status)));
-        return answer.Task;
-    }
-
-    private sealed record Call(long Task, string Path, long AtMs);
 }

@@ -56,6 +56,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether <see cref="OutageWorkload"/> replaces all other clients.</summary>
     public bool HasOutages { get; init; }
 
+    /// <summary>Whether the cluster has no faults of its own.</summary>
+    public bool IsCalm { get; init; }
+
     /// <summary>Whether <see cref="DaysWorkload"/> replaces all other clients.</summary>
     public bool HasDays { get; init; }
 
@@ -98,11 +101,13 @@ internal sealed record SimulationPlan
             OldRelease = seed % 4 == 0 ? ClusterVersion.V05 : ClusterVersion.V06,
         };
 
-    /// <summary>Three minutes, on one node or three. Every fourth seed starts at 0.6.</summary>
+    /// <summary>Three minutes, on one node or three. Every fourth seed starts at 0.6, and two in five are calm.
+    /// </summary>
     public static SimulationPlan DrawOutages(int seed, Random random) =>
         DrawDense(seed, random, nodes: seed % 2 == 0 ? 3 : 1) with
         {
             HasOutages = true,
+            IsCalm = seed % 5 is 1 or 2,
             LengthMs = 3 * MinuteMs,
             UpgradeMs = seed % 4 == 0 ? MinuteMs / 4 : 0,
             OldRelease = ClusterVersion.V06,

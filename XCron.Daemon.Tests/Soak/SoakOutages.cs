@@ -47,7 +47,7 @@ internal sealed class SoakOutages(SoakClient client, int seed, CancellationToken
                 if (call.RunId != next.RunId)
                     yield return $"order {order.Key} was sent as {call.RunId} and as {next.RunId}";
 
-                // The pace can delay the second call, so only a fault around the first one explains it.
+                // The budget can delay the second call, so only a fault around the first one explains it.
                 var recordedByMs = Math.Min(next.AtMs, call.AtMs + (TimeoutSeconds * 1000));
                 if (call.IsDone && !SoakChecker.IsExcused(windows, call.AtMs, recordedByMs))
                     yield return $"order {order.Key} was sent again {next.AtMs - call.AtMs} ms after its success";

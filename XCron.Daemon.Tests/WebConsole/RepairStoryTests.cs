@@ -13,8 +13,10 @@ internal sealed class RepairStoryTests() : StoryFixture(HttpStatusCode.InternalS
     public async Task An_outage_is_one_line_and_then_the_progress_of_catching_up()
     {
         // The queue keeps the backlog until the test has seen it.
-        await Server.PostAsync("/xcron/setQueue", """{"name":"shop","max_per_second":10}""");
+        await Server.PostAsync("/xcron/setQueue", """{"name":"shop","max_per_second":1000}""");
         await CreateOrdersAsync(1, 900, """ "retry":{"for":"1h"},"queue":"shop" """);
+        await Receiver.WaitForAsync(900);
+        await Server.PostAsync("/xcron/setQueue", """{"name":"shop","max_per_second":10}""");
         var lines = Tab.Page.Locator("#problems li");
 
         await Tab.GoToAsync("/");

@@ -47,7 +47,7 @@ internal static class MeterWiring
             "xcron.run.oldest_overdue", "s", "How long the oldest unsent run has been due.",
             () => (double?)(firing.OldestOverdueMs / 1000.0));
         metrics.ObserveByTag(
-            "xcron.endpoints.in_trouble", "{endpoint}", "Endpoints at which this node holds runs with retry.for back.",
+            "xcron.endpoints.in_trouble", "{endpoint}", "Endpoints to which this node sends less than is due.",
             "state", () => EndpointsByState(firing.Endpoints.CountInTrouble()));
         metrics.ObserveByTag(
             "xcron.run.waiting", "{run}", "Due runs that wait for their queue.", "queue",

@@ -56,6 +56,7 @@ internal sealed partial class StoredErrorsTests
 
     [TestCase("", null)]
     [TestCase("HTTP 500", "http_500")]
+    [TestCase("HTTP 429; Retry-After was cut short", "http_429")]
     [TestCase("HTTP 429; Retry-After ends after the last retry", "http_429")]
     [TestCase("HTTP 302; redirects are not followed (Location: /login)", "http_302")]
     [TestCase("timed out after 0.5 s", "timeout")]

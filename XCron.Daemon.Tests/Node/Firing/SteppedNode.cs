@@ -4,6 +4,7 @@ using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Raft;
@@ -66,6 +67,12 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
             Attempts.Offer(record, record.Run!);
     }
 
+    public void RunEnded(TaskRecord before, FinishedRun run)
+    {
+        if (run.Status == RunStatus.Ok && before.Runs.Find(run.Sequence) is { } open)
+            Attempts.Endpoints.NoteSuccess(before, open, run, _replica.Tasks.Ownership.Of(before) == Self);
+    }
+
     public void OwnersChanged() => _timingInbox.OwnersChanged();
 
     public void QueueChanged() => _timingInbox.Nudge();
@@ -120,7 +127,8 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
         _put.AddRange(Attempts.Swap([]).Select(static granted => granted.Ticket));
         foreach (var ticket in _put.ToArray())
         {
-            if (await _maker.MakeAsync(ticket, CancellationToken.None) is not SendOutcome.Postponed)
+            var placed = ticket with { Request = Attempts.Endpoints.Begin(ticket.Lane) };
+            if (await _maker.MakeAsync(placed, CancellationToken.None) is not SendOutcome.Postponed)
                 _put.Remove(ticket);
         }
     }

@@ -17,9 +17,6 @@ internal static class EndpointUrl
     /// <summary>Stands for all paths of a host that has too many to tell them apart.</summary>
     public static uint HashOfOrigin(ReadOnlySpan<byte> url) => ~Hash(url[..Family.OriginBytes(url)]);
 
-    /// <summary>The two hashes under which runs can wait for a result of <see cref="Of"/>.</summary>
-    public static uint[] HashesOf(ReadOnlySpan<byte> endpoint) => [Hash(endpoint), HashOfOrigin(endpoint)];
-
     /// <summary>Writes the endpoint into a buffer of <see cref="Family.MaxBytes"/>.</summary>
     public static ReadOnlySpan<byte> Write(ReadOnlySpan<byte> url, Span<byte> buffer) =>
         Family.Of([], url.IndexOfAny("?#"u8) is >= 0 and var end ? url[..end] : url, buffer);

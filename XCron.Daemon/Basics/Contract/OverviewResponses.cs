@@ -210,7 +210,8 @@ internal sealed record EndpointResponse
     [Description("The URL without its query, and with * in place of each id.")]
     public required string Endpoint { get; init; }
 
-    [Description("healthy, failing (its last request failed), backing_off or catching_up.")]
+    [Description("healthy, or failing if its last request failed. While retries wait for their budget: backing_off if "
+        + "nothing succeeds, and catching_up if they do.")]
     public required string State { get; init; }
 
     [Description("Requests per second in the last minute.")]
@@ -237,7 +238,7 @@ internal sealed record EndpointResponse
     [Description(ResponseTexts.ErrorText)]
     public string? ErrorText { get; init; }
 
-    [Description("How many runs of one-time tasks are retrying, or wait for their first attempt.")]
+    [Description("How many runs of one-time tasks are retrying.")]
     public required long Waiting { get; init; }
 
     [Description("Since when the oldest of them has waited.")]

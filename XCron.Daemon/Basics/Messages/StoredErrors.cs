@@ -114,7 +114,9 @@ internal static class StoredErrors
         RunErrors.FieldDiffers,
     ];
 
-    private static readonly RunError[] All = [.. Frozen, .. RunErrors.Added];
+    /// <summary>An entry that adds something to another error must be tried before that one.</summary>
+    private static readonly RunError[] All =
+        [.. Frozen.Concat(RunErrors.Added).OrderBy(static error => error != RunErrors.RetryAfterCut)];
 
     /// <summary>A stable word without the values, such as timeout or http_500. Null if there is no error.</summary>
     public static string? KindOf(string? error) => string.IsNullOrEmpty(error) ? null : Find(error) switch

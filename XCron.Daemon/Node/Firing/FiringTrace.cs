@@ -55,11 +55,11 @@ internal static partial class FiringTrace
         string error, string at);
 
     [LoggerMessage(3041, LogLevel.Warning,
-        "Many runs in a row have failed at {Endpoint}: {Error}. Runs with retry.for now wait, and about one a second "
-        + "is sent as a trial.")]
+        "Nothing succeeds at {Endpoint}: {Error}. Runs with retry.for still get their first attempt, and about one a "
+        + "second is retried.")]
     public static partial void EndpointDown(this ILogger logger, string endpoint, string error);
 
-    [LoggerMessage(3042, LogLevel.Information, "{Endpoint} works again. The runs that have waited are sent now.")]
+    [LoggerMessage(3042, LogLevel.Information, "{Endpoint} works again. The runs that have failed are retried now.")]
     public static partial void EndpointBack(this ILogger logger, string endpoint);
 
     [LoggerMessage(3009, LogLevel.Critical, "The {Loop} loop failed. This node must stop.")]

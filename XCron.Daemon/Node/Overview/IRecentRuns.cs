@@ -19,7 +19,7 @@ internal interface IRecentRuns
 
     Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting);
 
-    Finding[] FindWaitingByEndpoint();
+    Retrying[] FindWaitingByEndpoint();
 
     long ForgottenUntilMs(bool onlyFailed);
 

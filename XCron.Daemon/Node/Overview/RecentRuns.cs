@@ -166,10 +166,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     /// <summary>Returns the problems runs_retrying. <see cref="RetryingRuns.Query"/> has the parameters.</summary>
     public Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting) =>
-        Find(new(lateAfter, team, onlyAlerting, IsByEndpoint: false));
+        Array.ConvertAll(Find(new(lateAfter, team, onlyAlerting, IsByEndpoint: false)), static one => one.Finding);
 
     /// <summary>Counts such runs from their first moment on, and by their endpoint.</summary>
-    public Finding[] FindWaitingByEndpoint() => Find(new(TimeSpan.Zero, null, OnlyAlerting: false, IsByEndpoint: true));
+    public Retrying[] FindWaitingByEndpoint() =>
+        Find(new(TimeSpan.Zero, null, OnlyAlerting: false, IsByEndpoint: true));
 
     /// <summary>Whether all open runs are kept.</summary>
     public bool HasAllOpen
@@ -272,7 +273,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private static (TaskId, long)? IdOf(TaskRun run) =>
         run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
 
-    private Finding[] Find(RetryingRuns.Query query)
+    private Retrying[] Find(RetryingRuns.Query query)
     {
         lock (_lock)
             _retrying ??= new(tasks, Time);

@@ -10,9 +10,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Finds the problem runs_retrying: runs of one-time tasks that have failed, or wait for an endpoint in trouble, and
-/// are late. It reads only due tasks, and only while there are such runs. A result that took long to find is used
-/// again for a while. Thread-safe.
+/// Finds the problem runs_retrying: runs of one-time tasks that have failed and are late. During an upgrade, it also
+/// counts the first attempts that members with 0.7 hold back, because those do not report them as late. It reads only
+/// due tasks, and only while there are such runs. A result that took long to find is used again for a while.
+/// Thread-safe.
 /// </summary>
 internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
 {
@@ -29,12 +30,12 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
     private static readonly TimeSpan Quick = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _lock = new();
-    private readonly Dictionary<(string?, bool, bool), (Finding[] Found, long Began, TimeSpan Took)> _results = [];
+    private readonly Dictionary<(string?, bool, bool), (Retrying[] Found, long Began, TimeSpan Took)> _results = [];
 
-    public Finding[] Find(Query query)
+    public Retrying[] Find(Query query)
     {
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        var endpoints = tasks.TargetWaits.EndpointsAt(nowMs);
+        var endpoints = tasks.TargetWaits.EndpointsHeldBy07(nowMs);
         if (endpoints.Count == 0 && tasks.Counters.Retrying == 0)
             return [];
 
@@ -59,8 +60,8 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
         && (endpoints.Contains(EndpointUrl.HashOf(definition.Utf8Url))
             || endpoints.Contains(EndpointUrl.HashOfOrigin(definition.Utf8Url)));
 
-    /// <summary>Since when the task has failed or waited, or the maximum. Also its last failed attempt.</summary>
-    private static (long SinceMs, FinishedRun? Failed) Judge(in TaskFrame task, HashSet<uint> endpoints)
+    /// <summary>Since when the task has failed or waited, or the maximum. Also its run that is failing.</summary>
+    private static (long SinceMs, OpenRun? Failing) Judge(in TaskFrame task, HashSet<uint> endpoints)
     {
         var dueMs = Math.Max(task.NextRunMs, task.CreateTimeMs);
         if (task.IsRunning && task.ToRecord(queue: null).Runs is var runs)
@@ -69,7 +70,7 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
             if (runs.FindFailing() is { } failing)
             {
                 var sinceMs = failing.FailingSinceMs != 0 ? failing.FailingSinceMs : failing.ScheduledMs;
-                return (failing.Marks.HasFlag(RunMarks.Dismissed) ? long.MaxValue : sinceMs, failing.LastAttempt);
+                return (failing.Marks.HasFlag(RunMarks.Dismissed) ? long.MaxValue : sinceMs, failing);
             }
 
             dueMs = runs[0].IsWithWorker ? long.MaxValue : runs[0].ScheduledMs + runs[0].DelayMs;
@@ -78,7 +79,7 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
         return (WaitsForEndpoint(task.Definition, endpoints) ? dueMs : long.MaxValue, null);
     }
 
-    private Finding[] Search(long lateByMs, HashSet<uint> endpoints, Query query)
+    private Retrying[] Search(long lateByMs, HashSet<uint> endpoints, Query query)
     {
         var (_, team, onlyAlerting, isByEndpoint) = query;
         var (families, others) = (new Dictionary<string, Tally>(StringComparer.Ordinal), new Tally());
@@ -94,7 +95,7 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
                 || team?.Covers(task.Definition.Utf8Name) == false || (onlyAlerting && task.Definition.IsWithoutAlert)
                 || tasks.Queues.Of(task.Definition) is { Limits.IsPaused: true })
                 continue;
-            var (sinceMs, failed) = Judge(task, endpoints);
+            var (sinceMs, failing) = Judge(task, endpoints);
             if (sinceMs > lateByMs)
                 continue;
             var name =
@@ -102,7 +103,7 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
             var family = letters[..Encoding.UTF8.GetChars(name, letters)];
             if (!byName.TryGetValue(family, out var tally))
                 tally = families.Count < MaxCounted ? byName[family] = new Tally() : others;
-            tally.Add(task, sinceMs, failed);
+            tally.Add(task, sinceMs, failing);
         }
 
         var oldestFirst = families.OrderBy(static one => one.Value.SinceMs)
@@ -112,8 +113,8 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
             others.Add(tally);
         return
         [
-            .. oldestFirst.Take(named).Select(static one => one.Value.ToFinding(one.Key)),
-            .. others.Count == 0 ? [] : (Finding[])[others.ToFinding(family: null)],
+            .. oldestFirst.Take(named).Select(static one => one.Value.Sum(one.Key)),
+            .. others.Count == 0 ? [] : (Retrying[])[others.Sum(family: null)],
         ];
     }
 
@@ -130,12 +131,17 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
         // The latest failed attempt. Without any, the endpoint of the first task.
         private (long EndMs, string Error, string? Endpoint) _latest = (0, "", null);
 
+        private long _retryDueMs = long.MaxValue;
+
         public long Count { get; private set; }
 
         public long SinceMs { get; private set; } = long.MaxValue;
 
-        public void Add(in TaskFrame task, long sinceMs, FinishedRun? failed)
+        public void Add(in TaskFrame task, long sinceMs, OpenRun? failing)
         {
+            var failed = failing?.LastAttempt;
+            if (failing is { NextAttemptMs: not 0 } && task.Definition.RetryForMs != 0)
+                _retryDueMs = Math.Min(_retryDueMs, failing.NextAttemptMs);
             (Count, SinceMs) = (Count + 1, Math.Min(SinceMs, sinceMs));
             if (_latest.Endpoint is null || failed?.EndMs > _latest.EndMs)
                 _latest = (failed?.EndMs ?? 0, failed?.Error ?? "", EndpointUrl.Of(task.Definition.Utf8Url));
@@ -150,7 +156,9 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
             _tasks.AddRange(other._tasks.Take(Math.Min(1, MaxNamedTasks - _tasks.Count)));
         }
 
-        public Finding ToFinding(string? family) => new()
+        public Retrying Sum(string? family) => new(ToFinding(family), _retryDueMs);
+
+        private Finding ToFinding(string? family) => new()
         {
             Kind = FindingKinds.RunsRetrying,
             Name = family,
@@ -162,3 +170,8 @@ internal sealed class RetryingRuns(ITaskReader tasks, TimeProvider time)
         };
     }
 }
+
+/// <summary>The retrying runs of one family or endpoint.</summary>
+/// <param name="Finding">Their problem.</param>
+/// <param name="RetryDueMs">When the earliest of their retries with retry.for is due, or the maximum.</param>
+internal sealed record Retrying(Finding Finding, long RetryDueMs);

@@ -53,6 +53,8 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     public int MaxAttempts => NumberAt(DefinitionTag.MaxAttempts);
 
+    public long TimeoutMs => LongAt(DefinitionTag.TimeoutMs);
+
     public long MinBackoffMs => LongAt(DefinitionTag.MinBackoffMs);
 
     /// <summary>0 for a task that counts its attempts.</summary>
@@ -326,6 +328,7 @@ internal static class DefinitionTag
     public const uint Set = (TaskDefinition.SetFieldNumber << 3) | WireTag.Bytes;
     public const uint Url = (TaskDefinition.UrlFieldNumber << 3) | WireTag.Bytes;
     public const uint Body = (TaskDefinition.BodyFieldNumber << 3) | WireTag.Bytes;
+    public const uint TimeoutMs = (TaskDefinition.TimeoutMsFieldNumber << 3) | WireTag.Varint;
     public const uint MaxAttempts = (TaskDefinition.MaxAttemptsFieldNumber << 3) | WireTag.Varint;
     public const uint MinBackoffMs = (TaskDefinition.MinBackoffMsFieldNumber << 3) | WireTag.Varint;
     public const uint RetryForMs = (TaskDefinition.RetryForMsFieldNumber << 3) | WireTag.Varint;

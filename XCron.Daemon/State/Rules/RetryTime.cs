@@ -16,11 +16,12 @@ internal static class RetryTime
 
     /// <summary>
     /// The wait is at most this times the square of the failures. That limits only a run that has grown old while it
-    /// waited for its endpoint. Its backlog would otherwise end minutes later, because of one refusal.
+    /// waited for its budget. Its backlog would otherwise end minutes later, because of one refusal.
     /// </summary>
     private const double MsPerSquaredFailure = 100;
 
-    /// <summary>The last attempt within retry.for is planned this long before its end, to have time to begin.</summary>
+    /// <summary>An attempt within retry.for is planned at least this long before its end, so that it can begin.
+    /// </summary>
     private const long LastAttemptLeadMs = 250;
 
     /// <param name="definition">The task's.</param>

@@ -6,8 +6,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// What retry.for changes in a task: until when its run gets attempts, and how the run ends afterwards. The pace of its
-/// endpoint is no part of the state. Pure functions.
+/// What retry.for changes in a task: until when its run gets attempts, and how the run ends afterwards. The budget of
+/// its retries is no part of the state. Pure functions.
 /// </summary>
 internal static class RetryWindow
 {

@@ -107,7 +107,7 @@ internal sealed record OpenRun
     /// <summary>For a one-time task: whether a person has asked for its current or next attempt.</summary>
     public bool IsAskedFor => RetrySinceMs == 0 && (IsByHand || Failures > 0);
 
-    /// <summary>The same, if retryRun has brought that attempt forward. It waits for no pace.</summary>
+    /// <summary>The same, if retryRun has brought that attempt forward. It needs no budget.</summary>
     public bool IsHastened => RetrySinceMs == 0 && Failures > 0;
 
     /// <summary>Whether it waits for an attempt, now or later.</summary>

@@ -11,14 +11,13 @@ internal sealed class TargetWaits
 {
     public const int MaxWaits = 1024;
 
-    /// <summary>In place of a queue, in the wait for an endpoint that is in trouble. No queue has this name.</summary>
-    public const string OfEndpoint = "*";
+    /// <summary>
+    /// Only a member with 0.7 stores this in place of a queue, while it keeps runs from an endpoint in trouble.
+    /// </summary>
+    private const string OfEndpoint = "*";
 
-    /// <summary>An owner renews such a wait this often.</summary>
-    public const long RenewedEveryMs = 5000;
-
-    /// <summary>It counts for this long afterwards, so that it outlasts a change of the owner.</summary>
-    public const long LastsMs = 20_000;
+    /// <summary>Such a wait counts for this long after it was last renewed.</summary>
+    private const long EndpointWaitLastsMs = 20_000;
 
     // Volatile: the applier replaces the array, and the firing loops read it.
     private volatile TargetWait[] _waits = [];
@@ -29,16 +28,13 @@ internal sealed class TargetWaits
     public TargetWait? Find(uint host, string queue) =>
         Array.FindLast(_waits, wait => wait.Host == host && wait.Queue == queue);
 
-    /// <summary>Whether runs are waiting for this endpoint, and were also after the given time.</summary>
-    /// <param name="endpoint">One of the hashes of <see cref="EndpointUrl"/>.</param>
-    /// <param name="afterMs">When a run became due.</param>
-    /// <param name="nowMs">The wall clock.</param>
-    public bool IsWaitedFor(uint endpoint, long afterMs, long nowMs) =>
-        Find(endpoint, OfEndpoint) is { } wait && wait.UntilMs >= Math.Max(afterMs, nowMs - LastsMs);
-
-    /// <summary>The hashes of the endpoints for which runs are waiting.</summary>
-    public HashSet<uint> EndpointsAt(long nowMs) =>
-        [.. from wait in _waits where wait.Queue == OfEndpoint && wait.UntilMs >= nowMs - LastsMs select wait.Host];
+    /// <summary>The <see cref="EndpointUrl"/> hashes at which members with 0.7 hold first attempts back.</summary>
+    public HashSet<uint> EndpointsHeldBy07(long nowMs) =>
+    [
+        .. from wait in _waits
+           where wait.Queue == OfEndpoint && wait.UntilMs >= nowMs - EndpointWaitLastsMs
+           select wait.Host,
+    ];
 
     public void Put(IReadOnlyCollection<TargetWait> waits)
     {

@@ -33,11 +33,10 @@ internal sealed class LinesTests
             }
             else if (lines.Ring.ElementAtOrDefault(random.Next(4)) is { Due: > 0 } line)
             {
-                var takesNewest = random.Next(4) == 0;
                 var own = model.Where(task => task.Value.Line == line.Key && task.Value.DueMs <= nowMs)
                     .Select(static task => (task.Value.DueMs, task.Key));
-                var first = takesNewest ? own.Max() : own.Min();
-                Assert.That(lines.BeginTurn(line, takesNewest), Is.EqualTo((first.Key, first.DueMs)), $"step {step}");
+                var first = own.Min();
+                Assert.That(lines.BeginTurn(line), Is.EqualTo((first.Key, first.DueMs)), $"step {step}");
                 lines.EndTurn(line);
                 model.Remove(first.Key);
             }

@@ -110,7 +110,7 @@ internal sealed class TargetPlacesTests
     private AttemptTicket Ticket(long id, string host, string path = "path")
     {
         var definition = new TaskDefinition { Url = $"http://user@{host}/{path}" }.ToByteArray();
-        return new(new TaskId(id), 1, 1, 1) { Lane = _endpoints.Open(id, definition, isPaced: false) };
+        return new(new TaskId(id), 1, 1, 1) { Lane = _endpoints.Open(id, definition, LaneKind.Plain, queue: "") };
     }
 
     private static List<(long Id, CallbackTarget Target, AttemptTicket Ticket)> TakeAll(TargetPlaces places)

@@ -7,8 +7,8 @@ using XCron.Daemon.State.Runs;
 namespace XCron.Daemon.Api.Operations.Overview;
 
 /// <summary>
-/// Says how each endpoint responds, and whether runs wait for it. The pace is each node's own, so this judges by what
-/// the log has: the results of attempts, and the notes of waiting. Any node can then answer for the whole cluster.
+/// Says how each endpoint responds, and whether retries wait for it. Each node has its own budgets, so this judges by
+/// what the log has: the results of attempts, and the retries that are overdue. Any node can then answer for all.
 /// </summary>
 internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
 {
@@ -20,7 +20,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     /// <summary>An endpoint that catches up refuses a request now and then. It is down if this many fail.</summary>
     private const int FailuresInARow = 10;
 
-    /// <summary>A note outlasts its backlog. Runs that have waited for less than this are no new one.</summary>
+    /// <summary>A retry that is later than this waits for its budget.</summary>
     private const long OnTimeMs = 2000;
 
     private readonly long _nowMs = state.NowMs;
@@ -30,20 +30,16 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     {
         var (retried, forgottenUntilMs) = recentRuns.ReadAllAttempts();
         var attempts = AttemptsOf(runs, retried);
-        var waiting = recentRuns.FindWaitingByEndpoint().Where(static one => one.Name is not null)
-            .ToDictionary(static one => one.Name!, StringComparer.Ordinal);
-        var noted = state.Tasks.TargetWaits.EndpointsAt(_nowMs);
+        var waiting = recentRuns.FindWaitingByEndpoint().Where(static one => one.Finding.Name is not null)
+            .ToDictionary(static one => one.Finding.Name!, StringComparer.Ordinal);
 
         // Failures are kept for longer than successes, so only the time for which both are known is counted.
         forgottenUntilMs = Math.Max(forgottenUntilMs, recentRuns.ForgottenUntilMs(onlyFailed: false));
         var spanMs = Math.Clamp(_nowMs - forgottenUntilMs, ShortestSpanMs, SpanMs);
         return attempts.Select(static one => one.Key).Union(waiting.Keys)
-            .Select(name => ResponseOf(name, attempts[name], waiting.GetValueOrDefault(name), IsNoted(name), spanMs))
+            .Select(name => ResponseOf(name, attempts[name], waiting.GetValueOrDefault(name), spanMs))
             .OrderByDescending(static one => (one.Waiting, one.State != EndpointStates.Healthy, one.Requests))
             .ThenBy(static one => one.Endpoint, StringComparer.Ordinal).Take(MaxListed);
-
-        bool IsNoted(string endpoint) =>
-            noted.Count > 0 && EndpointUrl.HashesOf(Encoding.UTF8.GetBytes(endpoint)).Any(noted.Contains);
     }
 
     private static ILookup<string, FinishedRun> AttemptsOf(
@@ -64,9 +60,24 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
 
     private static bool HasFailed(FinishedRun attempt) => attempt.Status == RunStatus.Failed;
 
-    private EndpointResponse ResponseOf(
-        string endpoint, IEnumerable<FinishedRun> attempts, Finding? waiting, bool isNoted, long spanMs)
+    private string StateOf(List<FinishedRun> latestFirst, Retrying? retrying)
     {
+        var areRetriesHeldBack = retrying?.RetryDueMs < _nowMs - OnTimeMs;
+        if (areRetriesHeldBack && latestFirst.Take(FailuresInARow).All(HasFailed))
+            return EndpointStates.BackingOff;
+
+        // Runs that always fail are no backlog, even while others succeed.
+        var retries = latestFirst.FindAll(one => one.Attempt > 1 && one.EndMs > _nowMs - RateSpanMs);
+        var haveAllRetriesFailed = retries.Count > 0 && retries.TrueForAll(HasFailed);
+        if (areRetriesHeldBack && !haveAllRetriesFailed)
+            return EndpointStates.CatchingUp;
+        return latestFirst is [{ Status: RunStatus.Ok }, ..] ? EndpointStates.Healthy : EndpointStates.Failing;
+    }
+
+    private EndpointResponse ResponseOf(
+        string endpoint, IEnumerable<FinishedRun> attempts, Retrying? retrying, long spanMs)
+    {
+        var waiting = retrying?.Finding;
         var latestFirst = attempts.OrderByDescending(static one => one.EndMs).ToList();
         var counted = latestFirst.FindAll(one => one.EndMs > _nowMs - spanMs);
         long[] durationsMs = [.. counted.Select(static one => Math.Max(0, one.EndMs - one.StartMs)).Order()];
@@ -74,13 +85,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
         return new EndpointResponse
         {
             Endpoint = endpoint,
-            State = (isNoted && _nowMs - waiting?.Since?.UnixMs > OnTimeMs, latestFirst) switch
-            {
-                (true, _) when latestFirst.Take(FailuresInARow).All(HasFailed) => EndpointStates.BackingOff,
-                (true, _) => EndpointStates.CatchingUp,
-                (false, [{ Status: RunStatus.Ok }, ..]) => EndpointStates.Healthy,
-                _ => EndpointStates.Failing,
-            },
+            State = StateOf(latestFirst, retrying),
             Rate = Math.Round(1000.0 * counted.Count(one => one.EndMs > _nowMs - rateSpanMs) / rateSpanMs, 3),
             Requests = counted.Count,
             Failed = counted.Count(HasFailed),

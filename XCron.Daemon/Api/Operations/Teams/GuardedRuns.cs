@@ -35,7 +35,7 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
 
     public (int Tasks, long SinceMs) ReadFailing() => throw new OutsidePrefixException(guard.WholeCluster);
 
-    public Finding[] FindWaitingByEndpoint() => throw new OutsidePrefixException(guard.WholeCluster);
+    public Retrying[] FindWaitingByEndpoint() => throw new OutsidePrefixException(guard.WholeCluster);
 
     public ((TaskId Task, FinishedRun Attempt)[] Kept, long ForgottenUntilMs) ReadAllAttempts() =>
         throw new OutsidePrefixException(guard.WholeCluster);

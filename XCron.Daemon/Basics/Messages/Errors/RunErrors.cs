@@ -13,6 +13,9 @@ internal static class RunErrors
 
     public static readonly RunError JobFailedWith = new("job_failed", "the job failed: *", "作业报告失败：{0}");
 
+    public static readonly RunError RetryAfterCut =
+        new(null, "#; Retry-After was cut short", "{0}；Retry-After 已被缩短");
+
     public static readonly RunError ConnectionRefused = new("connection_refused", "connection refused", "连接被拒绝");
 
     public static readonly RunError ConnectionReset = new("connection_reset", "connection reset", "连接被重置");
@@ -149,7 +152,7 @@ internal static class RunErrors
     public static readonly RunError HttpStatus = new("http", "HTTP *", "HTTP {0}");
 
     /// <summary>The entries that are not in the frozen list of patterns. They are tried after that list.</summary>
-    public static readonly RunError[] Added = [BeforeRestore, HttpStatus];
+    public static readonly RunError[] Added = [RetryAfterCut, BeforeRestore, HttpStatus];
 }
 
 /// <summary>One kind of stored error, in both languages.</summary>

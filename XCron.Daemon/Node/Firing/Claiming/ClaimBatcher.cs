@@ -192,7 +192,7 @@ internal sealed class ClaimBatcher(
                 is { Reason: SkipReason.Unspecified } inTime)
             claim = inTime;
         if (claim is { Reason: SkipReason.Deadline } && record is { Runs.IsEmpty: true, RetriesForTime: true }
-            && (turn.IsTooLate || EndpointWaits.HasWaited(tasks.TargetWaits, record, record.NextRunMs, nowMs)))
+            && (turn.IsTooLate || _busy.HeldSinceMs(record, nowMs) != 0))
             claim = _planner.PlanTooLate(record, nowMs);
         claim?.Plan ??= calendar?.After(record.Plan!, claim, nowMs);
         return DebtPlanner.Complete(claim, record, terms, schedule, nowMs);

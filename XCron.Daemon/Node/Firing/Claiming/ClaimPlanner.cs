@@ -42,7 +42,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return claim;
     }
 
-    /// <summary>For a run that has waited for its endpoint until its deadline. It fails, and is not skipped.</summary>
+    /// <summary>For a run that has waited for a place until its deadline. It fails, and is not skipped.</summary>
     public ClaimRun PlanTooLate(TaskRecord record, long nowMs) => Ending(record, ClaimAction.EndRetries, 0, nowMs);
 
     private ClaimRun? PlanBusy(

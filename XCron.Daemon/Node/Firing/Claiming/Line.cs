@@ -13,10 +13,6 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </remarks>
 internal sealed class Line(int number, LineKey key, Lane? lane)
 {
-    /// <summary>Tasks that have just come are at the end of the heap, so only so many are searched for the newest.
-    /// </summary>
-    private const int MaxSearched = 65_536;
-
     private int[] _heap = new int[2];
 
     public int Number => number;
@@ -25,6 +21,9 @@ internal sealed class Line(int number, LineKey key, Lane? lane)
 
     /// <summary>Null unless the line is of an endpoint.</summary>
     public Lane? Lane => lane;
+
+    /// <summary>Null unless it is of the kind <see cref="LineKind.Retry"/>.</summary>
+    public RetryLines? Group { get; init; }
 
     public int Count { get; private set; }
 
@@ -41,19 +40,6 @@ internal sealed class Line(int number, LineKey key, Lane? lane)
 
     /// <summary>The entry of the first task. The line must not be empty.</summary>
     public int First => _heap[0];
-
-    /// <summary>The entry of the last task that is due. The line must have one.</summary>
-    public int FindNewest(WheelEntries entries, long nowMs)
-    {
-        var newest = First;
-        for (var index = Math.Max(1, Count - MaxSearched); index < Count; index++)
-        {
-            if (entries[_heap[index]].DueMs <= nowMs && IsBefore(entries[newest], entries[_heap[index]]))
-                newest = _heap[index];
-        }
-
-        return newest;
-    }
 
     public void Add(WheelEntries entries, int handle)
     {
@@ -99,29 +85,38 @@ internal sealed class Line(int number, LineKey key, Lane? lane)
 /// <param name="Endpoint">Default in the line of a queue with limits, which keeps its order across endpoints.</param>
 /// <param name="NeedsPlace">False for claims that must not wait until other attempts have ended.</param>
 /// <param name="Kind">Which runs these are.</param>
-internal readonly record struct LineKey(QueueTurns? Queue, EndpointId Endpoint, bool NeedsPlace, LineKind Kind);
+/// <param name="Failures">For the kind <see cref="LineKind.Retry"/>: how many attempts each has failed.</param>
+internal readonly record struct LineKey(
+    QueueTurns? Queue, EndpointId Endpoint, bool NeedsPlace, LineKind Kind, int Failures = 0)
+{
+    /// <summary>The line of a queue with limits. It has all its tasks but those that need a budget.</summary>
+    public static LineKey OfQueue(QueueTurns queue, bool needsPlace) => new(queue, default, needsPlace, LineKind.Plain);
+}
 
 internal enum LineKind
 {
     Plain,
 
-    /// <summary>Retries of one-time tasks that wait for no pace.</summary>
-    Retry,
+    /// <summary>Retries of one-time tasks that count their attempts, or that a person has brought forward.</summary>
+    PlainRetry,
 
-    /// <summary>With retry.for: runs that have waited in a paced line until their time was over.</summary>
+    /// <summary>With retry.for, like the following: first attempts.</summary>
+    First,
+
+    /// <summary>Runs that have waited for a place until their deadline. They fail.</summary>
     TooLate,
 
-    /// <summary>With retry.for: runs that were never tried.</summary>
-    PacedFirst,
+    /// <summary>Retries. They go after the first attempts, as far as their budget allows.</summary>
+    Retry,
 
-    /// <summary>With retry.for: retries. They go after the first attempts.</summary>
-    PacedRetry,
-
-    /// <summary>Retries that have used half of their time. They go first, or a backlog could let them fail.</summary>
-    PacedUrgent,
+    /// <summary>Retries whose <see cref="LastAttempt"/> is due.</summary>
+    Last,
 }
 
 internal static class LineKinds
 {
-    public static bool IsPaced(this LineKind kind) => kind >= LineKind.PacedFirst;
+    public static bool UsesBudget(this LineKind kind) => kind is LineKind.Retry or LineKind.Last;
+
+    /// <summary>Whether its late runs count for runs_late. The others count for runs_retrying, or fail.</summary>
+    public static bool CanBeLate(this LineKind kind) => kind is LineKind.Plain or LineKind.First;
 }

@@ -1,84 +1,97 @@
-using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 
-/// <summary>
-/// Finds the line of a task, and opens it if necessary. Each method returns null if there is no memory for a new line.
-/// Only for the thread of the timing loop.
-/// </summary>
-internal sealed class LineChoice(Endpoints endpoints)
+/// <summary>Finds the line of a task, and opens it if necessary. Only for the thread of the timing loop.</summary>
+internal sealed class LineChoice(TurnOrder order)
 {
     /// <summary>How many lines there may be.</summary>
     public long MaxLines { get; set; }
 
-    /// <summary>The kind of line for a task that needs a place, and when that changes by itself, or the maximum.
-    /// </summary>
-    public static (LineKind Kind, long UntilMs) KindOf(TaskRecord task, OwnerSession self, long nowMs)
+    /// <summary>What a task waits for whose next claim is at the given time.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="self">Its owner.</param>
+    /// <param name="needsPlace">See <see cref="LineKey.NeedsPlace"/>.</param>
+    /// <param name="atMs">The wall clock.</param>
+    public static Wait WaitOf(TaskRecord task, OwnerSession self, bool needsPlace, long atMs)
     {
         if (task.Definition.Type != TaskType.OneShot)
-            return (LineKind.Plain, long.MaxValue);
-        if (RetryWindow.FindWaiting(task, self) is not { Failures: > 0 } run)
-            return (task.RetriesForTime ? LineKind.PacedFirst : LineKind.Plain, long.MaxValue);
-        if (!task.RetriesForTime || run.IsHastened)
-            return (LineKind.Retry, long.MaxValue);
-        var halfwayMs = run.RetrySinceMs + ((RetryWindow.LastStartMs(task, run) - run.RetrySinceMs) / 2);
-        return nowMs < halfwayMs ? (LineKind.PacedRetry, halfwayMs) : (LineKind.PacedUrgent, long.MaxValue);
+            return new(LineKind.Plain, needsPlace);
+        if (RetryWindow.FindWaiting(task, self) is not { } run)
+            return new(needsPlace && task.RetriesForTime ? LineKind.First : LineKind.Plain, needsPlace);
+
+        // The attempt of a lost owner has had its turn there.
+        var lane = run.State == RunState.Claimed ? LaneKind.Plain : Lane.KindOf(task, run, atMs);
+        return lane switch
+        {
+            LaneKind.Retry => new(LineKind.Retry, needsPlace)
+            {
+                Failures = Math.Min(run.Failures, RetryLines.MaxFailures),
+                UntilMs = LastAttempt.DueMs(task, run),
+            },
+            LaneKind.Last => new(LineKind.Last, needsPlace),
+            LaneKind.First or LaneKind.Plain when !needsPlace => new(LineKind.Plain, NeedsPlace: false),
+            LaneKind.First => new(LineKind.First, needsPlace),
+            LaneKind.Plain => new(run.Failures > 0 ? LineKind.PlainRetry : LineKind.Plain, needsPlace),
+        };
     }
 
-    /// <summary>For a claim that needs no place.</summary>
-    public Line? WithoutPlace(Lines lines, EncodedDefinition definition, QueueTurns? queue, LineKind kind)
+    /// <summary>Null if there is no memory for a new line.</summary>
+    public Line? Find(Lines lines, EncodedDefinition definition, TaskQueue? queue, in Wait wait)
     {
-        var key = new LineKey(queue, new(TargetId.Of(definition, endpoints.Accounts), 0), NeedsPlace: false, kind);
-        return lines.Find(key) ?? lines.TryOpen(key, lane: null, MaxLines);
+        var turns = queue is null ? null : order.Of(queue);
+        if (wait.Kind.UsesBudget())
+            return OfEndpoint(lines, definition, turns, wait);
+
+        // A queue with limits keeps its order across endpoints.
+        if (queue is { Limits.AreNone: false })
+            return WithoutLane(lines, LineKey.OfQueue(turns!, wait.NeedsPlace));
+        if (wait.NeedsPlace)
+            return OfEndpoint(lines, definition, turns, wait);
+        var target = new EndpointId(TargetId.Of(definition, order.Endpoints.Accounts), 0);
+        return WithoutLane(lines, new LineKey(turns, target, NeedsPlace: false, wait.Kind));
     }
 
-    /// <summary>A queue with limits keeps its order across endpoints.</summary>
-    public Line? OfQueue(Lines lines, QueueTurns queue, bool needsPlace)
+    private static LaneKind LaneOf(LineKind kind) => kind switch
     {
-        var key = new LineKey(queue, default, needsPlace, LineKind.Plain);
-        return lines.Find(key) ?? lines.TryOpen(key, lane: null, MaxLines);
-    }
+        LineKind.Plain or LineKind.PlainRetry or LineKind.TooLate => LaneKind.Plain,
+        LineKind.First => LaneKind.First,
+        LineKind.Retry => LaneKind.Retry,
+        LineKind.Last => LaneKind.Last,
+    };
 
-    public Line? OfEndpoint(Lines lines, EncodedDefinition definition, QueueTurns? queue, LineKind kind)
+    private Line? WithoutLane(Lines lines, in LineKey key) =>
+        lines.Find(key) ?? lines.TryOpen(key, lane: null, MaxLines);
+
+    private Line? OfEndpoint(Lines lines, EncodedDefinition definition, QueueTurns? queue, in Wait wait)
     {
-        var key = new LineKey(queue, endpoints.IdOf(definition), NeedsPlace: true, kind);
-        return lines.Find(key) ?? Open(lines, key, endpoints.Use(key.Endpoint, definition));
-    }
+        var endpoints = order.Endpoints;
+        var key = new LineKey(queue, endpoints.IdOf(definition), wait.NeedsPlace, wait.Kind, wait.Failures);
+        if (lines.Find(key) is { } usual)
+            return usual;
 
-    /// <summary>
-    /// For the first task in the line of a queue with limits: the line of its endpoint if it has to wait for that, so
-    /// that it holds up no others. Otherwise null.
-    /// </summary>
-    public Line? AsideOfQueue(Lines lines, EncodedDefinition definition, QueueTurns queue, LineKind kind)
-    {
-        if (!kind.IsPaced())
-            return null;
-        var endpoint = endpoints.Use(endpoints.IdOf(definition), definition);
-        var key = new LineKey(queue, endpoint.Id, NeedsPlace: true, kind);
-
-        // It must not overtake those that have waited.
-        if (endpoint.State != PaceState.Healthy || lines.HasDue(key with { Kind = LineKind.PacedFirst }))
-            return Open(lines, key, endpoint);
-        endpoints.Release(endpoint);
-        return null;
-    }
-
-    /// <summary>Only a new line keeps its use of the endpoint.</summary>
-    private Line? Open(Lines lines, LineKey key, CallbackEndpoint endpoint)
-    {
-        key = key with { Endpoint = endpoint.Id };
+        // The endpoint may be the shared one, which has another id. Only a new line keeps its use of the endpoint.
+        var lane = endpoints.Use(key.Endpoint, definition, LaneOf(wait.Kind), queue?.Name ?? "");
+        key = key with { Endpoint = lane.Endpoint.Id };
         var known = lines.Find(key);
-        var opened = known is null
-            ? lines.TryOpen(key, key.Kind.IsPaced() ? endpoint.Paced : endpoint.Plain, MaxLines)
-            : null;
+        var opened = known is null ? lines.TryOpen(key, lane, MaxLines) : null;
         if (opened is null)
-            endpoints.Release(endpoint);
+            endpoints.Release(lane);
         return known ?? opened;
+    }
+
+    /// <summary>The parts of a <see cref="LineKey"/> that depend on the state of a task.</summary>
+    internal readonly record struct Wait(LineKind Kind, bool NeedsPlace)
+    {
+        public int Failures { get; init; }
+
+        /// <summary>When the task must go to another line although it has not changed. The maximum for never.</summary>
+        public long UntilMs { get; init; } = long.MaxValue;
     }
 }

@@ -18,6 +18,9 @@ internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
     private readonly List<Line?> _byNumber = [];
     private readonly Stack<int> _freeNumbers = [];
 
+    // By the key of their lines, with 0 failures. Invariant: none is empty.
+    private readonly Dictionary<LineKey, RetryLines> _retryGroups = [];
+
     // How many tasks of a line become due in a millisecond that is still to come, and these in the order of time.
     private readonly Dictionary<(Line Line, long DueMs), int> _coming = [];
     private readonly PriorityQueue<Line, long> _comingOrder = new();
@@ -52,7 +55,7 @@ internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
 
     public Line? Find(in LineKey key) => _lines.GetValueOrDefault(key);
 
-    public bool HasDue(in LineKey key) => Find(key) is { Due: > 0 };
+    public int DueOf(in LineKey key) => Find(key)?.Due ?? 0;
 
     /// <summary>Opens a line, which must get a task at once. Null if there are this many lines already.</summary>
     /// <param name="key">No line has it.</param>
@@ -70,7 +73,9 @@ internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
 
         Debug.Assert(_byNumber[number] is null && _lines.Count + _freeNumbers.Count == _byNumber.Count - 1);
         key.Queue?.Lines += 1;
-        return _lines[key] = _byNumber[number] = new Line(number, key, lane);
+        var line = new Line(number, key, lane) { Group = key.Kind == LineKind.Retry ? GroupOf(key) : null };
+        line.Group?.Add(line);
+        return _lines[key] = _byNumber[number] = line;
     }
 
     /// <summary>Adds a task that is in no line.</summary>
@@ -118,10 +123,10 @@ internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
     /// <summary>The line must not be empty.</summary>
     public (long Id, long DueMs) FirstOf(Line line) => (~entries[line.First].Key, entries[line.First].DueMs);
 
-    /// <summary>Takes the first due task out of its line, or the last. <see cref="EndTurn"/> must follow.</summary>
-    public (long Id, long DueMs) BeginTurn(Line line, bool takesNewest)
+    /// <summary>Takes the first task out of its line. <see cref="EndTurn"/> must follow.</summary>
+    public (long Id, long DueMs) BeginTurn(Line line)
     {
-        var handle = takesNewest ? line.FindNewest(entries, _nowMs) : line.First;
+        var handle = line.First;
         var taken = entries[handle];
         line.Turns++;
         Remove(line, handle);
@@ -135,6 +140,9 @@ internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
     }
 
     private Line LineOf(int handle) => _byNumber[entries[handle].Previous]!;
+
+    private RetryLines GroupOf(in LineKey key) =>
+        CollectionsMarshal.GetValueRefOrAddDefault(_retryGroups, key with { Failures = 0 }, out _) ??= new();
 
     private void Remove(Line line, int handle)
     {
@@ -156,18 +164,22 @@ internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
         _byNumber[line.Number] = null;
         _freeNumbers.Push(line.Number);
         line.Key.Queue?.Lines -= 1;
+        line.Group?.Remove(line);
+        if (line.Group is { IsEmpty: true })
+            _retryGroups.Remove(line.Key with { Failures = 0 });
         Release(line);
     }
 
     private void Release(Line line)
     {
         if (line.Lane is { } lane)
-            endpoints.Release(lane.Endpoint);
+            endpoints.Release(lane);
     }
 
     private void AddDue(Line line, int count)
     {
         line.Due += count;
+        line.Group?.Due += count;
         line.Key.Queue?.Due += count;
         DueCount += count;
         QueuedCount += line.Key.Endpoint == default ? count : 0;
@@ -187,6 +199,7 @@ internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
         _byNumber.TrimExcess();
         _freeNumbers.TrimExcess();
         _lines.TrimExcess();
+        _retryGroups.TrimExcess();
         _coming.TrimExcess();
         _comingOrder.TrimExcess();
         Ring.TrimExcess();

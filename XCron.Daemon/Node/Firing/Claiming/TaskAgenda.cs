@@ -2,9 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Basics.Timing;
-using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -23,7 +21,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// <item><term>Waiting</term> Another time holds it back. It is among the <see cref="Waiters"/> of that task.</item>
 /// <item><term>Armed</term> It is on the wheel, until shortly before its time.</item>
 /// <item><term>In line</term> It is due or will soon be, and waits for its turn. It also has a timer if a long job can
-/// expire, or if retry.for or its deadline limits the wait.</item>
+/// expire, or for the last attempt and the end of a run with retry.for.</item>
 /// <item><term>Claiming</term> It has had its turn. Only <see cref="Release"/> ends this.</item>
 /// <item><term>Deferred</term> It is due, but its claim has changed nothing. It is on the wheel for another try.</item>
 /// </list>
@@ -65,7 +63,7 @@ internal sealed class TaskAgenda
     {
         (_tasks, _self, _order, _outage) = (tasks, self, order, outage);
         (_clock, _wheelMs) = (new WheelClock(nowMs), nowMs);
-        (_choice, _noteWait) = (new LineChoice(order.Endpoints), _waiters.Add);
+        (_choice, _noteWait) = (new LineChoice(order), _waiters.Add);
         Clear();
     }
 
@@ -150,11 +148,11 @@ internal sealed class TaskAgenda
             wakeMs = Math.Max(wakeMs, Math.Min(task.CreateTimeMs, _nowMs));
         if (!Leave(task.Id.Value, latest: null) || !Owns(task.Id, queue) || TryPutOff(task.Id.Value, wakeMs))
             return;
-        var kind = task.Definition.RetryForMs == 0 ? LineKind.Plain : LineKind.PacedFirst;
-        if (kind == LineKind.PacedFirst && task.Definition.DeadlineMs != 0)
+        var kind = task.Definition.RetryForMs == 0 ? LineKind.Plain : LineKind.First;
+        if (kind == LineKind.First && task.Definition.DeadlineMs != 0)
             Arm(task.ToRecord(queue), _nowMs);
         else
-            Enter(task.Id.Value, LineOf(task.Definition, queue, needsPlace: true, kind), wakeMs);
+            Enter(task.Id.Value, _choice.Find(_lines, task.Definition, queue, new(kind, NeedsPlace: true)), wakeMs);
     }
 
     /// <summary>A task returns from claiming, whatever the result was.</summary>
@@ -183,7 +181,7 @@ internal sealed class TaskAgenda
         var againMs = expiryMs > _nowMs ? Math.Min(release.NotBeforeMs, expiryMs) : release.NotBeforeMs;
         _wheel.Set(id, _clock.OfWall(Math.Max(againMs, _nowMs + 1)));
         if (!release.IsWaiting)
-            _refused[id] = IsRetrying(claiming.Line, claiming.SinceMs) ? _nowMs : claiming.SinceMs;
+            _refused[id] = claiming.Line.Key.Kind.CanBeLate() ? claiming.SinceMs : _nowMs;
     }
 
     /// <summary>Looks at some of the tasks whose timers have expired.</summary>
@@ -193,7 +191,7 @@ internal sealed class TaskAgenda
         foreach (var id in CollectionsMarshal.AsSpan(_expired))
         {
             var sinceMs = _refused.Remove(id, out var refusedMs) ? refusedMs : _nowMs;
-            var hasWaited = _lines.Remove(id)?.Key.Kind.IsPaced() == true;
+            var hasWaited = _lines.Remove(id)?.Key.Kind == LineKind.First;
             if (_tasks.Find(new TaskId(id)) is { } record && Owns(record.Id, record.Queue))
                 Arm(record, sinceMs, hasWaited);
         }
@@ -203,15 +201,11 @@ internal sealed class TaskAgenda
 
     /// <summary>Adds the tasks whose turn it is to the list.</summary>
     public void GiveTurns(int unclaimed, List<DueTask> handedOut) =>
-        _order.Give(_lines, unclaimed, _maxDue - _claiming.Count, line => handedOut.Add(BeginTurn(line)), TryMoveAside);
+        _order.Give(_lines, unclaimed, _maxDue - _claiming.Count, line => handedOut.Add(BeginTurn(line)));
 
-    /// <summary>The waits for busy targets and for endpoints in trouble that are to be stored now.</summary>
-    public List<TargetWait> FindNotes(BusyTargets targets, bool isDraining)
-    {
-        var notes = targets.FindNotes(_lines, isDraining, _nowMs) ?? [];
-        EndpointWaits.AddNotes(_tasks.TargetWaits, DueLines(), _nowMs, notes);
-        return notes;
-    }
+    /// <inheritdoc cref="BusyTargets.FindNotes"/>
+    public List<TargetWait>? FindNotes(BusyTargets targets, bool isDraining) =>
+        targets.FindNotes(_lines, isDraining, _nowMs);
 
     /// <summary>
     /// How long the oldest task has been due that is not claimed yet, and counts for runs_late. This checks each line.
@@ -221,7 +215,7 @@ internal sealed class TaskAgenda
         var oldestMs = _refused.Values.Append(_nowMs).Min();
         var claiming = _claiming.Values.Select(static one => (one.Line, one.SinceMs));
         foreach (var (line, sinceMs) in DueLines().Where(static one => one.Line.Key.Queue is null).Concat(claiming))
-            oldestMs = sinceMs < oldestMs && !IsRetrying(line, sinceMs) ? sinceMs : oldestMs;
+            oldestMs = sinceMs < oldestMs && line.Key.Kind.CanBeLate() ? sinceMs : oldestMs;
         return _nowMs - oldestMs;
     }
 
@@ -229,14 +223,10 @@ internal sealed class TaskAgenda
     private IEnumerable<(Line Line, long DueMs)> DueLines() =>
         from line in _lines.Ring where line.Due > 0 select (line, _lines.FirstOf(line).DueMs + _nowMs - _wheelMs);
 
-    private bool IsRetrying(Line line, long sinceMs) => EndpointWaits.Covers(_tasks.TargetWaits, line, sinceMs, _nowMs);
-
-    /// <summary>Runs that fail for a reason of their own must not hide later ones, so a trial is the newest.</summary>
     private DueTask BeginTurn(Line line)
     {
         var heldMs = line.Window?.HeldSinceMs ?? 0;
-        var isTrial = line is { Key.Kind: LineKind.PacedFirst, Lane.Endpoint.State: PaceState.Down };
-        var (id, dueMs) = _lines.BeginTurn(line, takesNewest: isTrial);
+        var (id, dueMs) = _lines.BeginTurn(line);
         dueMs += _nowMs - _wheelMs;
         line.Key.Queue?.BeginTurn(id);
         CountTurn(line, id, isClaiming: true);
@@ -252,17 +242,6 @@ internal sealed class TaskAgenda
         line.Lane?.Turns += isClaiming ? 1 : -1;
         if (line.Lane is { Endpoint.IsShared: true })
             _order.Endpoints.NoteSharedTurn(id, isClaiming);
-    }
-
-    private bool TryMoveAside(Line ofQueue)
-    {
-        var (id, dueMs) = _lines.FirstOf(ofQueue);
-        if (_tasks.Find(new TaskId(id)) is not { } task || _choice.AsideOfQueue(
-            _lines, task.Definition, ofQueue.Key.Queue!, LineChoice.KindOf(task, _self, _nowMs).Kind) is not { } aside)
-            return false;
-        _lines.Remove(id);
-        _lines.Add(aside, id, dueMs);
-        return true;
     }
 
     /// <summary>Makes a task idle. False if it is being claimed: its record is then kept for its release.</summary>
@@ -283,7 +262,7 @@ internal sealed class TaskAgenda
 
     /// <param name="task">An idle task of this session.</param>
     /// <param name="sinceMs">Since when it is due, if it has something to do at once.</param>
-    /// <param name="hasWaited">Whether it comes from a line in which it has waited for its endpoint.</param>
+    /// <param name="hasWaited">Whether it has retry.for, and has waited in line for its first attempt.</param>
     private void Arm(TaskRecord task, long sinceMs, bool hasWaited = false)
     {
         var (id, wakeMs) = (task.Id.Value, WakeAtMs(task, out var expiryMs));
@@ -300,20 +279,16 @@ internal sealed class TaskAgenda
         {
             var endKind = hasWaited ? LineKind.TooLate : LineKind.Plain;
             dueMs = task.RetriesForTime && expiryMs <= _nowMs ? sinceMs : dueMs;
-            Enter(id, LineOf(task.Definition, queue: null, needsPlace: false, endKind), dueMs);
+            Enter(id, _choice.Find(_lines, task.Definition, queue: null, new(endKind, NeedsPlace: false)), dueMs);
             return;
         }
 
-        var needsPlace = NeedsPlace(task);
-        var (kind, kindUntilMs) = needsPlace ? LineChoice.KindOf(task, _self, _nowMs) : (LineKind.Plain, long.MaxValue);
-        if (task.Queue is not null && wakeMs <= _nowMs)
+        // Retries with a budget are in the order of their own waits.
+        var wait = LineChoice.WaitOf(task, _self, NeedsPlace(task), Math.Max(wakeMs, _nowMs));
+        if (task.Queue is not null && wakeMs <= _nowMs && !wait.Kind.UsesBudget())
             dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
-
-        // A run that was given back because its endpoint is down keeps its place too.
-        if (kind == LineKind.PacedFirst && task.Run is { State: RunState.GivenBack } returned)
-            dueMs = Math.Min(_nowMs, returned.ScheduledMs + returned.DelayMs);
-        var timerMs = Math.Min(expiryMs, kindUntilMs);
-        if (Enter(id, LineOf(task.Definition, task.Queue, needsPlace, kind), dueMs) && timerMs != long.MaxValue)
+        var timerMs = Math.Min(expiryMs, wait.UntilMs);
+        if (Enter(id, _choice.Find(_lines, task.Definition, task.Queue, wait), dueMs) && timerMs != long.MaxValue)
             _wheel.Set(id, _clock.OfWall(timerMs));
     }
 
@@ -324,14 +299,6 @@ internal sealed class TaskAgenda
         if (sortMs > _nowMs)
             _wheel.Set(id, _clock.OfWall(sortMs));
         return wakeMs == 0 || sortMs > _nowMs;
-    }
-
-    private Line? LineOf(EncodedDefinition definition, TaskQueue? queue, bool needsPlace, LineKind kind)
-    {
-        var turns = queue is null ? null : _order.Of(queue);
-        return queue is { Limits.AreNone: false } ? _choice.OfQueue(_lines, turns!, needsPlace)
-            : needsPlace ? _choice.OfEndpoint(_lines, definition, turns, kind)
-            : _choice.WithoutPlace(_lines, definition, turns, kind);
     }
 
     /// <summary>Puts a task in its line. If there is no memory for a new line, the task stays armed.</summary>

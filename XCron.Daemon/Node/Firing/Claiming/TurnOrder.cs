@@ -1,4 +1,3 @@
-using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
@@ -8,8 +7,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Lets the lines take turns. Each hands out what its queue allows, and only a little more than its endpoint can
-/// take. Only for the thread of the timing loop.
+/// Lets the lines take turns. Each hands out what its queue and its budget allow, and only a little more than its
+/// endpoint can take. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
 /// No line starves, because a line goes to the back after its turn. Long lines fill only half of the next command,
@@ -24,8 +23,8 @@ internal sealed class TurnOrder(
     /// <summary>A line may always have this many tasks in claims, whatever the long lines have taken.</summary>
     private const int Few = 16;
 
-    /// <summary>How many tasks leave the line of a queue for that of their endpoint in one turn.</summary>
-    private const int MovedInOneTurn = 1024;
+    /// <summary>Nothing wakes the loop when first attempts make room, or a second allows more last attempts.</summary>
+    private const int RetriesLookAgainMs = 50;
 
     private readonly Dictionary<string, QueueTurns> _queues = new(StringComparer.Ordinal);
     private readonly List<Line> _gotFew = [];
@@ -55,8 +54,7 @@ internal sealed class TurnOrder(
     /// <param name="unclaimed">How many tasks already wait for the next command.</param>
     /// <param name="room">For how many more due runs there is memory.</param>
     /// <param name="handOut">Takes the next task of a line.</param>
-    /// <param name="tryMoveAside">Moves the first task of a queue if it has to wait for its endpoint.</param>
-    public void Give(Lines lines, int unclaimed, long room, Action<Line> handOut, Func<Line, bool> tryMoveAside)
+    public void Give(Lines lines, int unclaimed, long room, Action<Line> handOut)
     {
         (WaitMs, WaitsForPlaces) = (int.MaxValue, false);
         var (ring, left) = (lines.Ring, lines.Ring.Count);
@@ -64,11 +62,10 @@ internal sealed class TurnOrder(
         {
             var line = ring.Dequeue();
             var share = Math.Max(Few - line.Turns, (options.MaxClaimsPerCommand / 2) - unclaimed);
-            var isAlone = line.Count == lines.Count;
-            var allowed = line.Due == 0 || YieldsTurn(lines, line)
-                ? 0
-                : CountOf(line, (int)Math.Clamp(share, 0, most), room, isAlone);
-            var count = HandOut(line, allowed, handOut, tryMoveAside);
+            var hasTurn = line.Due > 0 && (line.Group is null || line.Group.Front == line);
+            var count = hasTurn ? CountOf(lines, line, (int)Math.Clamp(share, 0, most), room) : 0;
+            for (var turn = 0; turn < count; turn++)
+                handOut(line.Group?.TakeTurn(lines) ?? line);
             (unclaimed, room) = (unclaimed + count, room - count);
             if (line.Due == 0)
                 line.IsInRing = false;
@@ -116,76 +113,79 @@ internal sealed class TurnOrder(
             (turns.Due, turns.Lines) = (0, 0);
     }
 
-    private int HandOut(Line line, int allowed, Action<Line> handOut, Func<Line, bool> tryMoveAside)
+    private static int DueOf(Line line) => line.Group?.Due ?? line.Due;
+
+    /// <summary>How many tasks of the line have their turn now. Their budget is spent.</summary>
+    private int CountOf(Lines lines, Line line, int share, long room)
     {
-        var mayMove = line.Key is { Queue: { } queue, NeedsPlace: true } && line.Lane is null
-            && (queue.Lines > 1 || !Endpoints.AreAllHealthy);
-        var (count, moved) = (0, 0);
-        while (line.Due > 0 && moved < MovedInOneTurn)
-        {
-            if (mayMove && tryMoveAside(line))
-            {
-                moved++;
-                Wait(0);
-                continue;
-            }
-
-            if (count == allowed)
-                break;
-            handOut(line);
-            count++;
-        }
-
-        return count;
-    }
-
-    /// <summary>Whether another line of its endpoint goes first. A trial takes a run that was never tried.</summary>
-    private static bool YieldsTurn(Lines lines, Line line)
-    {
-        if (line.Lane is not { IsPaced: true, Endpoint.State: var state })
-            return false;
-        var (first, urgent) = (LineKind.PacedFirst, LineKind.PacedUrgent);
-        var (ahead, next) = state == PaceState.Down ? (first, urgent) : (urgent, first);
-        return line.Key.Kind != ahead && (lines.HasDue(line.Key with { Kind = ahead })
-            || (line.Key.Kind != next && lines.HasDue(line.Key with { Kind = next })));
-    }
-
-    private int CountOf(Line line, int share, long room, bool isAlone)
-    {
-        var count = Math.Min(line.Due, share);
-        if (count < line.Due)
+        var count = Math.Min(DueOf(line), share);
+        if (count < DueOf(line))
             Wait(LookAgainMs);
         if (line.Key.Queue is { } turns)
             count = Math.Min(count, AllowedByQueue(line, turns, room));
         if (line.Lane is not { } lane)
             return count;
-        if (!lane.IsPaced || Endpoints.RoomOf(lane, out var waitMs) is not { } paced)
-            return AllowedByTarget(line, lane, count, isAlone);
-
-        // A healthy service begins with a small window again.
-        line.Window = null;
-        Wait(waitMs);
-        return Math.Min(count, paced);
+        return lane.HasRetries
+            ? AllowedByBudget(lines, line, lane, count)
+            : AllowedByTarget(line, lane, count, isAlone: line.Count == lines.Count);
     }
 
     private int AllowedByQueue(Line line, QueueTurns turns, long room)
     {
         if (tasks.Queues.Find(turns.Name) is not { Limits.IsPaused: false } queue)
             return 0;
-        var count = turns.Ready(queue, _since[queue.Shard.Value], out var waitMs);
-        if (count < line.Due)
+        var (due, count) = (DueOf(line), turns.Ready(queue, _since[queue.Shard.Value], out var waitMs));
+        if (count < due)
             Wait(waitMs);
         if (!line.Key.NeedsPlace)
             return count;
 
         var places = turns.Places(queue, out var isHeldByGone);
-        WaitsForPlaces |= places < line.Due;
+        WaitsForPlaces |= places < due;
 
         // No window limits a line with many targets. It takes no more memory than it leaves for the others.
         var fitting = (int)Math.Clamp(Math.Max(Few, room) - turns.UnderWay, 0, int.MaxValue);
-        if (fitting < line.Due || (places < line.Due && isHeldByGone))
+        if (fitting < due || (places < due && isHeldByGone))
             Wait(LookAgainMs);
         return Math.Min(count, Math.Min(places, fitting));
+    }
+
+    private int AllowedByBudget(Lines lines, Line line, Lane lane, int count)
+    {
+        if (count == 0)
+            return 0;
+        var window = WindowOfRetries(line, lane);
+        if (lane.Kind == LaneKind.Retry)
+            window = Math.Max(0, window - CountFirstAttempts(lines, line, lane.Endpoint));
+        var allowed = Endpoints.TakeRetries(lane, count, window, out var waitMs);
+        if (allowed < count)
+            Wait(lane.Kind == LaneKind.Last || window == 0 ? RetriesLookAgainMs : waitMs);
+        return allowed;
+    }
+
+    /// <summary>
+    /// How many retries may be claimed and not yet ended. A retry that is claimed has left its line, so there are only
+    /// enough to keep the places busy while the next claims are written.
+    /// </summary>
+    private int WindowOfRetries(Line line, Lane lane)
+    {
+        var places = Math.Min(lane.PlacesForRetries(options.MaxPerHost), lane.Endpoint.Brake.Limit);
+        if (!lane.Hangs)
+            return 2 * places;
+
+        // Retries that hang must not fill their queue either.
+        var slots = line.Key.Queue is { } turns ? tasks.Queues.Find(turns.Name)?.Limits.MaxConcurrent ?? 0 : 0;
+        return slots == 0 ? places : (int)Math.Clamp(slots / 4, 1, places);
+    }
+
+    /// <summary>The first attempts that go before the retries of this line. Any number, if its queue has some.
+    /// </summary>
+    private static int CountFirstAttempts(Lines lines, Line retries, CallbackEndpoint endpoint)
+    {
+        if (retries.Key is { Queue: { } queue, NeedsPlace: true } && lines.DueOf(LineKey.OfQueue(queue, true)) > 0)
+            return int.MaxValue;
+        var inLine = lines.DueOf(new LineKey(retries.Key.Queue, endpoint.Id, NeedsPlace: true, LineKind.First));
+        return inLine + endpoint.First.Turns + Math.Max(0, endpoint.First.Open - endpoint.First.InFlight);
     }
 
     private int AllowedByTarget(Line line, Lane lane, int count, bool isAlone)

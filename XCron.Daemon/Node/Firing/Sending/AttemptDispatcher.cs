@@ -36,9 +36,6 @@ internal sealed class AttemptDispatcher(
     private readonly Stack<int> _idleSlots = new(Enumerable.Range(0, options.MaxConcurrent));
     private bool _isStopping;
 
-    // Wakes the loop when a pace allows the next attempt. Null until one has had to wait.
-    private ITimer? _paceTimer;
-
     // Only for the loop: the attempts that end without another try, and an empty list for the inbox.
     private readonly List<(AttemptTicket Ticket, SendOutcome Outcome)> _ending = [];
     private List<GrantedAttempt> _spare = [];
@@ -87,8 +84,7 @@ internal sealed class AttemptDispatcher(
                 continue;
 
             // These count for runs_retrying.
-            if ((run.Failures > 0 && record.Definition.Type == TaskType.OneShot) || (ticket.Lane.IsPaced
-                && tasks.TargetWaits.IsWaitedFor(ticket.Lane.Endpoint.Id.Hash, run.NotBeforeMs, nowMs)))
+            if (ticket.Lane.HasRetries || (run.Failures > 0 && record.Definition.Type == TaskType.OneShot))
                 continue;
 
             // If its queue held it back, the time counts from its turn.
@@ -175,11 +171,7 @@ internal sealed class AttemptDispatcher(
         }
     }
 
-    public void Dispose()
-    {
-        _paceTimer?.Dispose();
-        _cut.Dispose();
-    }
+    public void Dispose() => _cut.Dispose();
 
     private void Place(in AttemptTicket ticket, int definitionBytes)
     {
@@ -229,22 +221,8 @@ internal sealed class AttemptDispatcher(
     /// </summary>
     private void TryStartRunner()
     {
-        if (!_isStopping && TryTake(out var ticket, out var target))
+        if (!_isStopping && _places.TryTake(out var ticket, out var target))
             StartRunner(_idleSlots.Pop(), ticket, target);
-    }
-
-    private bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
-    {
-        if (_places.TryTake(out ticket, out target))
-            return true;
-        if (double.IsFinite(_places.WaitMs))
-        {
-            var never = Timeout.InfiniteTimeSpan;
-            _paceTimer ??= time.CreateTimer(static state => ((AttemptInbox)state!).Nudge(), inbox, never, never);
-            _paceTimer.Change(TimeSpan.FromMilliseconds(Math.Ceiling(_places.WaitMs)), never);
-        }
-
-        return false;
     }
 
     private void StartRunner(int slot, AttemptTicket ticket, CallbackTarget target) =>
@@ -282,7 +260,7 @@ internal sealed class AttemptDispatcher(
             _places.Done(target, ticket);
             if (_places.Shed.Count > 0)
                 inbox.Nudge();
-            if (_isStopping || !TryTake(out ticket, out target))
+            if (_isStopping || !_places.TryTake(out ticket, out target))
             {
                 _idleSlots.Push(slot);
                 Debug.Assert(_idleSlots.Count + _places.InFlight == _runners.Length);

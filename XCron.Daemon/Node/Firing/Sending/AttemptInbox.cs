@@ -36,8 +36,8 @@ internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
     /// <summary>Adds the open attempt of a run, unless it is already known.</summary>
     public void Offer(TaskRecord record, OpenRun run)
     {
-        var isPaced = !run.IsHastened && record.RetriesForTime;
-        var lane = endpoints.Open(record.Id.Value, record.Definition, isPaced);
+        var kind = Lane.KindOf(record, run, run.ClaimedMs);
+        var lane = endpoints.Open(record.Id.Value, record.Definition, kind, record.Queue?.Name ?? "");
         if (!TryAdd(record, run, lane, out var isFirst))
             endpoints.Close(lane);
 

@@ -73,7 +73,7 @@ internal sealed class AttemptMaker(
         permit.Close(outcome);
         var ticket = permit.Ticket;
         if (ticket.Request is { } request)
-            Report(permit, inbox.Endpoints.End(ticket.Lane, request, Replies.Of(permit, outcome)), outcome);
+            EndRequest(permit, request, outcome);
         if (outcome is not SendOutcome.Postponed)
             inbox.Endpoints.Close(ticket.Lane);
         switch (outcome)
@@ -105,10 +105,12 @@ internal sealed class AttemptMaker(
         await batcher.AddAsync(handsOver ? AttemptResults.OfGivenBack(permit.Ticket) : failure, stopping);
     }
 
-    private void Report(SendPermit permit, (PaceState Before, PaceState After) states, SendOutcome outcome)
+    private void EndRequest(SendPermit permit, in BegunRequest request, SendOutcome outcome)
     {
-        var isDown = states.After == PaceState.Down;
-        if (isDown == (states.Before == PaceState.Down) || outcome is not SendOutcome.Made made)
+        // An attempt that is gone has no record.
+        var queue = permit.Record?.Queue?.Name ?? "";
+        if (inbox.Endpoints.End(permit.Ticket.Lane, request, Reply.Of(permit, outcome), queue) is not { } isDown
+            || outcome is not SendOutcome.Made made)
             return;
         var endpoint = PlainText.Of(EndpointUrl.Of(Encoding.UTF8.GetBytes(permit.Definition.Url)));
         if (!_notes.MaySay($"{isDown} {endpoint}"))

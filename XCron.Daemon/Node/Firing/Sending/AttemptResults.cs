@@ -18,6 +18,12 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
 {
     private const int ShortErrorCharacters = 40;
 
+    /// <summary>
+    /// While more runs are retrying, those with retry.for do not keep the body of a response. An outage would store the
+    /// same error page with each order.
+    /// </summary>
+    private const int MaxRetryingWithAnswer = 10_000;
+
     public static FinishAttempt OfGivenBack(in AttemptTicket ticket) => new()
     {
         TaskId = ticket.Task.Value,
@@ -64,6 +70,9 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
             definition = EncodedDefinition.Decode(latest.DefinitionBytes);
         result.RetryAtMs = retries.RetryAtMs(definition, latest, answer, made.StartMs, result.EndMs, tasks.Version);
         result.Error += isScarce ? "" : AboutRetryAfter(answer, definition, result);
+        var waitsForBudget = definition.RetryForMs != 0 && result.RetryAtMs != 0;
+        if (waitsForBudget && result.Answer.Length > 0 && tasks.Counters.Retrying > MaxRetryingWithAnswer)
+            result.Answer = "";
         return result;
     }
 
@@ -78,12 +87,16 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         return result;
     }
 
-    private static string AboutRetryAfter(CallbackAnswer answer, TaskDefinition definition, FinishAttempt result) =>
-        answer is { RetryAfterMs: 0 } or { IsFinal: true } ? ""
-        : definition.RetryForMs != 0 ? result.RetryAtMs == 0 ? "; Retry-After ends after the last retry" : ""
-        : result.RetryAtMs != 0 && answer.RetryAfterMs > definition.MaxBackoffMs
-            ? "; Retry-After was cut to retry.max_backoff"
-            : "";
+    private static string AboutRetryAfter(CallbackAnswer answer, TaskDefinition definition, FinishAttempt result)
+    {
+        if (answer is { RetryAfterMs: 0 } or { IsFinal: true })
+            return "";
+        if (result.RetryAtMs == 0)
+            return definition.RetryForMs != 0 ? "; Retry-After ends after the last retry" : "";
+        if (definition.RetryForMs != 0)
+            return answer.RetryAfterMs > result.RetryAtMs - result.EndMs ? "; Retry-After was cut short" : "";
+        return answer.RetryAfterMs > definition.MaxBackoffMs ? "; Retry-After was cut to retry.max_backoff" : "";
+    }
 
     private static string WithoutSecrets(string text, TaskDefinition definition, LongJob? job)
     {

@@ -19,7 +19,7 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     public required Lane Lane { get; init; }
 
     /// <summary>Null unless it has a place.</summary>
-    public PacedRequest? Request { get; init; }
+    public BegunRequest? Request { get; init; }
 
     /// <summary>How many more places it takes because its body is large.</summary>
     public ushort ExtraPlaces { get; init; }

@@ -2,13 +2,29 @@ using XCron.Daemon.Node.Firing.Pacing;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 
-/// <summary>One path of a target, with ids replaced. Only <see cref="Endpoints"/> changes it, under its lock.</summary>
+/// <summary>
+/// One path of a target, with ids replaced, and what this node has learned about it. Only <see cref="Endpoints"/>
+/// changes it, under its lock. The dispatcher and the timing loop read single values without that lock. Whoever has
+/// just missed a change looks again when the request that caused it gives up its place.
+/// </summary>
 internal sealed class CallbackEndpoint
 {
+    /// <summary>Retries count as held back for this long after one had to wait. They ask once a second.</summary>
+    private const int HeldForMs = 2000;
+
+    private const int WorksForMs = 10_000;
+
+    // By the name of their queue, which is empty for none.
+    private readonly Dictionary<string, Retries> _retries = new(StringComparer.Ordinal);
+
+    private int _retriesInFlight;
+    private double _heldUntilMs;
+    private double _worksUntilMs;
+
     public CallbackEndpoint(EndpointId id, bool isShared, int maxAtOnce)
     {
-        (Id, IsShared, Pace) = (id, isShared, new EndpointPace(maxAtOnce));
-        (Plain, Paced) = (new Lane(this, isPaced: false), new Lane(this, isPaced: true));
+        (Id, IsShared, Brake) = (id, isShared, new Brake(maxAtOnce));
+        (Plain, First) = (new Lane(this, LaneKind.Plain), new Lane(this, LaneKind.First));
     }
 
     public EndpointId Id { get; }
@@ -16,11 +32,20 @@ internal sealed class CallbackEndpoint
     /// <summary>Whether it stands for all paths of its target that have found no room for their own.</summary>
     public bool IsShared { get; }
 
-    public EndpointPace Pace { get; }
-
     public Lane Plain { get; }
 
-    public Lane Paced { get; }
+    public Lane First { get; }
+
+    public Brake Brake { get; }
+
+    public TimeoutWatch AllRequests { get; } = new();
+
+    /// <summary>A run that hangs again and again says nothing about those that were never tried.</summary>
+    public TimeoutWatch WithoutRetries { get; } = new();
+
+    /// <summary>Whether retries were held back while nothing succeeded. A success ends that. It limits nothing.
+    /// </summary>
+    public bool IsDown { get; private set; }
 
     /// <summary>Its lines and its open attempts.</summary>
     public int Users { get; set; }
@@ -29,31 +54,86 @@ internal sealed class CallbackEndpoint
     /// </summary>
     public LinkedListNode<(CallbackEndpoint Endpoint, double SinceMs)>? Idle { get; set; }
 
-    // Copies of the pace for readers without the lock. Whoever has just missed a change is woken for it.
-    public PaceState State { get; set; }
+    public bool IsLimited(double nowMs) => nowMs < _heldUntilMs || Brake.LimitsAt(nowMs);
 
-    public bool Hangs { get; set; }
+    /// <summary>First attempts do not wait for the retries in flight, because those may hang.</summary>
+    public bool IsBraking(Lane lane) => lane.Kind switch
+    {
+        LaneKind.Plain => false,
+        LaneKind.First => First.InFlight >= Brake.Limit,
+        LaneKind.Retry or LaneKind.Last => First.InFlight + _retriesInFlight >= Brake.Limit,
+    };
 
-    public int Stale { get; set; }
+    public void NoteHeldBack(double nowMs) => _heldUntilMs = nowMs + HeldForMs;
+
+    public BegunRequest Begin(Lane lane, double nowMs)
+    {
+        CountInFlight(lane, 1);
+        return Brake.Begin(nowMs);
+    }
+
+    public void End(Lane lane, in BegunRequest request, in Reply reply, double nowMs)
+    {
+        CountInFlight(lane, -1);
+        if (reply.Kind is ReplyKind.Success or ReplyKind.JobTaken)
+        {
+            Brake.Succeeded(request, reply.TimeoutMs, Plain.InFlight + First.InFlight + _retriesInFlight, nowMs);
+            AllRequests.Succeeded(nowMs);
+            WithoutRetries.Succeeded(nowMs);
+            (IsDown, _worksUntilMs) = (false, nowMs + WorksForMs);
+        }
+
+        if (reply.Kind == ReplyKind.Timeout)
+        {
+            Brake.TimedOut(request, nowMs);
+            AllRequests.TimedOut(reply.TimeoutMs, nowMs);
+            if (!lane.HasRetries)
+                WithoutRetries.TimedOut(reply.TimeoutMs, nowMs);
+        }
+
+        if (reply.Kind is ReplyKind.Failure or ReplyKind.Timeout)
+            IsDown |= nowMs < _heldUntilMs && nowMs >= _worksUntilMs;
+    }
+
+    public Retries RetriesOf(string queue, double nowMs)
+    {
+        if (_retries.TryGetValue(queue, out var known))
+            return known;
+
+        // Queues come and go. A budget that nobody has used for a while is like a new one.
+        foreach (var (name, other) in _retries)
+        {
+            if (other.Users == 0 && other.Budget.IsLikeNew(nowMs))
+                _retries.Remove(name);
+        }
+
+        return _retries[queue] = new Retries(this);
+    }
+
+    private void CountInFlight(Lane lane, int change)
+    {
+        lane.InFlight += change;
+        _retriesInFlight += lane.HasRetries ? change : 0;
+    }
 }
 
-/// <summary>The attempts to an endpoint that wait for its pace, or those that do not.</summary>
-internal sealed class Lane(CallbackEndpoint endpoint, bool isPaced)
+/// <summary>The retries of one queue to one endpoint.</summary>
+internal sealed class Retries
 {
-    public CallbackEndpoint Endpoint => endpoint;
+    public Retries(CallbackEndpoint endpoint) =>
+        (Ordinary, Last) = (new Lane(endpoint, LaneKind.Retry, this), new Lane(endpoint, LaneKind.Last, this));
 
-    public bool IsPaced => isPaced;
+    public RetryBudget Budget { get; } = new();
 
-    /// <summary>The attempts that wait or are in flight.</summary>
-    public int Open { get; set; }
+    public Lane Ordinary { get; }
 
-    public int InFlight { get; set; }
+    public Lane Last { get; }
 
-    /// <summary>At which number of open attempts the timing loop wants to know.</summary>
-    public int WakeAt { get; set; } = -1;
+    /// <summary>The lines and the open attempts of both lanes.</summary>
+    public int Users { get; set; }
 
-    /// <summary>The tasks of all its lines that are being claimed. Only for the timing loop.</summary>
-    public int Turns { get; set; }
+    /// <summary>Whether the timing loop wants to know when the budget has earned, or a retry has ended.</summary>
+    public bool IsAwaited { get; set; }
 }
 
 /// <param name="Target">The origin and the account.</param>

@@ -1,10 +1,9 @@
-using XCron.Daemon.Node.Firing.Pacing;
-
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
 /// The attempts to one host and port. A free place goes to the lane that has the fewest, so a slow endpoint cannot take
-/// the places of a quick one. The endpoints whose requests time out get half of the places together. Not thread-safe.
+/// the places of a quick one. The lanes whose requests time out get half of the places together, and retries have a
+/// <see cref="Lane.PlacesForRetries">limit of their own</see>. Not thread-safe.
 /// </summary>
 internal sealed class CallbackTarget(TargetId id)
 {
@@ -39,21 +38,21 @@ internal sealed class CallbackTarget(TargetId id)
     }
 
     /// <summary>Takes the attempt that gets a free place, if its endpoint allows any.</summary>
-    /// <param name="endpoints">Knows the paces.</param>
+    /// <param name="endpoints">Is told of the request.</param>
     /// <param name="places">All places of this target.</param>
     /// <param name="ticket">The attempt.</param>
-    /// <param name="waitMs">Is lowered to the time after which a pace allows more.</param>
-    public bool TryTake(Endpoints endpoints, int places, out AttemptTicket ticket, ref double waitMs)
+    public bool TryTake(Endpoints endpoints, int places, out AttemptTicket ticket)
     {
         LaneAttempts? next = null;
-        foreach (var lane in _lanes)
+        TakenPlaces? taken = null;
+        foreach (var attempts in _lanes)
         {
-            var endpoint = lane.Lane.Endpoint;
-            if (lane.Waiting.Count == 0 || lane.InFlight >= next?.InFlight
-                || (endpoint.Hangs && !HasPlaceForHanging(endpoint, places)))
+            var lane = attempts.Lane;
+            if (attempts.Waiting.Count == 0 || attempts.InFlight >= next?.InFlight || lane.Endpoint.IsBraking(lane))
                 continue;
-            var ownWaitMs = lane.Lane.IsPaced && endpoint.State != PaceState.Healthy ? endpoints.WaitMs(endpoint) : 0;
-            (next, waitMs) = ownWaitMs > 0 ? (next, Math.Min(waitMs, ownWaitMs)) : (lane, waitMs);
+            var mayUseAllPlaces = !lane.Hangs && !lane.HasRetries;
+            if (mayUseAllPlaces || (taken ??= CountTaken()).LeavesPlaceFor(lane, places))
+                next = attempts;
         }
 
         ticket = next is null ? default : next.Waiting.Dequeue() with { Request = endpoints.Begin(next.Lane) };
@@ -77,21 +76,27 @@ internal sealed class CallbackTarget(TargetId id)
             _lanes.Remove(lane);
     }
 
-    /// <summary>Moves the waiting attempts of a lane to the list, but for so many.</summary>
-    public void Shed(Lane lane, int kept, List<AttemptTicket> tickets)
+    /// <summary>Moves waiting retries to the list, if their lane hangs and has more of them than places.</summary>
+    public void ShedHangingRetries(int places, List<AttemptTicket> tickets)
     {
-        if (Find(lane) is not { } attempts)
-            return;
-        for (; attempts.Waiting.Count > kept; Waiting--)
-            tickets.Add(attempts.Waiting.Dequeue());
-        if (attempts is { InFlight: 0, Waiting.Count: 0 })
-            _lanes.Remove(attempts);
+        foreach (var attempts in _lanes)
+        {
+            if (attempts.Lane is { HasRetries: true, Hangs: true } lane)
+                Shed(attempts, kept: lane.PlacesForRetries(places), tickets);
+        }
     }
 
     public void ShedAll(List<AttemptTicket> tickets)
     {
-        foreach (var lane in _lanes.ToArray())
-            Shed(lane.Lane, kept: 0, tickets);
+        foreach (var attempts in _lanes)
+            Shed(attempts, kept: 0, tickets);
+        _lanes.RemoveAll(static attempts => attempts.InFlight == 0);
+    }
+
+    private void Shed(LaneAttempts attempts, int kept, List<AttemptTicket> tickets)
+    {
+        for (; attempts.Waiting.Count > kept; Waiting--)
+            tickets.Add(attempts.Waiting.Dequeue());
     }
 
     private LaneAttempts? Find(Lane lane)
@@ -105,13 +110,32 @@ internal sealed class CallbackTarget(TargetId id)
         return null;
     }
 
-    /// <summary>The trials that still hang when a service is back must not take all the room for its backlog.</summary>
-    private bool HasPlaceForHanging(CallbackEndpoint endpoint, int places)
+    private TakenPlaces CountTaken()
     {
-        var taken = 0;
-        foreach (var lane in _lanes)
-            taken += lane.Lane.Endpoint.Hangs ? lane.InFlight : 0;
-        return taken < Math.Max(1, places / 2) + Math.Min(endpoint.Stale, places / 4);
+        var (retries, hangingRetries, hangingOthers) = (0, 0, 0);
+        foreach (var attempts in _lanes)
+        {
+            var (lane, inFlight) = (attempts.Lane, attempts.InFlight);
+            retries += lane.HasRetries ? inFlight : 0;
+            hangingRetries += lane.HasRetries && lane.Hangs ? inFlight : 0;
+            hangingOthers += !lane.HasRetries && lane.Hangs ? inFlight : 0;
+        }
+
+        return new(retries, hangingRetries, hangingOthers);
+    }
+
+    /// <summary>How many places are taken by all retries, and by the two kinds of lanes that hang.</summary>
+    private readonly record struct TakenPlaces(int Retries, int HangingRetries, int HangingOthers)
+    {
+        public bool LeavesPlaceFor(Lane lane, int places)
+        {
+            if (lane.HasRetries && (lane.Hangs ? HangingRetries : Retries) >= lane.PlacesForRetries(places))
+                return false;
+
+            // Retries can hold more than their quarter if they began before the first timeout. Others do not pay.
+            var hanging = HangingOthers + Math.Min(HangingRetries, places / 4);
+            return !lane.Hangs || hanging < Math.Max(1, places / 2);
+        }
     }
 
     private sealed class LaneAttempts(Lane lane)

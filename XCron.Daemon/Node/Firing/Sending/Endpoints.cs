@@ -3,11 +3,13 @@ using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// The endpoints that this node sends to, with their paces and their open attempts. An endpoint is kept while it has
+/// The endpoints that this node sends to, with their budgets and their open attempts. An endpoint is kept while it has
 /// users, and for a while afterwards. Thread-safe. The dispatcher calls it under its own lock, so it calls nobody under
 /// this one.
 /// </summary>
@@ -18,9 +20,6 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
 
     public const int MaxIdle = 1024;
     public const int IdleForMs = 600_000;
-
-    /// <summary>Nothing wakes the timing loop when a trial that was claimed begins.</summary>
-    private const int LookAgainMs = 100;
 
     private readonly Lock _gate = new();
     private readonly long _start = time.GetTimestamp();
@@ -33,16 +32,10 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     // The tasks that are being claimed from the line of a shared endpoint. Their paths may have found room since.
     private readonly HashSet<long> _sharedTurns = [];
 
-    // Written under the lock. The timing loop reads them without it, and is woken after each change.
-    private volatile int _limited;
-    private volatile int _down;
-
-    /// <summary>Called when an endpoint has another state, or has room for the claims that were held back.</summary>
+    /// <summary>Called when an endpoint has room or a budget for claims that were held back.</summary>
     public Action HasRoom { get; init; } = static () => { };
 
     public ServiceAccounts Accounts { get; init; } = new();
-
-    public bool AreAllHealthy => _limited + _down == 0;
 
     public int Count
     {
@@ -60,7 +53,9 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         lock (_gate)
         {
             ForgetOld();
-            return (_limited, _down);
+            var nowMs = NowMs;
+            var inUse = _all.Values.Where(static endpoint => endpoint.Users > 0);
+            return (inUse.Count(one => !one.IsDown && one.IsLimited(nowMs)), inUse.Count(static one => one.IsDown));
         }
     }
 
@@ -68,17 +63,17 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     public EndpointId IdOf(EncodedDefinition definition) =>
         new(TargetId.Of(definition, Accounts), EndpointUrl.HashOf(UrlOf(definition)));
 
-    /// <summary>Returns the endpoint with this id, or the shared one. <see cref="Release"/> must follow.</summary>
-    public CallbackEndpoint Use(EndpointId id, EncodedDefinition definition)
+    /// <summary>Returns a lane of this endpoint, or of the shared one. <see cref="Release"/> must follow.</summary>
+    public Lane Use(EndpointId id, EncodedDefinition definition, LaneKind kind, string queue)
     {
         lock (_gate)
-            return Use(id, definition, isShared: false);
+            return UseLane(Use(id, definition, isShared: false), kind, queue);
     }
 
-    public void Release(CallbackEndpoint endpoint)
+    public void Release(Lane lane)
     {
         lock (_gate)
-            Leave(endpoint);
+            Leave(lane);
     }
 
     /// <summary>A task from the line of a shared endpoint is being claimed, or has returned from that.</summary>
@@ -89,13 +84,13 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     }
 
     /// <summary>An attempt was granted. <see cref="Close"/> must follow.</summary>
-    public Lane Open(long task, EncodedDefinition definition, bool isPaced)
+    public Lane Open(long task, EncodedDefinition definition, LaneKind kind, string queue)
     {
         var id = IdOf(definition);
         lock (_gate)
         {
             var endpoint = Use(id, definition, isShared: _sharedTurns.Count > 0 && _sharedTurns.Contains(task));
-            var lane = isPaced ? endpoint.Paced : endpoint.Plain;
+            var lane = UseLane(endpoint, kind, queue);
             lane.Open++;
             return lane;
         }
@@ -107,9 +102,9 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         bool hasRoom;
         lock (_gate)
         {
-            hasRoom = --lane.Open == lane.WakeAt;
+            hasRoom = --lane.Open == lane.WakeAt || EndsWait(lane.Retries);
             lane.WakeAt = lane.Open == 0 ? -1 : lane.WakeAt;
-            Leave(lane.Endpoint);
+            Leave(lane);
         }
 
         if (hasRoom)
@@ -128,67 +123,96 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
     }
 
-    /// <summary>How many more runs of a paced lane may be claimed now. Null if its endpoint is healthy.</summary>
+    /// <summary>Spends the budget of a lane of retries, and returns how many runs may be claimed now.</summary>
     /// <param name="lane">The lane.</param>
+    /// <param name="wanted">At most this many.</param>
+    /// <param name="window">How many may be claimed and not yet ended.</param>
     /// <param name="waitMs">When to ask again, unless <see cref="HasRoom"/> is called.</param>
-    public int? RoomOf(Lane lane, out int waitMs)
+    public int TakeRetries(Lane lane, int wanted, int window, out int waitMs)
     {
         lock (_gate)
         {
-            var (pace, claimed) = (lane.Endpoint.Pace, lane.Open + lane.Turns);
-            waitMs = int.MaxValue;
-            switch (pace.State)
+            var (retries, nowMs) = (lane.Retries!, NowMs);
+            var fitting = Math.Clamp(window - lane.Open - lane.Turns, 0, wanted);
+            var taken = lane.Kind == LaneKind.Last
+                ? retries.Budget.TakeForLastAttempts(fitting, nowMs)
+                : retries.Budget.Take(fitting, nowMs);
+            if (taken < wanted)
             {
-                case PaceState.Down:
-                    waitMs = (int)Math.Ceiling(pace.WaitMs(NowMs));
-                    var isTrialDue = waitMs == 0 && claimed == lane.InFlight;
-                    waitMs = waitMs == 0 ? LookAgainMs : waitMs;
-                    return isTrialDue ? 1 : 0;
-                case PaceState.Limited:
-                    // One command claims many runs.
-                    var lowMark = pace.Stale + (pace.Window / 2);
-                    (lane.WakeAt, waitMs) = (lowMark - lane.Turns, LookAgainMs);
-                    return claimed <= lowMark ? pace.Stale + pace.Window - claimed : 0;
-                default:
-                    return null;
+                retries.IsAwaited = true;
+                lane.Endpoint.NoteHeldBack(nowMs);
             }
-        }
-    }
 
-    /// <inheritdoc cref="EndpointPace.WaitMs"/>
-    public double WaitMs(CallbackEndpoint endpoint)
-    {
-        lock (_gate)
-            return endpoint.Pace.WaitMs(NowMs);
+            waitMs = RetryBudget.WaitMs(nowMs);
+            return taken;
+        }
     }
 
     /// <summary>An open attempt has got a place. <see cref="End"/> must follow, before <see cref="Close"/>.</summary>
-    public PacedRequest Begin(Lane lane)
+    public BegunRequest Begin(Lane lane)
     {
         lock (_gate)
-        {
-            lane.InFlight++;
-            return lane.Endpoint.Pace.Begin(lane.IsPaced, NowMs);
-        }
+            return lane.Endpoint.Begin(lane, NowMs);
     }
 
-    /// <returns>The state of the endpoint before and after this.</returns>
-    public (PaceState Before, PaceState After) End(Lane lane, in PacedRequest request, in Reply reply)
+    /// <returns>Whether the endpoint is down, if this request has changed that. Otherwise null.</returns>
+    public bool? End(Lane lane, in BegunRequest request, in Reply reply, string queue)
     {
-        var (endpoint, pace) = (lane.Endpoint, lane.Endpoint.Pace);
-        PaceState before, after;
+        var endpoint = lane.Endpoint;
+        bool wasDown, isDown, hasRoom;
         lock (_gate)
         {
-            lane.InFlight--;
-            pace.End(request, reply, NowMs);
-            (before, after) = (endpoint.State, pace.State);
-            (endpoint.Hangs, endpoint.Stale) = (pace.Hangs, pace.Stale);
-            SetState(endpoint, after);
+            var nowMs = NowMs;
+            wasDown = endpoint.IsDown;
+            endpoint.End(lane, request, reply, nowMs);
+            isDown = endpoint.IsDown;
+            hasRoom = reply.Kind == ReplyKind.Success && Earn(endpoint, queue, nowMs);
         }
 
-        if (before != after)
+        if (hasRoom)
             HasRoom();
-        return (before, after);
+        return isDown == wasDown ? null : isDown;
+    }
+
+    /// <summary>
+    /// The log has the success of a run, which may be that of another node. A long job earns retries for its owner.
+    /// A response that came close to its timeout shows a queue, in which the requests of this node wait too.
+    /// </summary>
+    public void NoteSuccess(TaskRecord task, OpenRun open, FinishedRun run, bool isOwned)
+    {
+        var definition = task.Definition;
+        var earns = open.Job is not null && isOwned;
+        var wasSlow = open.Job is null && run.EndMs - run.StartMs > Brake.ShareOfTimeout * definition.TimeoutMs;
+        if (!earns && !wasSlow)
+            return;
+
+        bool hasRoom;
+        lock (_gate)
+        {
+            if (Find(definition) is not { } endpoint)
+                return;
+            if (wasSlow)
+                endpoint.Brake.Apply(definition.TimeoutMs, NowMs);
+            hasRoom = earns && Earn(endpoint, task.Queue?.Name ?? "", NowMs);
+        }
+
+        if (hasRoom)
+            HasRoom();
+    }
+
+    /// <returns>Whether the timing loop has waited for this.</returns>
+    private static bool Earn(CallbackEndpoint endpoint, string queue, double nowMs)
+    {
+        var retries = endpoint.RetriesOf(queue, nowMs);
+        retries.Budget.Earn(nowMs);
+        return EndsWait(retries);
+    }
+
+    private static bool EndsWait(Retries? retries)
+    {
+        var wasAwaited = retries is { IsAwaited: true };
+        retries?.IsAwaited = false;
+        return wasAwaited;
     }
 
     private static ReadOnlySpan<byte> UrlOf(EncodedDefinition definition)
@@ -203,6 +227,19 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
     }
 
+    private static EndpointId SharedIdOf(EndpointId id, EncodedDefinition definition) =>
+        id with { Hash = EndpointUrl.HashOfOrigin(UrlOf(definition)) };
+
+    /// <summary>The endpoint that an attempt would use now, if this node knows it.</summary>
+    private CallbackEndpoint? Find(EncodedDefinition definition)
+    {
+        var id = IdOf(definition);
+        var own = _all.GetValueOrDefault(id);
+        return own is { Users: > 0 } || HasRoomFor(id) ? own : _all.GetValueOrDefault(SharedIdOf(id, definition));
+    }
+
+    private bool HasRoomFor(EndpointId id) => _used.GetValueOrDefault(id.Target) < MaxPerTarget;
+
     private CallbackEndpoint Use(EndpointId id, EncodedDefinition definition, bool isShared)
     {
         if (!isShared && _all.TryGetValue(id, out var busy) && busy.Users > 0)
@@ -212,8 +249,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
 
         ForgetOld();
-        if (isShared || _used.GetValueOrDefault(id.Target) >= MaxPerTarget)
-            (id, isShared) = (id with { Hash = EndpointUrl.HashOfOrigin(UrlOf(definition)) }, true);
+        if (isShared || !HasRoomFor(id))
+            (id, isShared) = (SharedIdOf(id, definition), true);
         var endpoint = CollectionsMarshal.GetValueRefOrAddDefault(_all, id, out _) ??= new(id, isShared, maxPerHost);
         if (endpoint.Users++ > 0)
             return endpoint;
@@ -224,8 +261,23 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         return endpoint;
     }
 
-    private void Leave(CallbackEndpoint endpoint)
+    private Lane UseLane(CallbackEndpoint endpoint, LaneKind kind, string queue)
     {
+        var lane = kind switch
+        {
+            LaneKind.Plain => endpoint.Plain,
+            LaneKind.First => endpoint.First,
+            LaneKind.Retry => endpoint.RetriesOf(queue, NowMs).Ordinary,
+            LaneKind.Last => endpoint.RetriesOf(queue, NowMs).Last,
+        };
+        lane.Retries?.Users += 1;
+        return lane;
+    }
+
+    private void Leave(Lane lane)
+    {
+        var endpoint = lane.Endpoint;
+        lane.Retries?.Users -= 1;
         if (--endpoint.Users > 0)
             return;
         if (!endpoint.IsShared && --_used[endpoint.Id.Target] == 0)
@@ -242,7 +294,6 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         {
             _idle.RemoveFirst();
             _all.Remove(endpoint.Id);
-            SetState(endpoint, PaceState.Healthy);
         }
 
         // Frees the memory of a burst with many targets.
@@ -250,14 +301,5 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
             return;
         _all.TrimExcess();
         _used.TrimExcess();
-    }
-
-    private void SetState(CallbackEndpoint endpoint, PaceState state)
-    {
-        if (state == endpoint.State)
-            return;
-        _limited += (state == PaceState.Limited ? 1 : 0) - (endpoint.State == PaceState.Limited ? 1 : 0);
-        _down += (state == PaceState.Down ? 1 : 0) - (endpoint.State == PaceState.Down ? 1 : 0);
-        endpoint.State = state;
     }
 }

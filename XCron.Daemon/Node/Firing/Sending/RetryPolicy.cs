@@ -17,6 +17,9 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// </summary>
 internal sealed class RetryPolicy(Random random)
 {
+    /// <summary>With retry.for, a longer Retry-After is cut. It may be a mistake, such as a Unix time.</summary>
+    private const long MaxRetryAfterMs = 3_600_000;
+
     private readonly Lock _gate = new();
 
     /// <param name="definition">The task's.</param>
@@ -36,10 +39,16 @@ internal sealed class RetryPolicy(Random random)
         var isLast = answer.IsUnreported && (definition.RetryForMs != 0
             ? run.Unreported + 1 >= RetryWindow.MaxUnreported
             : run.Failures + 1 >= definition.MaxAttempts);
-        return answer.IsFinal || isLast || RunEnding.HasNextCome(record, run, version)
-            || (!version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, endMs))
-            ? 0
-            : RetryTime.Of(definition, record, run, new(startMs, endMs, answer.RetryAfterMs), Chance());
+        if (answer.IsFinal || isLast || RunEnding.HasNextCome(record, run, version)
+            || (!version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, endMs)))
+            return 0;
+        if (definition.RetryForMs == 0)
+            return RetryTime.Of(definition, record, run, new(startMs, endMs, answer.RetryAfterMs), Chance());
+
+        var failed = new RetryTime.Attempt(startMs, endMs, Math.Min(answer.RetryAfterMs, MaxRetryAfterMs));
+        var usualMs = RetryTime.Of(definition, record, run, failed, Chance());
+        var lastMs = LastAttempt.DueAfterMs(record, run, failed);
+        return lastMs != LastAttempt.None && (usualMs == 0 || lastMs < usualMs) ? lastMs : usualMs;
     }
 
     /// <summary>Stands in for <see cref="OpenRun.IsOvertaken"/>, which a cluster of 0.3 does not store.</summary>

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using XCron.Daemon.Node.Firing.Pacing;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 
@@ -27,13 +26,10 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
     public int Targets => _targets.Count;
 
     /// <summary>
-    /// The attempts that will get no place, because their endpoint is down. The caller gives them back, so that they
-    /// wait in their lines like the others.
+    /// Retries that were claimed before their endpoint began to hang. They would wait here for minutes, and miss their
+    /// last attempt. The caller gives them back, so that they wait in their lines like the others.
     /// </summary>
     public List<AttemptTicket> Shed { get; } = [];
-
-    /// <summary>After <see cref="TryTake"/> has failed: when a pace allows more. Can be infinite.</summary>
-    public double WaitMs { get; private set; }
 
     public void Add(in AttemptTicket ticket)
     {
@@ -42,7 +38,6 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
             _targets.Add(id, target = new CallbackTarget(id));
         target.Add(ticket);
         Waiting++;
-        ShedIfDown(target, ticket.Lane.Endpoint);
         Enter(target);
     }
 
@@ -56,14 +51,14 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
     /// <summary>Takes the next attempt that has a place. <see cref="Done"/> returns the place.</summary>
     public bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
     {
-        var (free, waitMs) = (maxInFlight - InFlight - _extraPlaces, double.PositiveInfinity);
+        var free = maxInFlight - InFlight - _extraPlaces;
         for (var looks = free > 0 ? _ring.Count : 0; looks > 0; looks--)
         {
             target = _ring.Dequeue();
             Debug.Assert(target is { IsInRing: true, Waiting: > 0 } && target.InFlight < maxPerTarget);
             target.IsInRing = false;
             if ((target.InFlight == 0 || target.InFlight < free - _kept)
-                && target.TryTake(endpoints, maxPerTarget, out ticket, ref waitMs))
+                && target.TryTake(endpoints, maxPerTarget, out ticket))
             {
                 InFlight++;
                 _extraPlaces += ticket.ExtraPlaces;
@@ -75,7 +70,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
             Enter(target);
         }
 
-        (ticket, target, WaitMs) = (default, null!, waitMs);
+        (ticket, target) = (default, null!);
         return false;
     }
 
@@ -99,20 +94,18 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
         _extraPlaces -= ticket.ExtraPlaces;
         target.Done(ticket);
         InFlight--;
-        ShedIfDown(target, ticket.Lane.Endpoint);
+        if (ticket.Lane.Endpoint.AllRequests.Hangs)
+            ShedHangingRetries(target);
         if (target is { InFlight: 0, Waiting: 0 })
             _targets.Remove(target.Id);
         else
             Enter(target);
     }
 
-    /// <summary>One attempt stays, as the next trial.</summary>
-    private void ShedIfDown(CallbackTarget target, CallbackEndpoint endpoint)
+    private void ShedHangingRetries(CallbackTarget target)
     {
-        if (endpoint.State != PaceState.Down)
-            return;
         var before = target.Waiting;
-        target.Shed(endpoint.Paced, kept: 1, Shed);
+        target.ShedHangingRetries(maxPerTarget, Shed);
         Waiting -= before - target.Waiting;
     }
 

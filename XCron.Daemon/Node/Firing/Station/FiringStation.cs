@@ -286,8 +286,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         _attempts.Offer(record, run);
         var lateMs = _startMs - Math.Max(run.NotBeforeMs, record.CreateTimeMs);
         if (lateMs > Volatile.Read(ref _lateAtStartMs) && run is { Attempt: 1, IsFromSchedule: true }
-            && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false }
-            && !EndpointWaits.HasWaited(_tasks.TargetWaits, record, run.NotBeforeMs, run.ClaimedMs))
+            && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false })
             Volatile.Write(ref _lateAtStartMs, lateMs);
     }
 
@@ -299,6 +298,8 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     {
         var owners = _tasks.Ownership;
         var open = before.Runs.Find(run.Sequence);
+        if (open is not null && run.Status == RunStatus.Ok)
+            Endpoints.NoteSuccess(before, open, run, isOwned: owners.Of(before) == _self);
         if ((open is not null && owners.IsAlive(open.ClaimedBy) ? open.ClaimedBy : owners.Of(before)) != _self)
             return;
         if (_logsRuns)

@@ -1,4 +1,4 @@
-namespace XCron.Daemon.Tests.Node.Firing.Pacing;
+namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>Services of a fixed capacity. Each says for a request at a time how it ends, and when.</summary>
 internal static class ModelService
@@ -50,10 +50,6 @@ internal static class ModelService
             return count <= perSecond ? (true, nowMs + workMs) : (false, nowMs + RefusalMs);
         };
     }
-
-    /// <summary>Refuses a share of all requests, however few it gets.</summary>
-    public static Take Flaky(double share, double workMs, Random random) =>
-        nowMs => random.NextDouble() < share ? (false, nowMs + RefusalMs) : (true, nowMs + workMs);
 
     public static Take DownUntil(double backMs, Take service) =>
         nowMs => nowMs < backMs ? (false, nowMs + RefusalMs) : service(nowMs);
