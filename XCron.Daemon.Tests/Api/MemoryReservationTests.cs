@@ -139,6 +139,7 @@ internal sealed class MemoryReservationTests
     [TestCase("chain", 0)]
     [TestCase("queue", 0)]
     [Category("Slow")]
+    [Category("Release")]
     public async Task The_backup_of_a_full_node_fits_into_an_equal_one(string shape, int bodyBytes)
     {
         var ((state, host), (restored, other)) = (NewHost(), NewHost());

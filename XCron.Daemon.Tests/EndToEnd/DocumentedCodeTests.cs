@@ -26,7 +26,7 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     public void DeleteFolder() => Directory.Delete(_folder, recursive: true);
 
     [TestCase("README.md")]
-    [TestCase("README_CN.md", Category = "Slow")]
+    [TestCase("README_CN.md", Category = "Release")]
     [TestCase("docs/start/quick-start.md", Category = "Slow")]
     [TestCase("docs/reference/api.md", Category = "Slow")]
     [TestCase("docs/operate/backup.md", Category = "Slow")]
@@ -35,9 +35,9 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("docs/guides/prices.md", Category = "Slow")]
     [TestCase("docs/start/migrating.md", Category = "Slow")]
     [TestCase("docs/reference/time-limits.md", Category = "Slow")]
-    [TestCase("docs/zh/start/migrating.md", Category = "Slow")]
-    [TestCase("docs/zh/start/quick-start.md", Category = "Slow")]
-    [TestCase("docs/zh/reference/api.md", Category = "Slow")]
+    [TestCase("docs/zh/start/migrating.md", Category = "Release")]
+    [TestCase("docs/zh/start/quick-start.md", Category = "Release")]
+    [TestCase("docs/zh/reference/api.md", Category = "Release")]
     [Platform(Exclude = "Win", Reason = "The documents use bash.")]
     [Category("Slow")]
     [Category("Smoke")]

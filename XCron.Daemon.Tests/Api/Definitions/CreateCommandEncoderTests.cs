@@ -9,6 +9,7 @@ internal sealed class CreateCommandEncoderTests
 {
     [TestCaseSource(typeof(Seeds), nameof(Seeds.UpTo), new object[] { 20 })]
     [Category("Slow")]
+    [Category("Release")]
     public void Commands_are_those_of_the_generated_types(int seed)
     {
         var random = new Random(seed);

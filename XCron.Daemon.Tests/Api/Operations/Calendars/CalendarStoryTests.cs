@@ -362,6 +362,7 @@ internal sealed class CalendarStoryTests : IDisposable
 
     [Test]
     [Category("Slow")]
+    [Category("Release")]
     public async Task Frequent_tasks_run_only_on_working_days_and_repeat_no_id([Range(1, 4)] int seed)
     {
         var random = new Random(seed);
