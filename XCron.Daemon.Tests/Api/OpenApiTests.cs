@@ -114,7 +114,7 @@ internal sealed class OpenApiTests
             [1040, 1041, 1050, 1051, 1052]),
         ("backfill", "post", "task_id name since until again dry_run plan cancel note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
-        ("dismissRun", "post", "task_id name scheduled_time until skip followers note",
+        ("dismissRun", "post", "task_id name scheduled_time until skip followers dry_run note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
         ("reportRun", "post", "token! status! progress message worker log retry", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("retryRun", "post", "run_id attempt task_id name scheduled_time all unless_settled dry_run note",

@@ -42,7 +42,8 @@ internal sealed class RunFailedEndpointTests
         {
             Assert.That(
                 first.Data.GetRawText(),
-                Is.EqualTo("""{"started":3,"existing":0,"refused":0,"complete":true,"errors":[]}"""));
+                Does.StartWith("""{"started":3,"existing":0,"refused":0,"complete":true,"errors":[],"warnings":[""")
+                    .And.Contains("new ids"));
             Assert.That(Counts(again), Is.EqualTo((0, 3, 0)));
             Assert.That(open.Select(static run => run.ScheduledMs).Order(), Is.EqualTo(times));
             Assert.That(open.Select(static run => run.Attempt), Is.All.Zero, "each waits for its turn");

@@ -53,7 +53,7 @@ internal sealed partial class AdvisedCommandTests : IDisposable
             await _world.PassAsync(2);
         });
 
-        await TypeAsync(CommandLines.RetryAll("order/"));
+        await TypeAsync(CommandLines.RetryAll("order/*"));
 
         Assert.That(_world.Calls.Select(static call => call.Task), Is.EquivalentTo(["order/1", "order/2", "order/3"]));
     }
@@ -199,7 +199,7 @@ internal sealed partial class AdvisedCommandTests : IDisposable
         server.Run(_world.HandleAsync);
         await server.StartAsync();
         var shell = new FakeShell(server.Urls.Single()) { Width = 200, Input = "y\ny\n", Time = new Dated(_world) };
-        var words = command.Split(' ')[1..];
+        var words = Array.ConvertAll(command.Split(' ')[1..], static word => word.Trim('\''));
 
         var first = await shell.RunAsync(words);
         Assert.That(first.Exit, Is.Zero, $"{command}: {first.Errors}");

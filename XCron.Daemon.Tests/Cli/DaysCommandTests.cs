@@ -17,18 +17,35 @@ internal sealed class DaysCommandTests : CommandFixture
         var first = await Pipe.RunAsync([.. range, "--yes"]);
         var second = await Pipe.RunAsync([.. range, "--yes"]);
         var again = await Pipe.RunAsync([.. range, "--yes", "--again"]);
-        var day = await Pipe.RunAsync("runs", "days/export", "--since", "2026-03-03", "--until", "2026-03-03");
+        var day = await Pipe.RunAsync("runs", "days/export", "--since", "2026-03-02", "--until", "2026-03-02");
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(unasked.Errors, Does.Contain("Send 4 runs?"));
         Assert.That(
             first.Output,
             Is.EqualTo(
-                "2 times: 2026-03-02 12:30:00 +08:00 to 2026-03-03 12:30:00 +08:00\n  days/night: 2 runs\n"
+                "2 times: 2026-03-01 23:30:00 -05:00 to 2026-03-02 23:30:00 -05:00\n  days/night: 2 runs\n"
                 + "  days/export: 2 runs\nThe backfill is done: 2 of 2 times.\n"), first.Errors);
         Assert.That(second.Output, Is.EqualTo("There is nothing to send.\n"));
         Assert.That(again.Output, Is.EqualTo(first.Output));
         Assert.That(day.Output.Split('\n'), Has.Exactly(2).Contain("succeeded"), "--until includes its day");
+    }
+
+    /// <summary>The machine is in UTC+8, and the task's 1 March ends there at 13:00 on 2 March.</summary>
+    [Test]
+    public async Task A_date_means_that_day_in_the_zone_of_the_task()
+    {
+        await Pipe.RunAsync(
+            "create", "days/zoned", "30 23 * * *", $"{Receiver.Url}/zoned", "--timezone", "America/New_York",
+            "--done-within", "1h", "--in-order");
+
+        var until = await Pipe.RunAsync("dismiss", "days/zoned", "--until", "2099-03-01", "--skip", "--dry-run");
+        var at = await Pipe.RunAsync("retry", "days/zoned", "--at", "2026-03-01", "--dry-run");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(until.Output, Does.Contain("up to 2099-03-01 23:59:59 -05:00"), until.Errors);
+        Assert.That(until.Errors, Does.Contain("in the task's zone, America/New_York"));
+        Assert.That(at.Output, Is.EqualTo("Would send days/zoned for 2026-03-01 23:30:00.\n"), at.Errors);
     }
 
     [Test]

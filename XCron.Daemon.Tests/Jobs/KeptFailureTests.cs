@@ -96,20 +96,25 @@ internal sealed class KeptFailureTests : IDisposable
     }
 
     [Test]
-    public async Task Short_memory_removes_it_after_the_other_finished_tasks()
+    public async Task Short_memory_removes_it_after_nameless_successes_and_before_those_that_guard_a_name()
     {
         await FailAsync();
         _world.Respond = JobWorld.Always(HttpStatusCode.OK);
         await _world.CreateAsync("done", "+1s");
+        await _world.DoAsync("createTask", """{"type":2,"format":"+1s","callback":{"url":"http://shop.test/"}}""");
         await _world.PassAsync(1);
         await _world.RestartAsync(100);
         var sweep = new EarlySweep(_world.Tasks, _world.Proposer, _world.Self, new FiringOptions(), _world.Clock);
 
-        await sweep.RunAsync(bytes: 1, CancellationToken.None);
-        var first = (_world.Tasks.FindByName("done") is null, IsThere);
-        await sweep.RunAsync(bytes: 1, CancellationToken.None);
+        List<(bool, bool)> left = [];
+        for (var turn = 0; turn < 3; turn++)
+        {
+            await sweep.RunAsync(bytes: 1, CancellationToken.None);
+            left.Add((IsThere, _world.Tasks.FindByName("done") is not null));
+        }
 
-        Assert.That((first, IsThere, await KindsAsync()), Is.EqualTo(((true, true), false, "failures_dropped")));
+        Assert.That(left, Is.EqualTo([(true, true), (false, true), (false, false)]));
+        Assert.That(await KindsAsync(), Is.EqualTo("failures_dropped"));
     }
 
     [Test]

@@ -293,7 +293,7 @@ internal sealed class OrderUnderFaultsTests : IDisposable
             "retryRun", $$"""{"name": "job", "scheduled_time": "{{At(170)}}", "dry_run": {{isDryRun}} }""");
 
         var task = _world.Tasks.FindByName("job")!;
-        var report = new RunReports(_world.Tasks, null, Zone.Utc)
+        var report = new RunReports(_world.Tasks, null, Zone.Utc, _world.Clock.NowMs)
             .Of(task, new TaskAccount(task, _world.Tasks.Failures).At(JobWorld.StartMs + 170_000));
         Assert.That(answer.Message, Does.Contain("16 runs in progress"));
         Assert.That((report.Repair, report.Next!.Action), Is.EqualTo(("retry", "inspect")));

@@ -372,7 +372,7 @@ internal sealed class RetryForTests : IDisposable
         await _world.PassAsync(30);
 
         Assert.That(Text((await _world.FindingsAsync()).Single().GetProperty("next"), "command"),
-            Is.EqualTo("xcron retry --prefix order/"));
+            Is.EqualTo("xcron retry --family 'order/*/cancel'"));
     }
 
     [Test]

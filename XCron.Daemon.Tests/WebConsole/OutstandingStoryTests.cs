@@ -17,7 +17,8 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
     [Category("Smoke")]
     public async Task Outstanding_times_come_first_and_end_by_a_retry_under_the_same_id_or_by_a_dismissal()
     {
-        var id = await CreateAsync("settle", EverySecond, ""","done_within":1,"max_runs":2""");
+        // Without fire_all, a busy machine skips a second, which is then a third outstanding time.
+        var id = await CreateAsync("settle", EverySecond, ""","done_within":1,"misfire":"fire_all","max_runs":2""");
         var first = (await Receiver.WaitForAsync(2)).First();
         await Tab.GoToAsync("/alerts");
         await Tab.SeesAsync("outstanding");
@@ -120,8 +121,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.ClickAsync("Retry all");
         await Tab.SeesAsync("Left out: 1.");
         await Server.PostAsync("/xcron/dismissRun", $$"""{"name":"settle","scheduled_time":{{times[1]}} }""");
-        await Tab.ConfirmAsync("Retry 19 runs?");
-        await Tab.SeesAsync("Keep this tab open");
+        await Tab.Page.RunAndWaitForRequestAsync(() => Tab.ConfirmAsync("Retry 19 runs?"), "**/xcron/changeTasks");
         await Server.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
 
         await Tab.SeesAsync("18 started, 1 already retried, succeeded or dismissed, 0 refused");

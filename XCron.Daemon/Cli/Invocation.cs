@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli;
@@ -20,7 +21,11 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
 
     public TimeProvider Time => shell.Time;
 
-    public LocalTimes Times => field ??= new(shell.Time, shell.Variable(LocalZone.Variable), shell.Terminal.Warn);
+    public LocalTimes Times
+    {
+        get => field ??= new(shell.Time, shell.Variable(LocalZone.Variable), shell.Terminal.Warn);
+        private set;
+    }
 
     /// <summary>Cancelled by Ctrl-C. The calls of <see cref="Api"/> observe it by themselves.</summary>
     public CancellationToken Interrupt => interrupt;
@@ -56,6 +61,15 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     public T? Get<T>(Argument<T> argument) => arguments.GetValue(argument);
 
     public string? Variable(string name) => shell.Variable(name);
+
+    /// <summary>From now on, times are shown in a task's zone. It says so if this machine has another offset.</summary>
+    public void ShowTimesIn(Zone zone)
+    {
+        var (now, there) = (Times.Now, new LocalTimes(shell.Time, zone.Clock));
+        if (Times.Problem is not null || there.WithOffset(now) != Times.WithOffset(now))
+            Terminal.Note($"Dates and times are in the task's zone, {zone.Timezone}.");
+        Times = there;
+    }
 
     /// <summary>Returns if --yes was given or the user says yes. Otherwise it ends the command.</summary>
     /// <remarks>The question can stay open for long. The caller must see to it that nothing else changes.</remarks>

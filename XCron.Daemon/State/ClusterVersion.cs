@@ -27,12 +27,15 @@ internal enum ClusterVersion
 
     /// <summary>xcron 0.7.</summary>
     V07 = 5,
+
+    /// <summary>xcron 0.8.</summary>
+    V08 = 6,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V07;
+    public const ClusterVersion Newest = ClusterVersion.V08;
 
     /// <summary>Every log begins with the oldest version. A new cluster leaves it when all members are there.</summary>
     public static bool IsInitial(this ClusterVersion version) => version is ClusterVersion.V02;
@@ -52,6 +55,7 @@ internal static class ClusterVersions
         ClusterVersion.V05 => "0.5",
         ClusterVersion.V06 => "0.6",
         ClusterVersion.V07 => "0.7",
+        ClusterVersion.V08 => "0.8",
         _ => throw new UnreachableException($"No version: {version}."),
     };
 
@@ -63,7 +67,8 @@ internal static class ClusterVersions
         ClusterVersion.V04 => ReleasedCommands.Of04.Include(command),
         ClusterVersion.V05 => ReleasedCommands.Of05.Include(command),
         ClusterVersion.V06 => ReleasedCommands.Of06.Include(command),
-        ClusterVersion.V07 => true,
+        ClusterVersion.V07 => ReleasedCommands.Of07.Include(command),
+        ClusterVersion.V08 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

@@ -212,4 +212,16 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A run that was due before its task got done_within still needs its success.</summary>
     public static Rule WatchSettlesNothing => new(ClusterVersion.V07);
+
+    /// <summary>The latest run of a one-time task is the one that ended last, whatever its number is.</summary>
+    public static Rule LatestByTime => new(ClusterVersion.V08);
+
+    /// <summary>A dismissed run starts no follower of failures. A retry of an order ends its dismissal.</summary>
+    public static Rule DismissalsFailNothing => new(ClusterVersion.V08);
+
+    /// <summary>Retries in bulk use the budget. Only a retry by name, after the deadline, is sent after it.</summary>
+    public static Rule BoundedRetries => new(ClusterVersion.V08);
+
+    /// <summary>A repair or a dismissal that a restore finds changes the record like any other.</summary>
+    public static Rule RestoresEndRuns => new(ClusterVersion.V08);
 }

@@ -113,7 +113,7 @@ internal static class ApiCalls
         });
 
     public static readonly ApiCall ChangeTasks = Declare(
-        new("/xcron/changeTasks", ApiRole.Operate, "Pauses, resumes or deletes all tasks that match the filters.")
+        new("/xcron/changeTasks", ApiRole.Operate, "Pauses, resumes, deletes, retries or dismisses matching tasks.")
         {
             Binding = Pipeline.Post(
                 ChangeTasksOperation.Fields,

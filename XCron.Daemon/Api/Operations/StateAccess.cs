@@ -27,7 +27,9 @@ internal sealed record StateAccess
 
     public long NowMs => Time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    public TaskAccount AccountOf(TaskRecord task) => new(task, Tasks.Failures);
+    public TaskAccount AccountOf(TaskRecord task) => Tasks.AccountOf(task);
+
+    public RepairCheck CheckOf(TaskRecord task) => new(Tasks, AccountOf(task), NowMs);
 
     /// <summary>Whether a response may mention this task, to which another task or a calendar refers.</summary>
     public bool Shows(TaskId task) => Guard is null || Tasks.Find(task) is not null;

@@ -113,13 +113,13 @@ internal static class StateErrors
     public static ApiError MissingCalendar(string name) => ApiError.BadRequest(
         TaskRefusals.UnknownCalendar(Shown.Text(name)));
 
-    /// <summary>The time of a one-time task can no longer change. Clients can start another run with runTask.</summary>
+    /// <summary>The time of a one-time task can no longer change.</summary>
     private static ApiError TimeIsOver(ChangeResult task)
     {
         var why = task.RunSequence == 0
             ? TaskRefusals.PassedWithoutRun
             : TaskRefusals.HasCome(RunId.Format(task.Id, task.RunSequence), task.Running);
-        return Conflict(TaskRefusals.TimeIsOver(why));
+        return Conflict(task.Running ? TaskRefusals.TimeIsOverInRun(why) : TaskRefusals.TimeIsOver(why));
     }
 
     private static string PredecessorOf(EncodedDefinition definition) =>

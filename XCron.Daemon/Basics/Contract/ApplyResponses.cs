@@ -82,7 +82,7 @@ internal sealed record ChangeTasksResponse : ResponseWithWarnings
     [Description("Whether the tasks were only counted.")]
     public required bool DryRun { get; init; }
 
-    [Description("The number of tasks that were paused, resumed or deleted; with dry_run, that would be.")]
+    [Description("The number of tasks that were changed; with dry_run, that would be.")]
     public required long Changed { get; init; }
 
     [Description("The number of matching tasks that needed no change, such as those that were already paused.")]
@@ -94,6 +94,12 @@ internal sealed record ChangeTasksResponse : ResponseWithWarnings
     [Description("For a resume: how many of the tasks start a run at once.")]
     public long RunsNow { get; init; }
 
+    [Description("For retry and dismiss: how many runs that were.")]
+    public long? Runs { get; init; }
+
+    [Description("For retry and dismiss: the runs that it has left out. The warnings say how to reach them.")]
+    public IReadOnlyList<LeftOutRuns>? LeftOut { get; init; }
+
     [Description("The first 20 of the changed tasks.")]
     public required IReadOnlyList<MatchedTask> Tasks { get; init; }
 
@@ -102,6 +108,23 @@ internal sealed record ChangeTasksResponse : ResponseWithWarnings
 
     [Description("With list_ids: all tasks that would change, to be sent as task_ids in this order.")]
     public IEnumerable<string>? TaskIds { get; init; }
+}
+
+internal sealed record LeftOutRuns
+{
+    public const string Dismissed = "dismissed";
+    public const string Paused = "paused";
+    public const string Retrying = "retrying";
+    public const string Backoff = "backoff";
+    public const string Periodic = "periodic";
+    public const string NotShown = "not_shown";
+    public const string NoRoom = "no_room";
+
+    [Description($"{Dismissed}, {Paused}, {Retrying}, {Backoff}, {Periodic}, {NotShown}, {NoRoom}, or a caution.")]
+    public required string Reason { get; init; }
+
+    [Description("How many runs. With periodic: how many tasks.")]
+    public required long Count { get; init; }
 }
 
 internal sealed record MatchedTask
@@ -117,6 +140,9 @@ internal sealed record MatchedTask
 
     [Description("Why it was refused.")]
     public Wording? Message { get; init; }
+
+    [Description("For retry and dismiss: the last error of its run.")]
+    public string? Error { get; init; }
 
     [Description("For a resume: how many due times of the pause get no run.")]
     public long Missed { get; init; }

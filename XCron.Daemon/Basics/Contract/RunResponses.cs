@@ -40,8 +40,11 @@ internal record RunResponse
     [Description("True if its scheduled time was dismissed.")]
     public bool Dismissed { get; init; }
 
-    [Description("True if its work may be done and the task has max_attempts 1. Repair it only by itself.")]
+    [Description("True if its work may be done, so that calls about many runs leave it out. Repair it only by itself.")]
     public bool InDoubt { get; init; }
+
+    [Description(Cautions.Description)]
+    public string? Caution { get; init; }
 
     [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
     public string? Work { get; init; }
@@ -224,6 +227,9 @@ internal sealed record TaskTime
     [Description("Whether its attempts still send the body from before an update. retryRun gives it the current one.")]
     public bool FormerBody { get; init; }
 
+    [Description(Cautions.Description)]
+    public string? Caution { get; init; }
+
     [Description("The queue of the task.")]
     public string? Queue { get; init; }
 
@@ -258,6 +264,19 @@ internal static class RunCauses
     public const string Cancelled = "cancelled";
 }
 
+/// <summary>The values of the field caution.</summary>
+internal static class Cautions
+{
+    public const string DayIsDone = "day_is_done";
+    public const string DayHasOtherRun = "day_has_other_run";
+    public const string RunIsNearby = "run_is_nearby";
+    public const string InDoubt = "in_doubt";
+    public const string PastDeadline = "past_deadline";
+
+    public const string Description = "Why xcron does not advise a retry: "
+        + $"{DayIsDone}, {DayHasOtherRun}, {RunIsNearby}, {InDoubt} or {PastDeadline}.";
+}
+
 /// <summary>The values of the field repair.</summary>
 internal static class RepairWords
 {
@@ -281,7 +300,7 @@ internal sealed record RunListResponse
 }
 
 /// <summary>The data of runFailed.</summary>
-internal sealed record RunFailedResponse
+internal sealed record RunFailedResponse : ResponseWithWarnings
 {
     [Description("The number of runs that are repeated now.")]
     public required int Started { get; init; }

@@ -87,6 +87,9 @@ internal sealed record ChangeResponse : ResponseWithChanges
     [Description("For retryRun: retry or make_up if it sends the time, otherwise wait or none.")]
     public string? Repair { get; init; }
 
+    [Description("For retryRun: true if the time is known to need a success.")]
+    public bool Owed { get; init; }
+
     [Description("For retryRun: true if the time needed no success, for example because it was dismissed. Also "
         + "with forgotten, because unless_settled refuses both.")]
     public bool Settled { get; init; }
@@ -103,7 +106,7 @@ internal sealed record ChangeResponse : ResponseWithChanges
     [Description("With all: how many had no room. Call again later, with the scheduled_time of this response.")]
     public int? Remaining { get; init; }
 
-    [Description("With all: how many runs it has not retried, because they are in_doubt.")]
+    [Description("With all: how many runs it has not retried, because of their caution.")]
     public int? LeftOut { get; init; }
 }
 

@@ -16,6 +16,9 @@ internal static partial class CommandLines
     public static string MakeUp(string target, long timeMs, Zone zone) =>
         $"xcron retry {target} --at {Exact(timeMs, zone)}";
 
+    public static string Dismiss(string target, long timeMs, Zone zone, bool skips) =>
+        $"xcron dismiss {target} --at {Exact(timeMs, zone)}{(skips ? " --skip" : "")}";
+
     /// <param name="target">The first step.</param>
     /// <param name="sinceMs">The beginning of the range.</param>
     /// <param name="untilMs">Its end, which is not included.</param>
@@ -46,8 +49,8 @@ internal static partial class CommandLines
     /// <summary>The clients declare their tasks again by themselves, so the names are usually taken.</summary>
     public static string Restore(string path) => $"xcron restore {Quoted(path)} --paused --replace";
 
-    public static string RetryAll(string prefix) =>
-        $"xcron retry --prefix{(prefix.StartsWith('-') ? '=' : ' ')}{Quoted(prefix)}";
+    public static string RetryAll(string family) =>
+        $"xcron retry --family{(family.StartsWith('-') ? '=' : ' ')}{Quoted(family)}";
 
     private static string Quoted(string text) => PlainPath().IsMatch(text) ? text : $"'{text.Replace("'", "'\\''")}'";
 

@@ -313,8 +313,8 @@ internal static class FindingMessages
 
         var run = RunMessages.Of(found.Run);
         var message = run with { Title = title, Body = Phrase.Sentences(run.Title.WithFullStop(), run.Body) };
-        return found.Detail is { } prefix && run.Next?.Action == NextActions.Retry
-            ? RetryMessages.AdviseAll(message, prefix)
+        return found.Detail is not null && run.Next?.Action == NextActions.Retry
+            ? RetryMessages.AdviseAll(message, Family.Of(found.Run.Name ?? "", url: ""))
             : message;
     }
 

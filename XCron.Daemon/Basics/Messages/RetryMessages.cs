@@ -19,11 +19,11 @@ internal static class RetryMessages
     public static Phrase TitleOfEnd(string? family) =>
         new($"Runs of {NameOf(family).English} are no longer retrying", $"{NameOf(family).Chinese}的执行已不在重试");
 
-    public static Message AdviseAll(Message message, string prefix) => message.Advise(
+    public static Message AdviseAll(Message message, string family) => message.Advise(
         NextActions.Retry,
         "When the service works again, retry all of them. The command lists them, and asks first.",
         "服务恢复后，请重试全部任务。该命令会先列出它们，并请你确认。",
-        CommandLines.RetryAll(prefix));
+        CommandLines.RetryAll(family));
 
     private static Phrase NameOf(string? family) =>
         family is null ? new("further tasks", "其他任务") : new(PlainText.Of(family), $"{PlainText.Of(family)} ");

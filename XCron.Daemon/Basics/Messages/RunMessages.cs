@@ -150,6 +150,17 @@ internal static class RunMessages
                     "xcron 已停止重试。请先向服务核实，再重试或忽略。"),
             NextActions.Retry =>
                 new("xcron has stopped retrying. Fix the service, and then retry the run.", "xcron 已停止重试。请修复服务，然后重试。"),
+            NextActions.Verify when run.Caution == Cautions.RunIsNearby => new(
+                "The schedule has changed, and a later run may be for the same period. If it is, dismiss this run. If "
+                    + "not, retry it.",
+                "计划已经修改，之后的一次执行可能属于同一周期。如果是，请忽略这次执行；否则请重试。"),
+            NextActions.Dismiss when run.Caution == Cautions.DayIsDone =>
+                new("Its day has succeeded at another hour. Dismiss this run.", "当天已在其他钟点执行成功，请忽略这次执行。"),
+            NextActions.Dismiss when run.Caution == Cautions.DayHasOtherRun =>
+                new("Its day has a run at another hour. Dismiss this one.", "当天在其他钟点另有一次执行，请忽略这一次。"),
+            NextActions.Dismiss when run.Caution == Cautions.PastDeadline => new(
+                "Its deadline has passed. Dismiss the run. If the work is still wanted so late, retry it by name.",
+                "已过最晚开始时间，请忽略这次执行。如果仍然需要，请单独重试它。"),
             NextActions.Verify => new(
                 "Ask the service whether it did the work. If it did, dismiss the run. If not, retry it.",
                 "请先向服务核实：已完成则忽略，未完成则重试。"),

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli.Commands;
@@ -9,8 +10,6 @@ namespace XCron.Daemon.Cli.Commands;
 /// <summary>Plans, starts, follows or cancels a backfill. The cluster moves it on, so the command may end.</summary>
 internal static class BackfillCommand
 {
-    private const int MaxDepth = 200;
-
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(300);
 
     private static readonly Argument<string> Task = TaskLookup.Argument("The first step to run, by name or id");
@@ -63,9 +62,11 @@ internal static class BackfillCommand
 
         if (TimeArgument.DateOf(cli.Get(From)) > TimeArgument.DateOf(cli.Get(To)))
             throw CommandException.Usage($"--to is {cli.Get(To)}; must not be before --from");
-        var zone = await FindZoneAsync(cli.Api, task);
+        var zone = (await TaskDates.FindFirstAsync(cli.Api, task)).Text("timezone") ?? "UTC";
         (body["since"], body["until"]) = (EdgeOf(cli, From, zone), EdgeOf(cli, To, zone));
         body["again"] = cli.Get(Again);
+        if (ZoneCatalog.TryFind(zone, out var known))
+            cli.ShowTimesIn(known);
         var reply = await SendAsync(cli, body, isDryRun: true);
         var plan = reply.Data;
         if (plan is { Existing: true, Backfill: null })
@@ -114,14 +115,6 @@ internal static class BackfillCommand
         _ => $"The backfill is {progress.State}: {Words.Number(progress.Done)} of "
             + $"{Words.Count(progress.Total, "time")}.",
     };
-
-    /// <summary>The zone of the first task in the chain.</summary>
-    private static async Task<string> FindZoneAsync(ApiClient api, TaskResponse task)
-    {
-        for (var depth = 0; depth < MaxDepth && await api.FindByIdAsync(task.Predecessor ?? "") is { } up; depth++)
-            task = up.Data;
-        return task.Text("timezone") ?? "UTC";
-    }
 
     /// <summary>The node reads a date, because this machine may not know the zone.</summary>
     private static string EdgeOf(Invocation cli, Option<string> option, string zone)

@@ -5,12 +5,14 @@ namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>The calls of changeTasks. They list tasks before a question, and change only those after it.</summary>
 /// <param name="cli">The command.</param>
-/// <param name="action">pause, resume or delete.</param>
-/// <param name="until">When a pause ends, or null.</param>
+/// <param name="action">The action of changeTasks.</param>
+/// <param name="until">When a pause ends, the last time to dismiss, or null.</param>
 internal sealed class BulkCalls(Invocation cli, string action, Moment? until = null)
 {
     /// <summary>As in one response.</summary>
     private const int MaxNamed = 20;
+
+    private string Past => action switch { "retry" => "retried", "dismiss" => "dismissed", _ => $"{action}d" };
 
     public async Task<ChangeTasksResponse> SendAsync(JsonObject filters, bool isDryRun, bool listsIds = false)
     {
@@ -64,7 +66,10 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
     /// <summary>Changes the tasks of a dry run. The result also counts those that the dry run has left out.</summary>
     public async Task<ChangeTasksResponse> ChangeAsync(ChangeTasksResponse plan)
     {
-        var total = plan with { DryRun = false, Changed = 0, RunsNow = 0, Tasks = [], TaskIds = null };
+        var total = plan with
+        {
+            DryRun = false, Changed = 0, RunsNow = 0, Runs = plan.Runs is null ? null : 0, Tasks = [], TaskIds = null,
+        };
         try
         {
             foreach (var elements in plan.TaskIds!.Chunk(ApiLimits.MaxTaskIds))
@@ -75,17 +80,19 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
                     Changed = total.Changed + part.Changed,
                     Unchanged = total.Unchanged + part.Unchanged,
                     RunsNow = total.RunsNow + part.RunsNow,
+                    Runs = total.Runs + part.Runs,
+                    LeftOut = total.LeftOut is null ? null : [.. total.LeftOut, .. part.LeftOut ?? []],
                     Refused = total.Refused + part.Refused,
                     Tasks = [.. total.Tasks.Concat(part.Tasks).Take(MaxNamed)],
                     Errors = [.. total.Errors.Concat(part.Errors).Take(MaxNamed)],
                 };
                 if (plan.Changed > ApiLimits.MaxTaskIds)
-                    cli.Terminal.ShowProgress((double)total.Changed / plan.Changed, $"{action}d");
+                    cli.Terminal.ShowProgress((double)total.Changed / plan.Changed, Past);
             }
         }
         catch (Exception error) when (total.Changed > 0 && error is CommandException or OperationCanceledException)
         {
-            cli.Terminal.Warn($"at least {Words.Number(total.Changed)} of the tasks were {action}d before it stopped");
+            cli.Terminal.Warn($"at least {Words.Number(total.Changed)} of the tasks were {Past} before it stopped");
             throw;
         }
 

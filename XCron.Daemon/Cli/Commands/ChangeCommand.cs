@@ -52,7 +52,7 @@ internal sealed class ChangeCommand(string verb)
         if (names.Length > 0 == hasFilter)
             throw CommandException.Usage($"name the tasks to {verb}, or use a filter such as --prefix, but not both");
 
-        var until = verb == "pause" ? EndOf(cli) : null;
+        var until = verb == "pause" ? await EndOfAsync(cli, names is [var only] ? only : null) : null;
         var outcome = hasFilter ? await ChangeMatchingAsync(cli, until) : await ChangeNamedAsync(cli, names, until);
         if (until is { } end && outcome.Changed > 0)
             Say(cli, $"The pause ends at {cli.Times.Full(end)}.");
@@ -65,11 +65,13 @@ internal sealed class ChangeCommand(string verb)
         return outcome.Refused > 0 ? ExitCode.Failed : ExitCode.Ok;
     }
 
-    private static Moment? EndOf(Invocation cli)
+    private static async Task<Moment?> EndOfAsync(Invocation cli, string? name)
     {
         if (cli.Get(For) is not { } length)
         {
-            var until = cli.GetEnd(Until);
+            var dates = await TaskDates.OfNameAsync(cli, name, Until);
+            var until = dates.GetEnd(Until);
+            dates.ShowInZone();
             return until?.UnixMs <= cli.Times.Now.UnixMs
                 ? throw CommandException.Usage(
                     $"--until is {cli.Times.Full(until.Value)}; must be in the future. For a duration, use --for")

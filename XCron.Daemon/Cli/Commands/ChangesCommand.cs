@@ -32,13 +32,15 @@ internal static class ChangesCommand
     private static async Task<int> RunAsync(Invocation cli)
     {
         var limit = cli.Get(Limit) ?? (cli.Terminal.Width is not null && !cli.IsJson ? TerminalRows : int.MaxValue);
+        var dates = await TaskDates.OfNameAsync(cli, cli.Get(Task), Since, Until);
+        var (since, until) = (dates.GetTime(Since), dates.GetEnd(Until));
         var request = ApiRequest.Get(
             "listChanges",
             await KeyOfAsync(cli, cli.Get(Task)),
             ("name_prefix", cli.Get(TaskFilters.Prefix)),
             ("by", cli.Get(By)),
-            ("since", cli.GetTime(Since).ToApi()),
-            ("until", cli.GetEnd(Until).ToApi()));
+            ("since", since.ToApi()),
+            ("until", until.ToApi()));
         var changes = new Listing<JournalChange>(cli.Api, request, "changes", limit);
         if (cli.IsJson)
         {

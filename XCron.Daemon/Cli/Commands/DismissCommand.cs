@@ -26,7 +26,7 @@ internal static class DismissCommand
 
     public static readonly CliCommand Command = new("dismiss", "Say that a run is not needed", RunAsync)
     {
-        Takes = [Task, At, Until, Skip, Chain, Continue, TaskFilters.Prefix],
+        Takes = [Task, At, Until, Skip, Chain, Continue, .. TaskFilters.All],
         Remarks = "It sends nothing. With in_order, a dismissed run is never sent, and the later runs go on. Without "
             + "--at and --until, it asks about the run that blocks the others, the task's only outstanding run, "
             + "or else its only failed one. With retry.for, it ends the retries.",
@@ -47,14 +47,18 @@ internal static class DismissCommand
         if (cli.Get(Continue) && (cli.Get(Chain) || until is not null))
             throw CommandException.Usage(
                 "--continue starts the next steps of one run, so it takes no --chain and no --until");
-        if (PrefixRepair.IsAsked(cli, Task))
+        if (MatchingRepair.IsAsked(cli, Task))
         {
             return cli.Get(Chain) || cli.Get(Continue) || cli.Get(Skip) || at is not null
-                ? throw CommandException.Usage("--prefix takes only --until; name a task for the other options")
-                : await new PrefixRepair(cli).DismissAsync(until);
+                ? throw CommandException.Usage("a filter takes only --until; name a task for the other options")
+                : await new MatchingRepair(cli, "dismiss", until).RunAsync();
         }
 
         var task = (await cli.Api.FindTaskAsync(cli.Get(Task)!)).Data;
+        var dates = await TaskDates.OfAsync(cli, task, At, Until);
+        (at, until) = (await dates.GetRunAsync(At, task), dates.GetEnd(Until, isIncluded: true));
+        dates.ShowInZone();
+
         var steps = cli.Get(Chain) ? await FindStepsAsync(cli.Api, task) : [task];
         var isChosen = at is null && until is null;
         var time = at ?? until ?? FindRoot(cli, task, steps) ?? await FindOnlyAsync(cli, task);
@@ -73,9 +77,7 @@ internal static class DismissCommand
     /// <summary>Each step comes after its predecessor.</summary>
     private static async Task<List<TaskResponse>> FindStepsAsync(ApiClient api, TaskResponse task)
     {
-        List<TaskResponse> steps = [task];
-        for (var count = 0; count < MaxSteps && await api.FindByIdAsync(steps[0].Predecessor ?? "") is { } up; count++)
-            steps[0] = up.Data;
+        List<TaskResponse> steps = [await TaskDates.FindFirstAsync(api, task)];
         for (var index = 0; index < steps.Count; index++)
         {
             foreach (var id in steps[index].Followers ?? [])

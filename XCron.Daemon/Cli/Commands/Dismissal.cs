@@ -26,6 +26,7 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
     {
         foreach (var (step, lost) in await ListAllAsync())
             SayLoss("would", step, lost);
+        await ShowWarningsAsync(skips);
         return cli.ReportDryRun($"Would dismiss {What}.", BodyOf(skips));
     }
 
@@ -58,6 +59,22 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
         }
 
         return isDone ? ExitCode.Ok : ExitCode.Failed;
+    }
+
+    /// <summary>The node's dry run. One before 0.8 has none, and says that the request is wrong.</summary>
+    private async Task ShowWarningsAsync(bool skips)
+    {
+        var body = BodyOf(skips);
+        body["dry_run"] = true;
+        try
+        {
+            await cli.Api.SendAsync<DismissResponse>(ApiRequest.Post("dismissRun", body, isRepeatable: true));
+        }
+        catch (ApiException error) when (!error.IsTemporary)
+        {
+            if (!error.Message.Contains("dry_run", StringComparison.Ordinal))
+                cli.Terminal.Warn($"the node would refuse this: {error.Message}");
+        }
     }
 
     private string Describe(List<TaskResponse> some) => $"{string.Join(", ", some.Select(step => step.Label))} "

@@ -85,7 +85,8 @@ internal static class HistoryCommand
 
     private static async Task<int> RunAsync(Invocation cli)
     {
-        var (since, until, endedSince) = (cli.GetTime(Since), cli.GetEnd(Until), cli.GetTime(EndedSince));
+        var dates = await TaskDates.OfNameAsync(cli, cli.Get(Task), Since, Until, EndedSince);
+        var (since, until, endedSince) = (dates.GetTime(Since), dates.GetEnd(Until), dates.GetTime(EndedSince));
         if (cli.Get(AsCsv) && cli.IsJson)
             throw CommandException.Usage("--csv and --json are both given; use only one of them");
         var text = cli.Get(Task);

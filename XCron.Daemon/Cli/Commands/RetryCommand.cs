@@ -18,7 +18,7 @@ internal static class RetryCommand
 
     public static readonly CliCommand Command = new("retry", "Try a failed run again, with the same run id", RunAsync)
     {
-        Takes = [Task, RunCommand.Wait, At, All, TaskFilters.Prefix],
+        Takes = [Task, RunCommand.Wait, At, All, .. TaskFilters.All],
         Remarks = "By default, it retries the latest failed run that is still unresolved. A "
             + "service that uses the run id as its idempotency key does not repeat what it has done. With "
             + "in_order, it sends the run that blocks the others now, also if that is another task's. With retry.for, "
@@ -28,7 +28,7 @@ internal static class RetryCommand
             "xcron retry pay/settle --wait",
             "xcron retry pay/settle --at '2026-12-24 01:00'",
             "xcron retry pay/settle --all --dry-run",
-            "xcron retry --prefix order/",
+            "xcron retry --family 'order/*/cancel'",
         ],
     };
 
@@ -53,17 +53,20 @@ internal static class RetryCommand
         var at = cli.GetTime(At);
         if (at is not null && cli.Get(All))
             throw CommandException.Usage("use --at or --all, but not both");
-        if (PrefixRepair.IsAsked(cli, Task))
+        if (MatchingRepair.IsAsked(cli, Task))
         {
             return at is not null || cli.Get(RunCommand.Wait)
-                ? throw CommandException.Usage("--prefix takes no --at and no --wait")
-                : await new PrefixRepair(cli).RetryAsync();
+                ? throw CommandException.Usage("a filter such as --prefix takes no --at and no --wait")
+                : await new MatchingRepair(cli, "retry").RunAsync();
         }
 
         var (found, named) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
         var task = found.Data;
         if (named is not null && (at is not null || cli.Get(All)))
             throw CommandException.Usage("the id of a run takes no --at and no --all");
+        var dates = await TaskDates.OfAsync(cli, task, At);
+        at = await dates.GetRunAsync(At, task);
+        dates.ShowInZone();
         if (await OlderServer.IsInUseAsync(cli.Api, task))
         {
             return cli.Get(All)
@@ -72,7 +75,7 @@ internal static class RetryCommand
         }
 
         if (cli.Get(All))
-            return await new BulkRepair(cli, task).RunAsync();
+            return await new TaskRepair(cli, task).RunAsync();
         if ((named?.Data.ScheduledTime ?? at) is { } time)
             return await RepairAsync(cli, task, new(task.TaskId, time) { RunId = named?.Data.RunId });
         if (task is { NextRepair: null } and ({ IsInOrder: true } or { RetriesForTime: true })
@@ -136,7 +139,8 @@ internal static class RetryCommand
         request = new(plan.TaskId, time) { RunId = runId, Attempt = run?.Attempt, UnlessSettled = !plan.Settled };
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {(runId is null ? "send" : "retry")} {what}.", request.ToBody());
-        if (plan.Warnings?.Any() == true)
+        // A script cannot answer. It may still repair what is owed, and gets only the warning.
+        if (plan.Warnings?.Any() == true && (!plan.Owed || cli.Terminal.CanAsk))
             await cli.ConfirmAsync(task, $"Send {what} anyway?");
         return await RunCommand.ReportAsync(cli, task, what, await request.SendAsync(cli.Api), Advice);
     }
@@ -148,7 +152,8 @@ internal static class RetryCommand
         {
             return await request.PlanAsync(cli.Api);
         }
-        catch (ApiException error) when (!error.IsTemporary && cli.GetTime(At)?.UnixMs > cli.Times.Now.UnixMs)
+        catch (ApiException error) when (
+            !error.IsTemporary && cli.Get(At) is not null && request.Time.UnixMs > cli.Times.Now.UnixMs)
         {
             throw CommandException.Usage($"--at is {cli.Times.Full(request.Time)}; must be in the past");
         }

@@ -45,6 +45,9 @@ internal static class RunCommand
             throw CommandException.Usage("the id of a run needs --again or --wait, and takes no --at");
         if (named is not null && !cli.Get(Again))
             return await new RunFollower(cli, task, named.Data.RunId!).FollowAsync();
+        var dates = await TaskDates.OfAsync(cli, task, At);
+        at = await dates.GetRunAsync(At, task);
+        dates.ShowInZone();
         return await Holdup.ExplainAsync(
             cli, task, () => own is null ? StartAsync(cli, task, named, at) : StartAsync(cli, task, own));
     }
@@ -234,7 +237,7 @@ internal static class RunCommand
     }
 
     /// <summary>Null if the due times do not follow from the clock alone, as for intervals.</summary>
-    private static async Task<Moment?> NextDueAsync(Invocation cli, TaskResponse task, long afterMs)
+    public static async Task<Moment?> NextDueAsync(Invocation cli, TaskResponse task, long afterMs)
     {
         string[] relative = ["@every", "@delay", "@after", "@manual", "rate("];
         if (task.Type != 1 || relative.Any(word => task.Format.Contains(word, StringComparison.OrdinalIgnoreCase)))

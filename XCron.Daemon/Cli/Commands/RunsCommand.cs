@@ -77,7 +77,8 @@ internal static class RunsCommand
 
     private static async Task<int> RunAsync(Invocation cli)
     {
-        var (since, until) = (cli.GetTime(Since), cli.GetEnd(Until));
+        var dates = await TaskDates.OfNameAsync(cli, cli.Get(Task), Since, Until);
+        var (since, until) = (dates.GetTime(Since), dates.GetEnd(Until));
         var task = cli.Get(Task) is { } text ? (await cli.Api.FindTaskAsync(text)).Data : null;
 
         // Future runs have no end.

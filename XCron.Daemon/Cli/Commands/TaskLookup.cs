@@ -22,9 +22,10 @@ internal static partial class TaskLookup
 
     /// <summary>By its id, or else by its name, because a name can be a number too.</summary>
     public static async Task<ApiReply<TaskResponse>> FindTaskAsync(this ApiClient api, string text) =>
-        await api.FindByIdAsync(text)
-        ?? (IsName(text) ? await FindAsync(api, "name", text) : null)
-        ?? throw await NotFoundAsync(api, text);
+        await api.FindIfAnyAsync(text) ?? throw await NotFoundAsync(api, text);
+
+    public static async Task<ApiReply<TaskResponse>?> FindIfAnyAsync(this ApiClient api, string text) =>
+        await api.FindByIdAsync(text) ?? (IsName(text) ? await FindAsync(api, "name", text) : null);
 
     /// <summary>Also takes the id of a run. The run is null if the text names a task.</summary>
     public static async Task<(ApiReply<TaskResponse> Task, ApiReply<TaskRunResponse>? Run)> FindTaskOrRunAsync(

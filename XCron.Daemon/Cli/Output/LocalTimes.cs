@@ -15,6 +15,10 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
 
     private readonly ZoneClock? _zone = LocalZone.Find(tz, time);
 
+    /// <summary>For another zone than the local one.</summary>
+    public LocalTimes(TimeProvider time, ZoneClock zone)
+        : this(time, tz: null, static _ => { }) => _zone = zone;
+
     /// <summary>Why local times cannot be read, or null.</summary>
     public string? Problem => _zone is null
         ? $"TZ is \"{tz}\", which is not a zone such as Asia/Shanghai, a rule such as CST-8, or the file of a zone"

@@ -32,8 +32,8 @@ internal sealed class TaskAlert
             return;
         }
 
-        var reports = new RunReports(tasks, team, options.Zone);
-        (_account, _zone) = (new TaskAccount(task, tasks.Failures), reports.ZoneOf(task));
+        var reports = new RunReports(tasks, team, options.Zone, nowMs);
+        (_account, _zone) = (tasks.AccountOf(task), reports.ZoneOf(task));
         Blocker = Backlog.Of(task, tasks, nowMs) is { } backlog ? reports.Of(backlog, task) : null;
         var failed = IsOver || IsOutstanding ? null
             : _account.OfRun(incident.RunSequence) is { IsUnsettled: true } time ? time

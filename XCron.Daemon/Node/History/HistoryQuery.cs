@@ -1,3 +1,4 @@
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.History;
 using XCron.Proto.Tasks;
@@ -5,8 +6,18 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.History;
 
 /// <summary>Selects rows. A value of 0, empty or null selects all.</summary>
-internal sealed record HistoryQuery
+/// <remarks>since and until are compared with <see cref="TimeOf"/>.</remarks>
+internal sealed record HistoryQuery : RunSelector
 {
+    public HistoryQuery()
+    {
+    }
+
+    public HistoryQuery(RunSelector selector)
+        : base(selector)
+    {
+    }
+
     /// <summary>Not included.</summary>
     public Position After { get; init; }
 
@@ -21,29 +32,8 @@ internal sealed record HistoryQuery
 
     public HistoryStatus Status { get; init; }
 
-    public TaskType? Type { get; init; }
-
-    public string? Family { get; init; }
-
-    public string? Queue { get; init; }
-
-    public string NamePrefix { get; init; } = "";
-
     /// <summary>The prefix of the key.</summary>
     public string Team { get; init; } = "";
-
-    public string UrlPrefix { get; init; } = "";
-
-    /// <summary>Compared with <see cref="TimeOf"/>, as is <see cref="UntilMs"/>.</summary>
-    public long SinceMs { get; init; }
-
-    /// <summary>Not included.</summary>
-    public long UntilMs { get; init; } = long.MaxValue;
-
-    public long EndedSinceMs { get; init; }
-
-    /// <summary>No row that matches has ended earlier.</summary>
-    public long BeginMs => Math.Max(SinceMs, EndedSinceMs);
 
     /// <summary>
     /// The scheduled time, or the time of a delete or a dismissal that came before it. So a span of time has no rows
@@ -57,13 +47,8 @@ internal sealed record HistoryQuery
         Position.Of(row) is var position && After < position && position <= Until
         && ((TaskId, Name) is (0, "") || row.TaskId == TaskId || (Name.Length > 0 && row.Name == Name))
         && (Run == 0 || row.Run == Run) && (Status == HistoryStatus.Unspecified || row.Status == Status)
-        && (Type is null || row.Type == (int)Type) && (Queue is null || QueueOf(row) == Queue)
-        && row.Name.StartsWith(NamePrefix, StringComparison.Ordinal)
         && row.Name.StartsWith(Team, StringComparison.Ordinal)
-        && row.Url.StartsWith(UrlPrefix, StringComparison.Ordinal)
-        && TimeOf(Math.Max(row.ScheduledMs, row.UntilMs), row.EndedMs) >= SinceMs
-        && TimeOf(row.ScheduledMs, row.EndedMs) < UntilMs && row.EndedMs >= EndedSinceMs
-        && (Family is null || (row.Type == (int)TaskType.OneShot && FamilyOf(row) == Family));
-
-    private static string FamilyOf(HistoryRow row) => Basics.Contract.Family.Of(row.Name, row.Url);
+        && MatchesTask((TaskType)row.Type, row.Name, row.Url, QueueOf(row))
+        && Covers(TimeOf(row.ScheduledMs, row.EndedMs), TimeOf(Math.Max(row.ScheduledMs, row.UntilMs), row.EndedMs))
+        && row.EndedMs >= EndedSinceMs;
 }

@@ -81,7 +81,8 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
             return false;
         var run = TaskRun.Due(task, dueMs);
         if (!run.Url.StartsWith(query.UrlPrefix, StringComparison.Ordinal) || (query.Queue ?? run.Queue) != run.Queue
-            || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal) || !run.IsOf(null, query.Family)
+            || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal)
+            || (query.Family is not null && run.FamilyName != query.Family)
             || (query.OnlyWaiting && run.Queue == TaskQueue.Default && !task.Definition.IsInOrder))
             return false;
         found.Add(run, place);

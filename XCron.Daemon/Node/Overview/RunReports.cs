@@ -19,8 +19,30 @@ namespace XCron.Daemon.Node.Overview;
 /// <param name="tasks">The state.</param>
 /// <param name="team">A report says nothing about a task outside this prefix. Null for all tasks.</param>
 /// <param name="defaultZone">For a task that has no zone.</param>
-internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defaultZone)
+/// <param name="nowMs">Deadlines are compared with it.</param>
+internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defaultZone, long nowMs)
 {
+    /// <summary>Why xcron does not advise a repair that a time would need otherwise. Null if that is not so.</summary>
+    public static string? CautionOf(RepairOutcome? outcome) => outcome switch
+    {
+        RepairOutcome.DayIsDone => Cautions.DayIsDone,
+        RepairOutcome.DayHasOtherRun => Cautions.DayHasOtherRun,
+        RepairOutcome.RunIsNearby => Cautions.RunIsNearby,
+        RepairOutcome.InDoubt => Cautions.InDoubt,
+        RepairOutcome.PastDeadline => Cautions.PastDeadline,
+        _ => null,
+    };
+
+    /// <summary>The verdict for advice. Null unless xcron has given the time up, and it needs a success.</summary>
+    public static RepairOutcome? Judge(RepairCheck check, TimeAccount time) =>
+        Repair.For(time) is Repair.Retry or Repair.MakeUp ? check.Of(time, RepairAsk.Advice).Outcome : null;
+
+    /// <summary>A time needs no repair if another run does the work of its day.</summary>
+    public static string RepairOf(TimeAccount time, RepairOutcome? outcome) =>
+        outcome is RepairOutcome.DayIsDone or RepairOutcome.DayHasOtherRun
+            ? RepairWords.None
+            : NameOf(Repair.For(time));
+
     public static string NameOf(Repair repair) => repair switch
     {
         Repair.Retry => RepairWords.Retry,
@@ -90,7 +112,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Step = isSeen ? ResponseValue.OrNull(step!.Definition.Name) ?? step.Id.ToString() : null,
             StoppedBy = stoppedBy,
             Run = stopped is not null && isSeen
-                ? Of(step!, new TaskAccount(step!, tasks.Failures).At(stopped.ScheduledMs))
+                ? Of(step!, tasks.AccountOf(step!).At(stopped.ScheduledMs))
                 : null,
             StartTime = new Moment(backfill.BeganMs),
             EndTime = Moment.OrNull(backfill.EndedMs),
@@ -109,6 +131,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         var job = open is { CanExpire: true } ? open.Job : null;
         var sequence = time.Latest?.Sequence ?? last?.Sequence ?? 0;
         var work = open is { IsUnderWay: true } ? Work.None : time.Work;
+        var check = new RepairCheck(tasks, tasks.AccountOf(task), nowMs);
+        var outcome = Judge(check, time);
         var run = new TaskTime
         {
             TaskId = task.Id.ToString(),
@@ -116,7 +140,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             ScheduledTime = new Moment(time.ScheduledMs),
             Timezone = ZoneOf(task).Timezone,
             RunId = sequence == 0 ? null : RunId.Format(task.Id, sequence),
-            Repair = NameOf(Repair.For(time)),
+            Repair = RepairOf(time, outcome),
+            Caution = CautionOf(outcome),
             Cause = cause.Name(),
             Outstanding = time.Debt is { State: DebtState.Outstanding },
             Failures = last is { Status: RunStatus.Failed } ? last.Attempt : 0,
@@ -132,7 +157,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             HeardTime = Moment.OrNull(job?.SilentSinceMs ?? 0),
             GiveUpTime = Moment.OrNull(job?.ExpiryMs(outageEndMs: 0) ?? 0),
         };
-        var (action, command) = Decide(task, time, cause, CommandLines.TargetOf(run.Name, run.TaskId));
+        var (action, command) = Decide(check, time, cause, outcome);
         return run with { Next = new() { Action = action, Command = command } };
     }
 
@@ -146,27 +171,34 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// <summary>
     /// The first line that fits decides. A command names its run, so it means the same whenever it is typed.
     /// </summary>
-    private (string Action, string Command) Decide(TaskRecord task, TimeAccount time, DebtCause cause, string target)
+    private (string Action, string Command) Decide(
+        RepairCheck check, TimeAccount time, DebtCause cause, RepairOutcome? outcome)
     {
-        var (repair, look) = (Repair.For(time), $"xcron get {target}");
-        var isRepairable = repair is Repair.Retry or Repair.MakeUp;
+        var task = check.Account.Task;
+        var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
+        var look = $"xcron get {target}";
+        var isUntried = task.Ordering.DismissalStopsSending && time.Latest is null or { Attempt: 0 };
+        var dismiss = CommandLines.Dismiss(target, time.ScheduledMs, ZoneOf(task), skips: isUntried);
+        var retry = time.Latest is { } run
+            ? $"xcron retry {RunId.Format(task.Id, run.Sequence)}"
+            : CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task));
+        var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
+            && tasks.Version.Has(Rule.RetriesTakeNewBodies);
         return cause switch
         {
-            _ when isRepairable && tasks.ManualRuns.IsLeftToBackfill(task, time) => (NextActions.Inspect, look),
+            _ when outcome is RepairOutcome.LeftToBackfill => (NextActions.Inspect, look),
             DebtCause.Paused when !task.IsPausedOnPurpose && task.Definition.Type == TaskType.Periodic =>
                 (NextActions.Resume, CommandLines.ResumeRestored),
             DebtCause.Paused => (NextActions.Resume, $"xcron resume {target}"),
             _ when time.IsBodyForgotten && time.Latest is not { IsOpen: true } => (NextActions.Dismiss, look),
-            _ when isRepairable && !tasks.Version.Has(Rule.RetriesById) => (NextActions.Upgrade, "xcron node list"),
-            _ when isRepairable && Repair.IsInDoubt(task, time, keepsId: true) => (NextActions.Verify, look),
-            _ when isRepairable && !tasks.ManualRuns.HasRoom(task, time.ScheduledMs, opening: 0) =>
-                (NextActions.Inspect, look),
-            _ when repair is Repair.Retry retry =>
-                (NextActions.Retry, $"xcron retry {RunId.Format(task.Id, retry.Run.Sequence)}"),
-            _ when isRepairable => (NextActions.Retry, CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task))),
-            _ when time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
-                && tasks.Version.Has(Rule.RetriesTakeNewBodies) =>
-                (NextActions.Retry, $"xcron retry {RunId.Format(task.Id, open.Sequence)}"),
+            _ when outcome is not null && !tasks.Version.Has(Rule.RetriesById) =>
+                (NextActions.Upgrade, "xcron node list"),
+            _ when outcome is RepairOutcome.Opens => (NextActions.Retry, retry),
+            _ when outcome is RepairOutcome.InDoubt or RepairOutcome.RunIsNearby => (NextActions.Verify, look),
+            _ when CautionOf(outcome) is not null => (NextActions.Dismiss, dismiss),
+            _ when outcome is not null => (NextActions.Inspect, look),
+            _ when needsNewBody && check.Of(time, RepairAsk.Advice).Outcome == RepairOutcome.Hastens =>
+                (NextActions.Retry, retry),
             DebtCause.Running or DebtCause.Cancelled => (NextActions.CheckWorker, look),
             _ when task.Queue is { Limits.IsPaused: true } queue =>
                 (NextActions.ResumeQueue, CommandLines.ResumeQueue(queue.Name)),

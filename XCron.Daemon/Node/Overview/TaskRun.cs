@@ -96,9 +96,10 @@ internal sealed record TaskRun
     /// <summary>Null for a periodic task.</summary>
     public string? FamilyName => Type == TaskType.OneShot ? Family.Of(Name, Url) : null;
 
-    /// <summary>Whether its task has this type and this family. Null means any.</summary>
-    public bool IsOf(TaskType? type, string? family) =>
-        (type ?? Type) == Type && (family is null || FamilyName == family);
+    public bool IsOfTaskIn(RunSelector selector) => selector.MatchesTask(Type, Name, Url, Queue);
+
+    public bool IsIn(RunSelector selector) => selector.Covers(ScheduledMs, LastScheduledMs)
+        && (Ended?.EndMs ?? 0) >= selector.EndedSinceMs && IsOfTaskIn(selector);
 
     public static TaskRun Of(TaskRecord record, OpenRun run) => new(record, run.IsUrlChanged) { Open = run };
 

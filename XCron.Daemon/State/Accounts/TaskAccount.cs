@@ -7,7 +7,11 @@ namespace XCron.Daemon.State.Accounts;
 /// Answers "what is the state of Monday's run?". It joins the history, the open runs, the kept failure, the ledger and
 /// the settled times with the cluster's log of failures. Not thread-safe.
 /// </summary>
-internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordAccount(task)
+/// <param name="task">The task.</param>
+/// <param name="listed">The log of failures.</param>
+/// <param name="version">It matters only for one-time tasks. The applier must give the one in force for those.</param>
+internal sealed class TaskAccount(
+    TaskRecord task, IFailedRuns listed, ClusterVersion version = ClusterVersions.Newest) : RecordAccount(task)
 {
     /// <summary>The failed runs that the history has dropped, but the state still has.</summary>
     public IEnumerable<FinishedRun> OlderFailures =>
@@ -41,24 +45,27 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordA
         }
     }
 
+    private bool IsOrderedByEnd => IsOneTime && version.Has(Rule.LatestByTime);
+
     private ILookup<long, RunAccount> ByTime => field ??= Runs.ToLookup(static run => run.ScheduledMs);
 
     /// <summary>
     /// Knows no failure that the history has dropped. It is for the rules through which old log entries replay, and
     /// for a record of another cluster. No answer to a client or an alert uses it.
     /// </summary>
-    public static TaskAccount WithoutFailureLog(TaskRecord task) => new(task, IFailedRuns.None);
+    public static TaskAccount WithoutFailureLog(TaskRecord task, ClusterVersion version = ClusterVersions.Newest) =>
+        new(task, IFailedRuns.None, version);
 
     public RunAccount? FindRun(long sequence) => Runs.Find(run => run.Sequence == sequence) ?? FindListed(sequence);
 
-    /// <summary>The runs that do the work of a time. The highest number comes first.</summary>
+    /// <summary>The runs that do the work of a time. The latest comes first.</summary>
     public List<RunAccount> RunsAt(long timeMs)
     {
+        var all = IsOneTime ? Runs.Concat(Listed(0, long.MaxValue)) : ByTime[timeMs].Concat(Listed(timeMs, timeMs));
+
+        // Each repetition of a periodic task's time has a higher number. A one-time task has two series of numbers.
         List<RunAccount> runs =
-        [
-            .. (IsOneTime ? Runs.Concat(Listed(0, long.MaxValue)) : ByTime[timeMs].Concat(Listed(timeMs, timeMs)))
-                .OrderByDescending(static run => run.Sequence),
-        ];
+            [.. all.OrderBy(run => IsOrderedByEnd ? AgeOf(run) : 0).ThenByDescending(static run => run.Sequence)];
 
         // A predecessor or a new schedule can bring the very millisecond that a run with its own body has taken.
         if (Task.Ledger?.Find(timeMs) is not null || runs.Exists(static run => !run.HasOwnBody))
@@ -102,12 +109,32 @@ internal sealed class TaskAccount(TaskRecord task, IFailedRuns listed) : RecordA
     /// Whoever repeats a success asks for the work again, so the old success does not count. Marks say that, and
     /// not times: after a clock was set back, an old success would look new.
     /// </summary>
-    private bool HasSucceeded(RunAccount? latest, List<RunAccount> runs) => latest?.Ended is { } last
-        && (last.Status == RunStatus.Ok
-            || (latest.IsOnlyListed && !listed.IsUnrepeated(Task.Id.Value, last.ScheduledMs, last.Sequence))
-            || ((last.Marks & (RunMarks.Backfill | RunMarks.RepeatsSuccess | RunMarks.RepeatsSteps)) == 0
-                && runs.Exists(run => run.Ended is { Status: RunStatus.Ok } success
-                    && success.EndMs > (last.StartMs != 0 ? last.StartMs : last.EndMs))));
+    private bool HasSucceeded(RunAccount? latest, List<RunAccount> runs)
+    {
+        if (latest?.Ended is not { } last)
+            return false;
+
+        var isRepaired = latest.IsOnlyListed && !listed.IsUnrepeated(Task.Id.Value, last.ScheduledMs, last.Sequence);
+        var repeatsSuccess = (last.Marks & (RunMarks.Backfill | RunMarks.RepeatsSuccess | RunMarks.RepeatsSteps)) != 0;
+        var beganMs = last.StartMs != 0 ? last.StartMs : last.EndMs;
+        var otherHasSucceededSince = !IsOrderedByEnd && !repeatsSuccess
+            && runs.Exists(run => run.Ended is { Status: RunStatus.Ok } success && success.EndMs > beganMs);
+        return last.Status == RunStatus.Ok || isRepaired || otherHasSucceededSince;
+    }
+
+    /// <summary>
+    /// The place of a run in the history, which has the order of the log. A run outside it is older, unless it is open
+    /// or has ended after the backup from which the task was restored.
+    /// </summary>
+    private int AgeOf(RunAccount run)
+    {
+        if (run.Ended is not { } ended)
+            return int.MinValue;
+
+        var place = Rows.FindIndex(row => row.Sequence == ended.Sequence);
+        var isAfterBackup = run.IsOnlyListed && ended.EndMs > (Task.LastRun?.EndMs ?? 0);
+        return place >= 0 ? place : isAfterBackup ? -1 : int.MaxValue;
+    }
 
     /// <summary>For a time without a known success. The first line that fits decides.</summary>
     private Standing StandingOf(TimeAccount time) => time switch

@@ -7,7 +7,7 @@ internal sealed record TimeAccount(long ScheduledMs)
 {
     public Standing Standing { get; init; }
 
-    /// <summary>Its open run, or else the one with the highest number. Null if no run is known.</summary>
+    /// <summary>Its open run, or else the latest one. Null if no run is known.</summary>
     public RunAccount? Latest { get; init; }
 
     /// <summary>The row of skipped times that it is in, if it has no run.</summary>

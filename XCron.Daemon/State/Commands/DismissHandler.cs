@@ -65,7 +65,7 @@ internal static class DismissHandler
     private static long DebtOf(StateTables tables, TaskRecord task, long timeMs) =>
         task.Ledger is { Terms.OnlyLatest: true, Debts: [var oldest, .., var newest] }
         && tables.Version.Has(Rule.StoredDismissals) && oldest.ScheduledMs < timeMs && timeMs < newest.ScheduledMs
-        && new TaskAccount(task, tables.Failures).At(timeMs) is { Latest: null, IsUnsettled: true }
+        && tables.AccountOf(task).At(timeMs) is { Latest: null, IsUnsettled: true }
             ? oldest.ScheduledMs
             : timeMs;
 
@@ -83,7 +83,7 @@ internal static class DismissHandler
     private static void GoOn(StateTables tables, TaskRecord task, DismissRun command)
     {
         var done = command.RunsFollowers
-            && new TaskAccount(task, tables.Failures).At(command.ScheduledMs) is { Standing: Standing.Dismissed } time
+            && tables.AccountOf(task).At(command.ScheduledMs) is { Standing: Standing.Dismissed } time
                 ? time
                 : null;
         if (task.Backfill is not null)
@@ -148,7 +148,7 @@ internal static class DismissHandler
         }
 
         // Without a ledger, a row of skipped times can only be dismissed as a whole.
-        var account = new TaskAccount(before, tables.Failures);
+        var account = tables.AccountOf(before);
         var times = account.Times.Where(timeMs => firstMs <= timeMs && timeMs <= lastMs).Select(account.At)
             .Where(time => time.Standing != Standing.Succeeded && (before.IsWatched || time.Latest is not null
                 || (time.Skip is { } skip && firstMs <= skip.ScheduledMs && skip.LastScheduledMs <= lastMs)))

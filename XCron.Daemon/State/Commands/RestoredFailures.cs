@@ -23,7 +23,7 @@ internal static class RestoredFailures
     /// <summary>Makes the log of failures agree with a task that has the runs of the one it has replaced.</summary>
     public static void Relist(StateTables tables, TaskRecord task, TaskId replaced)
     {
-        var (log, account) = (tables.Failures, TaskAccount.WithoutFailureLog(task));
+        var (log, account) = (tables.Failures, TaskAccount.WithoutFailureLog(task, tables.Version));
         foreach (var run in account.Runs.Select(static run => run.Ended).OfType<FinishedRun>().Reverse())
         {
             var isListed = log.Find(task.Id, run.Sequence) is not null;
@@ -48,7 +48,8 @@ internal static class RestoredFailures
             return task;
 
         var log = tables.Failures;
-        foreach (var time in TaskAccount.WithoutFailureLog(task).Unsettled.Where(static time => time.HasFailed))
+        var unsettled = TaskAccount.WithoutFailureLog(task, tables.Version).Unsettled;
+        foreach (var time in unsettled.Where(static time => time.HasFailed))
         {
             var (timeMs, failed) = (time.ScheduledMs, time.Latest?.Ended);
             var sequence = time.Latest?.Sequence ?? log.Between(task.Id, timeMs, timeMs).LastOrDefault().Sequence;
@@ -57,9 +58,9 @@ internal static class RestoredFailures
             if (time.Standing == Standing.Open)
                 continue;
             if (IsRepaired(log, task.Id, timeMs, failed?.EndMs ?? 0))
-                task = Succeed(task, timeMs, failed, log.RepairedMs(task.Id, timeMs), tables.Version);
+                task = Succeed(tables, task, timeMs, failed);
             else if (log.Find(task.Id, sequence) is { IsDismissed: true })
-                task = Dismiss(task, timeMs, tables.Version);
+                task = Dismiss(tables, task, timeMs);
         }
 
         return task;
@@ -71,8 +72,8 @@ internal static class RestoredFailures
     /// </summary>
     public static void PassOn(StateTables tables, TaskRecord backedUp, TaskRecord settled)
     {
-        var account = TaskAccount.WithoutFailureLog(settled);
-        var unsettled = TaskAccount.WithoutFailureLog(backedUp).Unsettled;
+        var account = TaskAccount.WithoutFailureLog(settled, tables.Version);
+        var unsettled = TaskAccount.WithoutFailureLog(backedUp, tables.Version).Unsettled;
         foreach (var timeMs in unsettled.Select(static time => time.ScheduledMs))
         {
             var (time, nowMs) = (account.At(timeMs), Math.Max(timeMs, tables.Changes.TimeMs));
@@ -103,8 +104,7 @@ internal static class RestoredFailures
     private static bool IsRepaired(FailureLog log, TaskId task, long scheduledMs, long failedMs) =>
         log.RepairedMs(task, scheduledMs) >= Math.Max(1, failedMs);
 
-    private static TaskRecord Succeed(
-        TaskRecord task, long timeMs, FinishedRun? failed, long endMs, ClusterVersion version)
+    private static TaskRecord Succeed(StateTables tables, TaskRecord task, long timeMs, FinishedRun? failed)
     {
         var success = new FinishedRun
         {
@@ -113,7 +113,7 @@ internal static class RestoredFailures
             Attempt = failed?.Attempt ?? 0,
             AfterRun = failed?.AfterRun ?? "",
             Status = RunStatus.Ok,
-            EndMs = endMs,
+            EndMs = tables.Failures.RepairedMs(task.Id, timeMs),
             Marks = task.OwnBodies?.Find(timeMs) is not null || failed?.HasOwnBody == true ? RunMarks.OwnBody : default,
         };
         var isOpenFailure = task.ScheduledFailure?.ScheduledMs == timeMs;
@@ -127,7 +127,7 @@ internal static class RestoredFailures
                 ? task.Backfill with { StoppedRun = null }
                 : task.Backfill,
         };
-        task = DebtRules.Carry(isOpenFailure ? FailureRules.ReplaceDismissed(task) : task, version);
+        task = Carry(tables, isOpenFailure ? FailureRules.ReplaceDismissed(task) : task);
         return task with
         {
             JustEnded = [],
@@ -135,10 +135,17 @@ internal static class RestoredFailures
         };
     }
 
-    private static TaskRecord Dismiss(TaskRecord task, long timeMs, ClusterVersion version)
+    private static TaskRecord Dismiss(StateTables tables, TaskRecord task, long timeMs)
     {
         if (task.Ledger is { } ledger)
             task = task with { Ledger = DebtRules.Dismiss(ledger, timeMs, Math.Max(timeMs, ledger.ChangedMs)) };
-        return DebtRules.Carry(MarkRules.Dismiss(task, timeMs, timeMs), version);
+        if (tables.Version.Has(Rule.RestoresEndRuns))
+            task = SettledRules.Dismiss(TaskAccount.WithoutFailureLog(task), timeMs, timeMs);
+        return Carry(tables, MarkRules.Dismiss(task, timeMs, timeMs));
     }
+
+    /// <summary>Carries the end of a run into the rest of the record. Before 0.8, only the debts heard of it.</summary>
+    private static TaskRecord Carry(StateTables tables, TaskRecord task) => tables.Version.Has(Rule.RestoresEndRuns)
+        ? RecordChange.Of(task, task, tables.Version, tables.Failures).After
+        : DebtRules.Carry(task, tables.Version);
 }

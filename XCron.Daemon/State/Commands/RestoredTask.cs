@@ -49,6 +49,27 @@ internal static class RestoredTask
             run.Held = true;
     }
 
+    /// <summary>
+    /// Takes out what does not apply to the state of a task, and says what that was. Nothing depends on these values,
+    /// so they must not keep a backup from being restored.
+    /// </summary>
+    public static string? DropUnused(TaskRecordMessage task)
+    {
+        if (task.KeptUntilMs != 0 && task.Phase != (int)TaskPhase.Failed)
+        {
+            task.KeptUntilMs = 0;
+            return "kept_until is ignored for tasks whose state is not failed.";
+        }
+
+        if (task.Phase != (int)TaskPhase.Paused && Array.Exists(OpenRunsOf(task), static run => run.Held))
+        {
+            Array.ForEach(OpenRunsOf(task), static run => run.Held = false);
+            return "held is ignored for the open runs of tasks whose state is not paused.";
+        }
+
+        return null;
+    }
+
     /// <summary>Says in the words of a line why no task can have this state, or returns null.</summary>
     public static string? Refusal(TaskRecordMessage task, ClusterVersion version)
     {

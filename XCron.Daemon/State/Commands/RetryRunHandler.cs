@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -18,22 +18,24 @@ internal static class RetryRunHandler
         if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
-        switch (tables.ManualRuns.Of(new TaskAccount(record, tables.Failures), command))
+        switch (tables.ManualRuns.Of(tables.AccountOf(record), command))
         {
-            case SendVerdict.Refused refused:
+            case ManualRunVerdict.Refused refused:
                 return new ApplyResult(refused.Code);
-            case SendVerdict.Known { Run: var run }:
+            case ManualRunVerdict.Known { Run: var run }:
                 return Ok(new ChangeResult(record.Id, run.Sequence) { Running = run.IsOpen, Existing = true });
-            case SendVerdict.Reopen { Run: var run }:
+            case ManualRunVerdict.Reopen { Run: var run }:
                 tables.Reopen(record.Id, run.Sequence);
-                tables.Change(record, ReopenRules.Reopen(record, run, command.NowMs, tables.Version));
+                Store(ReopenRules.Reopen(record, run, command.NowMs, tables.Version));
                 return Retried(run.Sequence, run.ScheduledMs);
-            case SendVerdict.Hasten { Run: var run }:
-                tables.Change(record, OrderRules.Hasten(record, run, command.NowMs, tables.Version));
+            case ManualRunVerdict.Hasten { Run: var run }:
+                Store(OrderRules.Hasten(record, run, command.NowMs, tables.Version));
                 return Retried(run.Sequence, run.ScheduledMs);
             case var verdict:
                 throw new UnreachableException($"No verdict on a retry: {verdict}.");
         }
+
+        void Store(TaskRecord after) => tables.Change(record, RetryWindow.Retry(after, command, tables.Version));
 
         ApplyResult Retried(long sequence, long scheduledMs)
         {

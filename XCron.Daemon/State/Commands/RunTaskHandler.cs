@@ -21,18 +21,19 @@ internal static class RunTaskHandler
         if (tables.Find(command.TaskId, command.Name) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
-        var account = new TaskAccount(record, tables.Failures);
+        var account = tables.AccountOf(record);
         return tables.ManualRuns.Of(account, command) switch
         {
-            SendVerdict.Refused refused => new ApplyResult(refused.Code),
-            SendVerdict.Known { Run: var run } =>
+            ManualRunVerdict.Refused refused => new ApplyResult(refused.Code),
+            ManualRunVerdict.Known { Run: var run } =>
                 Ok(new ChangeResult(record.Id, run.Sequence) { Running = run.IsOpen, Existing = true }),
-            SendVerdict.Open open => Ok(Open(tables, account, open, command)),
+            ManualRunVerdict.Open open => Ok(Open(tables, account, open, command)),
             var verdict => throw new UnreachableException($"No verdict on a new run: {verdict}."),
         };
     }
 
-    private static ChangeResult Open(StateTables tables, TaskAccount account, SendVerdict.Open open, RunTask command)
+    private static ChangeResult Open(
+        StateTables tables, TaskAccount account, ManualRunVerdict.Open open, RunTask command)
     {
         var (record, nowMs) = (account.Task, command.NowMs);
         var (scheduledMs, afterRun, body, owner) = open;
@@ -51,6 +52,9 @@ internal static class RunTaskHandler
             && account.At(scheduledMs) is var time && time.ScheduledMs == scheduledMs
             && (time is not { Result: null, Debt: null } || record.Settled?.IsDismissed(scheduledMs) == true))
             run = run with { Marks = run.Marks | MarksOf(time, sequence != scheduledMs, tables.Version) };
+        if (account.IsOneTime && tables.Version.Has(Rule.DismissalsFailNothing))
+            run = run with { Marks = run.Marks & ~RunMarks.Dismissed };
+
         if (command.ScheduledMs != 0 && tables.Version.Has(Rule.RetriesById))
         {
             // A forgotten failure is open again if its id comes back.

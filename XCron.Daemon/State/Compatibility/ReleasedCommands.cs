@@ -38,6 +38,8 @@ internal sealed class ReleasedCommands
 
     public static ReleasedCommands Of06 { get; } = new(6);
 
+    public static ReleasedCommands Of07 { get; } = new(7);
+
     private bool Is02 => _release == 2;
 
     private static MessageShape Session => new(2);
@@ -67,7 +69,7 @@ internal sealed class ReleasedCommands
         [FinishedRunMessage.DecidingAttemptFieldNumber] = Deciding,
     };
 
-    private MessageShape Definition => new(Last(23, 35, 38, 41), unused: [28, 32, 33])
+    private MessageShape Definition => new(Last(23, 35, 38, 41, 41, 42), unused: [28, 32, 33])
     {
         [TaskDefinition.TypeFieldNumber] = new(2),
         [TaskDefinition.FormatFieldNumber] =
@@ -81,7 +83,7 @@ internal sealed class ReleasedCommands
         [TaskDefinition.OverlapFieldNumber] = new(2),
     };
 
-    private MessageShape OpenRun => new(Last(0, 14, 21, 22))
+    private MessageShape OpenRun => new(Last(0, 14, 21, 22, 22, 25))
     {
         [OpenRunMessage.ClaimedByFieldNumber] = Session,
         [OpenRunMessage.LastAttemptFieldNumber] = FinishedRun,
@@ -89,7 +91,7 @@ internal sealed class ReleasedCommands
         [OpenRunMessage.DecidingAttemptFieldNumber] = Deciding,
     };
 
-    private MessageShape Record => new(Last(0, 22, 26, 29, 30), unused: [15])
+    private MessageShape Record => new(Last(0, 22, 26, 29, 30, 33), unused: [15])
     {
         [TaskRecordMessage.DefinitionFieldNumber] = Definition,
         [TaskRecordMessage.OpenRunFieldNumber] = OpenRun,
@@ -101,6 +103,13 @@ internal sealed class ReleasedCommands
         [TaskRecordMessage.LedgerFieldNumber] = new(Last(0, 0, 9, 11)),
         [TaskRecordMessage.PauseFieldNumber] = new(Last(0, 0, 4, 4, 5)),
         [TaskRecordMessage.TakenTimesFieldNumber] = new(2),
+        [TaskRecordMessage.SettledTimesFieldNumber] = new(4)
+        {
+            [SettledTimesMessage.DoneFieldNumber] = new(3),
+            [SettledTimesMessage.DismissedFieldNumber] = new(3),
+            [SettledTimesMessage.ForgottenFieldNumber] = new(2),
+            [SettledTimesMessage.ExtraFieldNumber] = new(3),
+        },
         [TaskRecordMessage.OwnBodiesFieldNumber] = new(3) { [OwnBodyMessage.FailureFieldNumber] = FinishedRun },
         [TaskRecordMessage.BackfillFieldNumber] = new(4)
         {
@@ -149,7 +158,7 @@ internal sealed class ReleasedCommands
         {
             [TaskCommand.CreateFieldNumber] = new(1)
             {
-                [CreateTasks.TasksFieldNumber] = new(Last(4, 5))
+                [CreateTasks.TasksFieldNumber] = new(Last(4, 5, 5, 5, 5, 6))
                 {
                     [CreateTask.DefinitionFieldNumber] = Definition,
                     [CreateTask.PlanFieldNumber] = Plan,
@@ -161,7 +170,7 @@ internal sealed class ReleasedCommands
                 [ClaimRuns.SessionFieldNumber] = Session,
                 [ClaimRuns.ClaimsFieldNumber] = new(Last(12, 15, 17))
                 {
-                    [ClaimRun.ActionFieldNumber] = new(Last(10, 13, 14)),
+                    [ClaimRun.ActionFieldNumber] = new(Last(10, 13, 14, 14, 14, 16)),
                     [ClaimRun.ReasonFieldNumber] = new(Last(4, 5, 8, 9)),
                     [ClaimRun.PlanFieldNumber] = Plan,
                     [ClaimRun.OwedFieldNumber] = Owed,
@@ -185,13 +194,14 @@ internal sealed class ReleasedCommands
                 [ResumeTask.SkippedFieldNumber] = Skipped,
                 [ResumeTask.OwedFieldNumber] = Owed,
             },
-            [TaskCommand.RunFieldNumber] = new(Last(8, 8, 8, 11)),
-            [TaskCommand.UpdateFieldNumber] = new(Last(7, 9, 13, 14, 16))
+            [TaskCommand.RunFieldNumber] = new(Last(8, 8, 8, 11, 11, 12)),
+            [TaskCommand.UpdateFieldNumber] = new(Last(7, 9, 13, 14, 16, 18))
             {
                 [UpdateTask.DefinitionFieldNumber] = Definition,
                 [UpdateTask.PlanFieldNumber] = Plan,
                 [UpdateTask.SkippedFieldNumber] = Skipped,
                 [UpdateTask.OwedFieldNumber] = Owed,
+                [UpdateTask.ComingFieldNumber] = Owed,
             },
             [TaskCommand.EndFieldNumber] = new(2) { [EndSession.SessionFieldNumber] = Session },
             [TaskCommand.DrainFieldNumber] = new(2),
@@ -234,11 +244,15 @@ internal sealed class ReleasedCommands
             {
                 [WatchDebts.TasksFieldNumber] = new(4) { [WatchTask.OwedFieldNumber] = Owed },
             },
-            [TaskCommand.DismissFieldNumber] = new(Last(0, 0, 6, 9, 10)) { [DismissRun.OwedFieldNumber] = Owed },
+            [TaskCommand.DismissFieldNumber] = new(Last(0, 0, 6, 9, 10, 11))
+            {
+                [DismissRun.OwedFieldNumber] = Owed,
+                [DismissRun.ComingFieldNumber] = Owed,
+            },
             [TaskCommand.RemindFieldNumber] = new(2),
             [TaskCommand.AuthorFieldNumber] = new(7),
             [TaskCommand.NodeFieldNumber] = new(5) { [ChangeNode.ActionFieldNumber] = new(Last(0, 0, 0, 14, 16)) },
-            [TaskCommand.SettleFieldNumber] = new(1),
+            [TaskCommand.SettleFieldNumber] = new(Last(1, 1, 1, 1, 1, 2)) { [SettleLoss.BackupFieldNumber] = new(2) },
             [TaskCommand.BackfillFieldNumber] = new(4)
             {
                 [StartBackfill.BackfillFieldNumber] = BackfillPlan,

@@ -45,7 +45,7 @@ internal static class ClaimRules
     /// <summary>Whether the next attempt of a run is due, and would be made if no pause held it back.</summary>
     public static bool IsSentNow(TaskRecord record, OpenRun run, long nowMs) =>
         run.WaitsForSending(nowMs) && (run.State != RunState.GivenBack || MaySendAgain(record, run))
-        && !(record.RetriesForTime && RetryWindow.LastStartMs(record, run) < nowMs);
+        && !(record.RetriesForTime && RetryWindow.LastStartMs(record, run, ClusterVersions.Newest) < nowMs);
 
     /// <summary>
     /// Whether a run can be sent again after its sender was lost. The outcome of the last attempt will never be known.

@@ -19,21 +19,55 @@ internal static class RetryWindow
     /// <summary>The last time at which an attempt of the run may begin. The maximum if there is none.</summary>
     /// <param name="task">A task with retry.for.</param>
     /// <param name="run">One of its runs.</param>
-    public static long LastStartMs(TaskRecord task, OpenRun run) =>
-        run.IsAskedFor ? long.MaxValue : LastStartMs(task, run, run.RetrySinceMs);
+    /// <param name="version">The one in force.</param>
+    public static long LastStartMs(TaskRecord task, OpenRun run, ClusterVersion version)
+    {
+        var lastMs = LastStartMs(task, run, run.RetrySinceMs);
+        if (!run.IsAskedFor)
+            return lastMs;
+
+        // The attempt is due from the time of the person's call, and its claim is no earlier.
+        var isAskedLate = Math.Max(run.RetryAtMs, run.ClaimedMs) > lastMs && !run.Marks.HasFlag(RunMarks.Dismissed);
+        return isAskedLate || !version.Has(Rule.BoundedRetries) ? long.MaxValue : lastMs;
+    }
 
     /// <summary>The same for automatic attempts, if retry.for counts from this time. 0 if it does not count yet.
     /// </summary>
     public static long LastStartMs(TaskRecord task, OpenRun run, long sinceMs) =>
         run.Marks.HasFlag(RunMarks.Dismissed) ? 0 : Math.Min(
             sinceMs == 0 ? long.MaxValue : sinceMs + task.Definition.RetryForMs,
-            DeadlineOf(task, run.IsByHand ? run.ScheduledMs : run.NotBeforeMs));
+            DeadlineOf(task, run));
+
+    /// <summary>The maximum if the task has no deadline.</summary>
+    public static long DeadlineOf(TaskRecord task, OpenRun run) =>
+        DeadlineOf(task, run.IsByHand ? run.ScheduledMs : run.NotBeforeMs);
+
+    /// <summary>
+    /// Notes how a person has retried the run of a one-time task. It is wanted again, so a dismissal ends. In bulk,
+    /// retry.for counts from now, which makes the next attempt an ordinary retry.
+    /// </summary>
+    /// <param name="task">Its run has just been opened again, or brought forward.</param>
+    /// <param name="command">The retry.</param>
+    /// <param name="version">The one in force.</param>
+    public static TaskRecord Retry(TaskRecord task, RetryRun command, ClusterVersion version)
+    {
+        if (task.Definition.Type != TaskType.OneShot || !version.Has(Rule.BoundedRetries))
+            return task;
+
+        var run = task.Runs.Find(command.RunSequence)!;
+        run = run with { Marks = run.Marks & ~RunMarks.Dismissed };
+        if (command.InBulk && task.RetriesForTime)
+            run = run with { RetrySinceMs = command.NowMs };
+        else if (command.NowMs > DeadlineOf(task, run))
+            run = run.RetryAtMs != 0 ? run with { RetryAtMs = command.NowMs } : run with { ClaimedMs = command.NowMs };
+        return task with { Runs = task.Runs.With(run) };
+    }
 
     /// <summary>From when it is too late for what the task waits to send. The maximum for never.</summary>
-    public static long EndMs(TaskRecord task, OwnerSession owner)
+    public static long EndMs(TaskRecord task, OwnerSession owner, ClusterVersion version)
     {
         var lastMs = !task.RetriesForTime ? long.MaxValue
-            : FindWaiting(task, owner) is { } run ? LastStartMs(task, run)
+            : FindWaiting(task, owner) is { } run ? LastStartMs(task, run, version)
             : task is { Runs.IsEmpty: true, NextDueMs: not 0, Phase: TaskPhase.Scheduled }
                 ? DeadlineOf(task, task.NextRunMs)
             : long.MaxValue;
@@ -56,11 +90,11 @@ internal static class RetryWindow
     public static TaskRecord? End(
         TaskRecord task, ClaimRun claim, Ownership owners, long nowMs, ClusterVersion version)
     {
-        if (claim.RunSequence == 0 && task.Runs.IsEmpty && EndMs(task, OwnerSession.None) <= nowMs)
+        if (claim.RunSequence == 0 && task.Runs.IsEmpty && EndMs(task, OwnerSession.None, version) <= nowMs)
             task = OpenDue(task, nowMs, version);
         var run = claim.RunSequence == 0 ? task.Run : task.Runs.Find(claim.RunSequence);
         if (run is not { IsHeld: false } || !(run.HasAttemptToCome || run.IsLost(owners, nowMs))
-            || !task.RetriesForTime || LastStartMs(task, run) >= nowMs)
+            || !task.RetriesForTime || LastStartMs(task, run, version) >= nowMs)
             return null;
 
         // A worker may have the job. Its report or its silence ends the run.

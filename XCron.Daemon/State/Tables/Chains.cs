@@ -172,6 +172,10 @@ internal sealed class Chains(StateTables tables)
                 // A follower of every end has already had its run for this one.
                 if (ended.HadFailed && after.When == AfterWhen.Ends)
                     continue;
+                if (ended.Run.IsDismissed && after.When == AfterWhen.Fails && ended.Run.Status == RunStatus.Failed
+                    && tables.Version.Has(Rule.DismissalsFailNothing))
+                    continue;
+
                 if (ended.Run.IsOfBackfill)
                 {
                     OweBackfilled(follower, ended.Run, ended.DeadlineMs);

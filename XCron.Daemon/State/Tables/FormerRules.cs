@@ -21,7 +21,7 @@ internal static class FormerRules
         if (before.Ledger is not { Terms.OnlyLatest: false } || after.IsWatched)
             return after;
 
-        var account = new TaskAccount(before, failures);
+        var account = new TaskAccount(before, failures, ClusterVersion.V07);
         var settled =
             account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null });
         foreach (var timeMs in settled.ToList())

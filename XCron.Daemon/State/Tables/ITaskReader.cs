@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -74,6 +75,9 @@ internal interface ITaskReader : ITaskLookup
 
 internal static class TaskReaders
 {
+    public static TaskAccount AccountOf(this ITaskReader state, TaskRecord task) =>
+        new(task, state.Failures, state.Version);
+
     /// <summary>The zone of the first step of a chain. Null if it has none, or if this reader may not see it.</summary>
     public static Zone? ZoneOf(this ITaskReader state, TaskRecord task) =>
         (task.IsFollower ? state.Find(state.Order.FirstOf(task).Id) : task)?.Definition.Terms.Timezone is [_, ..] name

@@ -4,7 +4,7 @@ using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
-using static XCron.Daemon.State.Tables.SendVerdict;
+using static XCron.Daemon.State.Tables.ManualRunVerdict;
 
 namespace XCron.Daemon.State.Tables;
 
@@ -19,11 +19,11 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// <param name="account">The task.</param>
     /// <param name="command">The command.</param>
     /// <param name="opening">How many runs the caller opens before this one.</param>
-    public SendVerdict Of(TaskAccount account, RetryRun command, int opening = 0)
+    public ManualRunVerdict Of(TaskAccount account, RetryRun command, int opening = 0)
     {
         var task = account.Task;
         if (!tables.Version.Has(Rule.ListedRunsCanBeRetried))
-            account = TaskAccount.WithoutFailureLog(task);
+            account = TaskAccount.WithoutFailureLog(task, tables.Version);
         if (account.FindRun(command.RunSequence) is not { } named)
             return new Refused(ResultCode.NothingToRetry);
 
@@ -38,7 +38,13 @@ internal sealed class ManualRunCheck(StateTables tables)
             || latest.Ended?.Status == RunStatus.Ok || (latest.IsOnlyListed && time.Standing == Standing.Succeeded))
             return new Known(latest);
         if (latest.Open is { } open)
-            return OrderRules.CanHasten(task, open, tables.Version) ? new Hasten(open) : new Known(latest);
+        {
+            // A retry in bulk also reaches orders with counted attempts.
+            var isWaitingOrder = command.InBulk && account.IsOneTime && open.State == RunState.AwaitingRetry;
+            var canHasten = isWaitingOrder || OrderRules.CanHasten(task, open, tables.Version);
+            return canHasten ? new Hasten(open) : new Known(latest);
+        }
+
         if (IsLeftToBackfill(task, latest))
             return new Refused(ResultCode.InBackfill);
         return HasRoom(task, latest.ScheduledMs, opening)
@@ -50,7 +56,7 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// <param name="account">The task.</param>
     /// <param name="command">The command.</param>
     /// <param name="opening">How many runs the caller opens before this one.</param>
-    public SendVerdict Of(TaskAccount account, RunTask command, int opening = 0)
+    public ManualRunVerdict Of(TaskAccount account, RunTask command, int opening = 0)
     {
         var task = account.Task;
         if (command.NowMs <= 0 || command.ScheduledMs < 0 || command.ScheduledMs > command.NowMs)
@@ -101,11 +107,6 @@ internal sealed class ManualRunCheck(StateTables tables)
     public bool HasRoom(TaskRecord task, long timeMs, int opening) =>
         task.Runs.Count + opening < OpenRuns.Most || OrderRules.HasSpareRoom(task, timeMs, tables.Version);
 
-    /// <summary>Whether only a backfill may send this time. A person may retry the run that has stopped it.</summary>
-    public bool IsLeftToBackfill(TaskRecord task, TimeAccount time) => time.Latest is { } run
-        ? IsLeftToBackfill(task, run)
-        : Backfills.HasYetToDo(task, time.ScheduledMs, tables);
-
     /// <summary>For the repetition of a run that the history has dropped. Null if it may be sent.</summary>
     private static Refused? RefuseForgotten(TaskAccount account, RunTask command)
     {
@@ -136,7 +137,7 @@ internal sealed class ManualRunCheck(StateTables tables)
     }
 
     /// <summary>Runs that wait for a retry also wait until the new run has ended, unless runs may overlap.</summary>
-    private SendVerdict OfNewRun(
+    private ManualRunVerdict OfNewRun(
         TaskRecord task, long timeMs, string afterRun, ByteString body, RunTask command, int opening)
     {
         var (mayWait, nowMs) = (command.Waits, command.NowMs);
@@ -169,6 +170,7 @@ internal sealed class ManualRunCheck(StateTables tables)
     private static bool IsDue(TaskRecord task, long nowMs) =>
         task is { NextDueMs: not 0, Phase: TaskPhase.Scheduled } && task.NextRunMs <= nowMs;
 
+    /// <summary>Whether only a backfill may send this time. A person may retry the run that has stopped it.</summary>
     private bool IsLeftToBackfill(TaskRecord task, RunAccount run) =>
         task.Backfill?.StoppedRun?.Sequence != run.Sequence && Backfills.HasYetToDo(task, run.ScheduledMs, tables);
 

@@ -200,6 +200,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         return MarkRules.Dismiss(task, firstMs, lastMs);
     }
 
+    public TaskAccount AccountOf(TaskRecord task) => new(task, Failures, Version);
+
     public TaskRecord? Find(TaskId id) => Tasks.Find(id);
 
     public TaskRecord? FindByName(string name) => Tasks.FindByName(name);

@@ -9,8 +9,8 @@ interface TaskTime {
   task_id?: string; name?: string; scheduled_time: string; repair?: string; cause?: string; waiting?: number;
   needs_person?: boolean; blocks?: boolean; outstanding?: boolean; run_id?: string; timezone?: string;
   failures?: number; error?: string; error_text?: string; host?: string; work?: string; work_detail?: string;
-  answer?: string; own_body?: boolean; former_body?: boolean; queue?: string; retry_time?: string; heard_time?: string;
-  give_up_time?: string; message?: string; next?: NextStep;
+  answer?: string; own_body?: boolean; former_body?: boolean; caution?: string; queue?: string; retry_time?: string;
+  heard_time?: string; give_up_time?: string; message?: string; next?: NextStep;
 }
 
 interface Backfill {
@@ -40,7 +40,7 @@ interface TaskAsync {
 interface TaskLastRun {
   run_id: string | null; scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number;
   status: string; next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean;
-  in_doubt?: boolean; work?: string; work_detail?: string; missed?: number; missed_until?: string;
+  in_doubt?: boolean; caution?: string; work?: string; work_detail?: string; missed?: number; missed_until?: string;
   outstanding_since?: string; cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null;
   error_kind?: string; error_text?: string; address?: string; answer?: string; warning?: string; node?: string | null;
   accept_time?: string; heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string;
@@ -78,7 +78,7 @@ interface Run {
   task_id: string; name?: string; title?: string; family?: string; type: number; url: string; queue?: string;
   run_id: string | null; scheduled_time: string; start_time?: string | null; end_time?: string | null; attempt?: number;
   status: string; next_attempt_time?: string; repair?: string; waits_for?: TaskTime; dismissed?: boolean;
-  in_doubt?: boolean; work?: string; work_detail?: string; missed?: number; missed_until?: string;
+  in_doubt?: boolean; caution?: string; work?: string; work_detail?: string; missed?: number; missed_until?: string;
   outstanding_since?: string; cause?: string; url_changed?: boolean; http_status?: number | null; error?: string | null;
   error_kind?: string; error_text?: string; address?: string; answer?: string; warning?: string; node?: string | null;
   accept_time?: string; heartbeat_time?: string; progress?: number; message?: string; worker?: string; log?: string;
@@ -155,18 +155,23 @@ interface CreateTasksAnswer {
 
 interface UpdateTaskAnswer {
   task_id: string; running: boolean; run_id?: string; existing?: boolean; missed?: number; runs_now?: string;
-  scheduled_time?: string; repair?: string; settled?: boolean; forgotten?: boolean; dismissed?: boolean;
+  scheduled_time?: string; repair?: string; owed?: boolean; settled?: boolean; forgotten?: boolean; dismissed?: boolean;
   started?: number; remaining?: number; left_out?: number; dry_run?: boolean; changes?: CreateTaskAnswerChanges[];
   warnings?: string[];
 }
 
+interface ChangeTasksAnswerLeftOut {
+  reason: string; count: number;
+}
+
 interface ChangeTasksAnswerTasks {
-  task_id: string; name?: string; reason?: string; message?: string; missed?: number; runs_now?: string;
+  task_id: string; name?: string; reason?: string; message?: string; error?: string; missed?: number; runs_now?: string;
 }
 
 interface ChangeTasksAnswer {
-  dry_run: boolean; changed: number; unchanged: number; refused: number; runs_now?: number;
-  tasks: ChangeTasksAnswerTasks[]; errors: ChangeTasksAnswerTasks[]; task_ids?: string[]; warnings?: string[];
+  dry_run: boolean; changed: number; unchanged: number; refused: number; runs_now?: number; runs?: number;
+  left_out?: ChangeTasksAnswerLeftOut[]; tasks: ChangeTasksAnswerTasks[]; errors: ChangeTasksAnswerTasks[];
+  task_ids?: string[]; warnings?: string[];
 }
 
 interface ApplyAnswerErrors {
@@ -202,7 +207,7 @@ interface RunFailedAnswerErrors {
 
 interface RunFailedAnswer {
   started: number; existing: number; settled?: number; refused: number; complete: boolean;
-  errors: RunFailedAnswerErrors[];
+  errors: RunFailedAnswerErrors[]; warnings?: string[];
 }
 
 interface ReportRunAnswer {

@@ -108,7 +108,7 @@ export async function send(path, request) {
 
 /** @param {string} path @param {RequestInit} request @returns {Promise<any>} */
 async function ask(path, request) {
-  const limit = /removePeer|test[CA]|runFailed/.test(path) ? 120_000 : 15_000; // These wait for other servers.
+  const limit = /removePeer|test[CA]|runFailed|changeTasks/.test(path) ? 120_000 : 15_000; // These wait for others.
   const response = await send(path, { signal: AbortSignal.timeout(limit), ...request });
   if (response.status === 401 && person.name) return person.renew().then(() => ask(path, request));
   const answer = await response.text().then(fromJson).catch(() => {

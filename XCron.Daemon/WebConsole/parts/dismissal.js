@@ -9,6 +9,8 @@ import { nameOf } from './runs.js';
 import { lineTo } from './steps.js';
 
 const MaxSteps = 200;
+const TasksInOneCall = 1000;
+const Once = 2;
 
 /** @typedef {import('./actions.js').Known} Known */
 /** @typedef {import('./actions.js').Wanted} Wanted */
@@ -38,6 +40,9 @@ export async function dismiss(task, runs) {
 /** Dismisses exactly these runs, and none that fails meanwhile. @param {Run[]} runs Failed ones, of any tasks. */
 export async function dismissEach(runs) {
   if (runs.length === 0) return say(words.dismissed('0'));
+  const orders = chunks(runs.filter(run => run.type === Once).map(run => run.task_id), TasksInOneCall);
+  const plans = await Promise.all(orders.map(task_ids =>
+    post('changeTasks', { action: 'dismiss', task_ids, dry_run: true, list_ids: true })));
   const { choice, note } = await askFirst({
     title: words.dismissEachTitle(number(runs.length)),
     loss: words.each,
@@ -64,7 +69,14 @@ export async function dismissEach(runs) {
     }
   };
   try {
-    for (const some of chunks([...Map.groupBy(runs, run => run.task_id).values()], CallsAtOnce)) {
+    for (const { task_ids = [] } of plans) {
+      const answer = await post('changeTasks', { action: 'dismiss', task_ids, note: note || undefined });
+      count += answer.runs ?? 0;
+      for (const warning of answer.warnings ?? []) warnings.add(warning);
+      for (const task of answer.errors) warnings.add(nameOf(task) + text.colon + task.message);
+    }
+    const periodic = Map.groupBy(runs.filter(run => run.type !== Once), run => run.task_id);
+    for (const some of chunks([...periodic.values()], CallsAtOnce)) {
       await Promise.all(some.map(dismissInTurn));
     }
   } finally {

@@ -89,7 +89,7 @@ export function familyProblemOf(about, after) {
     details: h('p', {}, text.families.failed(number(failing))),
     buttons: may.operate && [
       drawAction(after, task_id ? text.action.retry : text.failures.retryAll,
-        () => repair(async part => part.retryTasks(await part.failedOf(family)))),
+        () => repair(async part => part.retryTasks(await part.failedOf(family), family))),
       drawAction(after, task_id ? text.action.dismiss : text.action.dismissAll,
         () => repair(async part => dismissEach((await part.failedOf(family)).flatMap(part.failureOf)))),
     ],

@@ -5,7 +5,7 @@ import { h } from '../core/elements.js';
 import { dateAndClock, number, text, textOf, zone } from '../core/language.js';
 import { askFirst, confirmLoss, say, sayFailure } from '../core/notices.js';
 import { words } from '../texts/repairs.js';
-import { attempt, CallsAtOnce, chunks, startsFollowers, timeOf, unedited, workOf, zoneOf } from './actions.js';
+import { attempt, chunks, firstOf, startsFollowers, timeOf, unedited, workOf, zoneOf } from './actions.js';
 import { runAt } from './run-list.js';
 import { nameOf, needsRepair } from './runs.js';
 
@@ -14,6 +14,9 @@ const MaxLines = 200;
 const Once = 2;
 const PauseMs = 500;
 const MaxWaitForRoomMs = 600_000;
+
+/** The question has not counted these runs, so the result does not count them as refused. */
+const NotAskedFor = ['dismissed', 'in_doubt'];
 
 /** No run has this attempt, so a make-up does not retry a run that the time has got meanwhile. */
 const NoAttempt = 2 ** 31 - 1;
@@ -91,27 +94,37 @@ export const failedOf = family => readPages('listTasks', 'tasks', { family, last
 /** The failed run of a one-time task, as listRuns would show it. @param {Task} task @returns {Run[]} */
 export function failureOf({ task_id, name, title, type, callback: { url }, open_failure: run, next_repair: next }) {
   const in_doubt = next?.next?.action === 'verify';
-  return run ? [{ ...run, task_id, name, title, type, url, repair: next?.repair, in_doubt }] : [];
+  const { repair, caution } = next ?? {};
+  return run ? [{ ...run, task_id, name, title, type, url, repair, caution, in_doubt }] : [];
 }
 
-/** Retries the failed and the outstanding runs of these tasks. @param {Task[]} tasks */
-export async function retryTasks(tasks) {
+/**
+ * Retries the failed and the outstanding runs of these tasks.
+ * @param {Task[]} tasks @param {string} [family] If they are all of it that have failed.
+ */
+export async function retryTasks(tasks, family) {
   const runs = tasks.filter(task => task.type === Once).flatMap(failureOf);
   for (const { task_id } of tasks.filter(task => task.type !== Once && task.next_repair)) {
     runs.push(...(await listAll({ task_id, status: 'unsettled' })).filter(run => run.status === 'failed' || run.cause));
   }
-  await retryRuns(runs);
+  await (runs.length === 1 ? retryRuns(runs) : retryAll(runs, undefined, family));
 }
 
 /** A single run can be sent although it is in doubt. @param {Run[]} runs */
 export const retryRuns = async runs =>
   runs.length === 1 ? retry(await get('queryTask', { task_id: runs[0].task_id }), runs[0]) : retryAll(runs);
 
-/** @param {Run[]} rows Failed runs of any tasks, or the unsettled times of one. @param {Known} [task] That one. */
-async function retryAll(rows, task) {
+/**
+ * @param {Run[]} rows Failed runs of any tasks, or the unsettled times of one.
+ * @param {Known} [task] That one. @param {string} [family] If the rows are all its failures.
+ */
+async function retryAll(rows, task, family) {
   const shown = rows.filter(needsRepair).sort((one, other) => +one.scheduled_time - +other.scheduled_time);
   const runs = shown.filter(run => !run.in_doubt);
-  const warning = runs.length < shown.length && words.inDoubt(number(shown.length - runs.length));
+  const late = runs.filter(run => run.caution === 'past_deadline').length;
+  const warning = [
+    runs.length < shown.length && words.inDoubt(number(shown.length - runs.length)), late && words.late(number(late)),
+  ].filter(Boolean).join(' ');
   if (runs.length === 0) return say(warning || words.nothing, { kind: 'warning' });
 
   const count = number(runs.length);
@@ -124,7 +137,7 @@ async function retryAll(rows, task) {
     title: words.againAllTitle(count), loss: words.againAll, lines, warning: words.twice, action: text.action.again,
   });
   if (!isWanted || task && (await unedited([task])).length === 0) return;
-  const { started, existing } = await (choice === 'yes' ? repairEach(runs, task) : repeatEach(runs));
+  const { started, existing } = await (choice === 'yes' ? repairAll(runs, task, family) : repeatEach(runs));
   say(words.repeated([started, existing, Math.max(0, runs.length - started - existing)].map(number)));
 }
 
@@ -143,68 +156,47 @@ function linesOf(runs, task) {
 }
 
 /**
- * A list of failures can be filtered, so only its runs are retried. For one task, the node finds them.
- * @param {Run[]} runs @param {Known} [task]
+ * The node goes on if this tab is closed. A list can have only some failures of a periodic task, so those are named.
+ * @param {Run[]} runs @param {Known} [task] @param {string} [family]
  */
-async function repairEach(runs, task) {
-  const counts = { started: 0, existing: 0 };
-  let hasWaited = false;
-
-  /** @param {() => Promise<boolean>} send Returns whether there was room for all. */
-  const untilAllFit = async send => {
-    for (const began = performance.now(); !await send();) {
-      const waitedMs = performance.now() - began;
-      if (waitedMs > MaxWaitForRoomMs) throw new Error(words.noRoom);
-      if (!hasWaited) say(words.waiting, { kind: 'warning' });
-      hasWaited = true;
-      await new Promise(resolve => setTimeout(resolve, PauseMs + waitedMs / 4));
-    }
-  };
-
-  if (task) {
-    /** @type {string | undefined} */
-    let scheduled_time = runs[0].scheduled_time;
-    await untilAllFit(async () => {
-      const answer = await post('retryRun', { task_id: task.task_id, all: true, scheduled_time });
-      counts.started += answer.started ?? 0;
-      return !(scheduled_time = answer.scheduled_time);
-    });
-    return { ...counts, existing: Math.max(0, runs.length - counts.started) };
+async function repairAll(runs, task, family) {
+  const ids = task ? [task.task_id] : runs.filter(run => run.type === Once).map(run => run.task_id);
+  const filters = family && ids.length > RunsInOneCall
+    ? [{ family, last_run: 'failed' }]
+    : chunks(ids, RunsInOneCall).map(task_ids => ({ task_ids }));
+  const named = task ? [] : runs.filter(run => run.type !== Once);
+  const counts = { started: 0, existing: runs.length - named.length };
+  for (const filter of filters) {
+    /** @type {Answers['changeTasks']} */
+    const answer = await post('changeTasks', { action: 'retry', ...filter });
+    const leftOut = (answer.left_out ?? []).filter(left => !NotAskedFor.includes(left.reason));
+    counts.started += answer.runs ?? 0;
+    counts.existing -= (answer.runs ?? 0) + answer.refused + leftOut.reduce((sum, left) => sum + left.count, 0);
+    if (leftOut.length > 0) say(firstOf(answer.warnings ?? []).join(' '), { kind: 'warning' });
+    if (answer.refused) sayFailure(answer.errors[0].message);
   }
 
-  /** An error stops a task, so that no later time overtakes the one that was refused. @param {Run[]} ofTask */
-  const repairInOrder = async ofTask => {
-    for (const run of ofTask) {
-      await untilAllFit(async () => {
-        const outcome = await repairOne(run);
-        if (outcome) counts[outcome]++;
-        return Boolean(outcome);
-      });
-    }
-  };
-
-  // The loops share one iterator, so each task goes to one of them.
-  const tasks = Map.groupBy(runs, run => run.task_id).values();
-  await Promise.all(Array.from({ length: CallsAtOnce }, async () => {
-    for (const ofTask of tasks) await repairInOrder(ofTask).catch(sayFailure);
-  }));
+  counts.existing = Math.max(0, counts.existing);
+  await Promise.all([...Map.groupBy(named, run => run.task_id).values()].map(async ofTask => {
+    // An error stops a task, so that no later time overtakes the one that was refused.
+    for (const run of ofTask) counts[await repairOne(run)]++;
+  }).map(ended => ended.catch(sayFailure)));
   return counts;
 }
 
-/** Returns nothing if the task has no room. @param {Run} run */
+/** Waits until the task has room for it. @param {Run} run @returns {Promise<'started' | 'existing'>} */
 async function repairOne(run) {
-  try {
-    // With "all", the node leaves out a task whose deadline is long past.
-    if (run.type === Once) {
-      const { started, left_out, remaining } = await post('retryRun', { task_id: run.task_id, all: true });
-      if (left_out && !started) throw new Error(words.leftOut(nameOf(run)));
-      return started ? 'started' : remaining ? undefined : 'existing';
+  for (let waitedMs = 0; ; waitedMs += PauseMs + waitedMs / 4) {
+    try {
+      return (await post('retryRun', { ...requestOf(run), unless_settled: true })).existing ? 'existing' : 'started';
+    } catch (failure) {
+      const reason = failure instanceof ApiError && failure.reason;
+      if (reason === 'time_settled') return 'existing';
+      if (reason !== 'limit_reached') throw failure;
     }
-    return (await post('retryRun', { ...requestOf(run), unless_settled: true })).existing ? 'existing' : 'started';
-  } catch (failure) {
-    const reason = failure instanceof ApiError && failure.reason;
-    if (reason !== 'time_settled' && reason !== 'limit_reached') throw failure;
-    return reason === 'time_settled' ? 'existing' : undefined;
+    if (waitedMs > MaxWaitForRoomMs) throw new Error(words.noRoom);
+    if (waitedMs === 0) say(words.waiting, { kind: 'warning' });
+    await new Promise(resolve => setTimeout(resolve, PauseMs + waitedMs / 4));
   }
 }
 

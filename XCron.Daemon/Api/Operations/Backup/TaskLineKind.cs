@@ -127,7 +127,12 @@ internal sealed class TaskLineKind : ILineKind
     public IEnumerable<RestoreItem> ItemsOf(StateView state) =>
         state.Records().Select(static task => new RestoreItem { Task = SnapshotFormat.MessageOf(task) });
 
-    public void Write(LineWriter line, RestoreItem item) => Line.Write(line, TaskLine.Of(item.Task, line));
+    /// <summary>0.7 can have left values in the state for which it would refuse the backup.</summary>
+    public void Write(LineWriter line, RestoreItem item)
+    {
+        RestoredTask.DropUnused(item.Task);
+        Line.Write(line, TaskLine.Of(item.Task, line));
+    }
 
     public LineContent Read(ReadOnlyMemory<byte> line, LineContext context)
     {
@@ -148,9 +153,11 @@ internal sealed class TaskLineKind : ILineKind
 
         // This refuses what no version allows. FileImport asks whether the version in force allows the rest.
         read.Pack();
+        var ignored = RestoredTask.DropUnused(read.Record);
         if (RestoredTask.Refusal(read.Record, ClusterVersions.Newest) is { } refusal)
             return LineContent.Of(ApiError.BadRequest(refusal));
-        return LineDefinition.Read(read, context);
+        var content = LineDefinition.Read(read, context);
+        return content with { Warning = content.Warning ?? ignored };
     }
 }
 

@@ -52,9 +52,10 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         ApiReason.ConcurrentChange);
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
-    private readonly RunReports _reports = new(state.Tasks, state.Guard?.Prefix, settings.DefaultZone);
 
     public static FieldTable Fields => Reader.Fields;
+
+    private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs);
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out Request request) =>
         Reader.ReadDocument(body, request = new Request { NowMs = state.NowMs })
@@ -119,7 +120,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
     {
         var response = ResponseOf(request, task, known) with
         {
-            Existing = true, Backfill = _reports.ProgressOf(task, known).WithWords(request.Language),
+            Existing = true, Backfill = Reports.ProgressOf(task, known).WithWords(request.Language),
         };
         if (known.StoppedBy.Length == 0)
             return response;
@@ -188,7 +189,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
 
     private BackfillProgress? ProgressOf(TaskId id, Request request) =>
         state.Tasks.Find(id) is { Backfill.All: [_, ..] } task
-            ? _reports.ProgressOf(task).WithWords(request.Language)
+            ? Reports.ProgressOf(task).WithWords(request.Language)
             : null;
 
     private BackfillResponse ResponseOf(Request request, TaskRecord task, Backfill backfill) => new()

@@ -86,10 +86,16 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private BusinessDays DaysOf(TaskRecord step) =>
         BusinessDays.Of(step, state.Tasks.Order.Up(step), state.Tasks.Failures, ZoneOfDays.Value);
 
+    private Step StepOf(TaskRecord step, Step? before)
+    {
+        var days = DaysOf(step);
+        return new(days, new NearbyRuns(state.Tasks, days.Account, _nowMs), before, (before?.Depth + 1) ?? 0);
+    }
+
     /// <summary>Each step is followed by the steps after it.</summary>
     private ApiError? FindSteps()
     {
-        for (var next = new Stack<Step>([new(DaysOf(task), null, 0)]); next.TryPop(out var step);)
+        for (var next = new Stack<Step>([StepOf(task, before: null)]); next.TryPop(out var step);)
         {
             if (_steps.Count == BackfillState.MaxSteps)
                 return Limit(ActionRefusals.TooManySteps(BackfillState.MaxSteps));
@@ -99,7 +105,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
                 if (state.Tasks.Find(id) is not { } follower)
                     return state.Guard is null ? StateErrors.Restless : Unseen();
                 if (follower.Definition.After?.When == AfterWhen.Succeeds)
-                    next.Push(new(DaysOf(follower), step, step.Depth + 1));
+                    next.Push(StepOf(follower, step));
             }
         }
 
@@ -250,10 +256,11 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
         // A follower cannot have done a day that the step before it has yet to do.
         var mayBeDone = step.Before?.LeftOut.Contains(plannedMs) != false && step.Days.IsForgotten(plannedMs);
+        var ofSameDay = again || !time.IsUnsettled ? null : step.Nearby.OfSameDay(time);
         return isDismissed ? Verdict.Dismissed
             : again ? Verdict.Send
-            : time.Standing == Standing.Succeeded ? Verdict.Done
-            : time.ScheduledMs != plannedMs ? Verdict.AtOtherHour
+            : time.Standing == Standing.Succeeded || ofSameDay?.Standing == Standing.Succeeded ? Verdict.Done
+            : time.ScheduledMs != plannedMs || ofSameDay is not null ? Verdict.AtOtherHour
             : !time.IsUnsettled && mayBeDone ? Verdict.Unknown
             : Verdict.Send;
     }
@@ -285,6 +292,9 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             _warnings.Add(RunWarnings.RangeForgotten);
         if (times.FindAll(timeMs => _steps.Exists(step => step.Days.HasExtraRun(timeMs))) is [_, ..] extra)
             _warnings.Add(RunWarnings.ExtraRun(Name(extra)));
+        if (!again && FindUnmatched(times) is [_, ..] nearby)
+            _warnings.Add(RunWarnings.RunsNearby(string.Join(", ", nearby.Select(ms => DebtCauses.Format(ms, Zone)))));
+
         if (again && task.Backfill?.All.LastOrDefault(one =>
             one.FirstSequence != 0 && one.SinceMs <= times[^1] && times[0] <= one.DoneUntilMs) is { } former)
             _warnings.Add(RunWarnings.RepeatedBefore(DebtCauses.Format(former.BeganMs, Zone)));
@@ -293,6 +303,13 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             .Select(state.Tasks.Find).OfType<TaskRecord>().ExceptBy(tasks.Select(static one => one.Id), one => one.Id);
         _warnings.AddRange(needers.Select(needer => WarningOf(needer, times[0])).OfType<Wording>().Take(MaxNamed));
     }
+
+    /// <summary>The first few. The later steps have had the same times as the first.</summary>
+    private List<long> FindUnmatched(List<long> times) =>
+    [
+        .. times.Where(timeMs => !_steps[0].LeftOut.Contains(timeMs)).Select(_steps[0].Days.Account.At)
+            .SelectMany(_steps[0].Nearby.Unmatched).Distinct().Take(MaxNamed),
+    ];
 
     private Wording? WarningOf(TaskRecord needer, long firstMs)
     {
@@ -325,7 +342,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         Unknown,
     }
 
-    private sealed record Step(BusinessDays Days, Step? Before, int Depth)
+    private sealed record Step(BusinessDays Days, NearbyRuns Nearby, Step? Before, int Depth)
     {
         public TaskRecord Task => Days.Account.Task;
 

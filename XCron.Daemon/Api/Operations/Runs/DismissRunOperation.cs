@@ -4,7 +4,6 @@ using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -44,7 +43,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                 Doc = "dismiss also dismisses the time in all later steps. run starts the followers of successes, for "
                     + "work that was done by hand.",
             },
-            static (request, word) => (request.Followers = word) is Dismiss or Run);
+            static (request, word) => (request.Followers = word) is Dismiss or Run)
+        .Flag("dry_run", "Says what the call would do.", static (request, value) => request.IsDryRun = value);
 
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
 
@@ -109,7 +109,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                 continue;
             if (error is not null)
             {
-                return done.TrueForAll(static one => one.Dismissed == 0) ? error : error.AfterEarlierWrites() with
+                var hasWritten = !request.IsDryRun && done.Exists(static one => one.Dismissed > 0);
+                return !hasWritten ? error : error.AfterEarlierWrites() with
                 {
                     Text = ActionRefusals.SomeDismissed(DebtWarnings.NameOf(step), error.Text),
                 };
@@ -166,66 +167,34 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             Rule.StoredDismissals, ActionRefusals.DismissingUnwatched, aborted) is { } tooOld)
             return task.HasAnyFailure ? tooOld : state.ErrorOf(ResultCode.NotWatched, request.Key)!;
 
-        // A time of a paused task is not named before its deadline, and can be dismissed all the same.
-        var nowMs = state.NowMs;
-        task = CalendarPlanner.AsReplanned(task, state.Tasks.Calendars, nowMs);
-        var due = task is { IsWatched: true, NextDueMs: not 0 }
-            ? new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars)
-            : null;
-        var account = state.AccountOf(task);
-        var givenMs = Math.Max(request.ScheduledMs, request.UntilMs);
-        var times = new ScheduledTimes(state, account);
-        var foundMs = request.UntilMs > nowMs ? null : times.Find(givenMs);
-        if (foundMs is null && request is { Skips: true, UntilMs: 0 })
-            return times.NoSuchTime(givenMs);
-
-        var timeMs = foundMs ?? givenMs;
-        var command = new DismissRun
+        var wish = new DismissalWish(request.ScheduledMs, request.UntilMs)
         {
-            TaskId = task.Id.Value,
-            Revision = task.Revision,
-            ScheduledMs = request.ScheduledMs == 0 ? 0 : timeMs,
-            UntilMs = request.UntilMs == 0 ? 0 : timeMs,
-            NowMs = nowMs,
-            Owed = DebtPlanner.Name(task, due, nowMs),
-            RunsFollowers = request.Followers == Run,
+            Skips = request.Skips, RunsFollowers = request.Followers == Run,
         };
-        var check = new DismissalCheck(state, account, command);
-        if (state.Tasks.Version.Has(Rule.TimesInOrder))
-        {
-            // In order, the watch must list the times for which there is room now.
-            command.NextOwedMs = task.Ordering.ListsOldestDebts ? 1 : due?.NextAfter(nowMs) ?? 0;
-            command.ExpireAtMs = settings.ExpireAtMs(nowMs);
-            command.Ahead = foundMs is not null && check.IsAhead(request.Skips);
-        }
-
-        if (Math.Max(command.UntilMs, account.DismissedUntilMs) > nowMs && command.UntilMs != 0
-            && state.Tasks.Version.Has(Rule.OwedComingTimes))
-            command.Coming = DebtPlanner.NameComing(task, due, nowMs, command.UntilMs);
-        if (check.Refuse(request.Skips) is { } refusal)
+        var plan = new DismissalPlan(state, settings, task, wish);
+        if (plan.Error is { } refusal)
             return refusal;
 
-        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(command));
-        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
-            return null;
-        if (state.ErrorOf(outcome, request.Key) is { } error)
-            return error;
+        var result = request.IsDryRun ? plan.Predict() : null;
+        if (result is null)
+        {
+            var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(plan.Command));
+            if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+                return null;
+            if (state.ErrorOf(outcome, request.Key) is { } error)
+                return error;
 
-        var result = DismissResult.Parser.ParseFrom(((ProposeOutcome.Applied)outcome).Result.Data.Span);
+            result = plan.Correct(DismissResult.Parser.ParseFrom(((ProposeOutcome.Applied)outcome).Result.Data.Span));
+        }
 
-        // The log cannot tell which of the times that a task in order only counts come after until.
-        var left = command is { UntilMs: not 0, Owed.Later: > 0 } && result.Dismissed > command.Owed.Later
-            && result.Outstanding == 0
-            ? due!.Count(timeMs, Math.Max(timeMs, nowMs - task.Definition.Watch.WithinMs))
-            : 0;
         return new DismissResponse
         {
             TaskId = task.Id.ToString(),
-            Dismissed = result.Dismissed - left,
-            Outstanding = result.Outstanding + left,
+            Dismissed = result.Dismissed,
+            Outstanding = result.Outstanding,
             Warnings = request.Followers.Length == 0
-                ? check.WarningsOf(result.Dismissed)
-                : check.WarningsOfStep(result.Dismissed),
+                ? plan.Check.WarningsOf(result.Dismissed)
+                : plan.Check.WarningsOfStep(result.Dismissed),
         };
     }
 
@@ -239,6 +208,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         public long ScheduledMs;
         public long UntilMs;
         public bool Skips;
+        public bool IsDryRun;
         public string Followers = "";
     }
 }

@@ -57,39 +57,28 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         request = null;
         if (ReadTask(query, out var key, out var run) is { } badTask)
             return badTask;
-        if (KindFilter.Read(query, out var type, out var family) is { } badKind)
-            return badKind;
+        if (SelectorQuery.Read(query, state.NowMs, out var selector) is { } badFilter)
+            return badFilter;
         var status = query[Status] is TaskWords.Succeeded ? "ok" : query[Status];
         if (status is not null && !Statuses.Contains(status))
             return query.Refuse(Status, status);
-        var (sinceMs, untilMs, endedSinceMs, nowMs) = (0L, long.MaxValue, 0L, state.NowMs);
-        if ((query.ReadTime("since", nowMs, ref sinceMs) ?? query.ReadTime("until", nowMs, ref untilMs)
-            ?? query.ReadTime("ended_since", nowMs, ref endedSinceMs)) is { } badTime)
-            return badTime;
         if ((query[Cursor] is { } cursor ? ReadCursor(cursor) : Position.Last) is not { } from)
             return query.Refuse(Cursor, query[Cursor]!);
         if (PageLimit.Read(query, out var limit) is { } badLimit)
             return badLimit;
         if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
             return badConsistency;
-        var rows = new HistoryQuery
+        var rows = new HistoryQuery(selector)
         {
             Until = from,
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
             Run = run,
             Status = (HistoryStatus)(Array.IndexOf(Statuses, status) + 1),
-            Type = type,
+            Team = state.Guard?.Prefix.Text ?? "",
 
             // The family of a task without a name has the query of its URL, which no row has.
-            Family = family?.Split('?', '#')[0],
-            Queue = query["queue"],
-            NamePrefix = query["name_prefix"] ?? "",
-            Team = state.Guard?.Prefix.Text ?? "",
-            UrlPrefix = query["url_prefix"] ?? "",
-            SinceMs = sinceMs,
-            UntilMs = untilMs,
-            EndedSinceMs = endedSinceMs,
+            Family = selector.Family?.Split('?', '#')[0],
         };
         request = new Request(rows, limit, consistency);
         return null;

@@ -83,20 +83,14 @@ internal sealed class ListRunsOperation(
             return query.Refuse(OneRun, badRun);
         if (run is not null && (isOfOneTask || query[Status] is not null))
             return ApiError.BadRequest("run_id is given, so leave out task_id, name and status");
-        if (KindFilter.Read(query, out var type, out var family) is { } badKind)
-            return badKind;
+        if (SelectorQuery.Read(query, state.NowMs, out var selector) is { } badFilter)
+            return badFilter;
         if (query[Status] is { } status and not ("ok" or TaskWords.Succeeded or "failed" or "skipped" or "cancelled"
             or RunPresenter.Running or Retrying or RunPresenter.Waiting or Due or Outstanding or Unsettled))
             return query.Refuse(Status, status);
         if (query[Status] == Unsettled && !isOfOneTask)
             return ApiError.BadRequest("status is unsettled, so task_id or name is required");
-        var (sinceMs, untilMs, endedSinceMs) = (0L, long.MaxValue, 0L);
-        var nowMs = state.NowMs;
-        var badTime = query.ReadTime(Since, nowMs, ref sinceMs)
-            ?? query.ReadTime(Until, nowMs, ref untilMs) ?? query.ReadTime(EndedSince, nowMs, ref endedSinceMs);
-        if (badTime is not null)
-            return badTime;
-        if (endedSinceMs != 0
+        if (selector.EndedSinceMs != 0
             && query[Status] is Due or Outstanding or Unsettled or Retrying
                 or RunPresenter.Running or RunPresenter.Waiting)
             return ApiError.BadRequest($"ended_since is given, but status is {query[Status]}; leave one of them out");
@@ -107,19 +101,11 @@ internal sealed class ListRunsOperation(
             return badLimit;
         if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
             return badConsistency;
-        request = new Request
+        request = new Request(selector)
         {
             Task = isOfOneTask ? key : null,
             Run = run,
-            Type = type,
-            Family = family,
             Status = query[Status] is TaskWords.Succeeded ? "ok" : query[Status],
-            UrlPrefix = query[UrlPrefix] ?? "",
-            Queue = query[Queue],
-            SinceMs = sinceMs,
-            UntilMs = untilMs,
-            EndedSinceMs = endedSinceMs,
-            NamePrefix = query[NamePrefix] ?? "",
             After = after,
             Limit = limit,
             Consistency = consistency,
@@ -264,34 +250,23 @@ internal sealed class ListRunsOperation(
             return request.Record is not null || request.Status == Due || recentRuns.HasAllOpen;
         var forgottenUntilMs = account?.ForgottenUntilMs
             ?? recentRuns.ForgottenUntilMs(onlyFailed: request.Status == Failed);
-        return forgottenUntilMs == 0 || forgottenUntilMs < Math.Max(request.SinceMs, request.EndedSinceMs);
+        return forgottenUntilMs == 0 || forgottenUntilMs < request.BeginMs;
     }
 
-    internal sealed class Request
+    internal sealed record Request : RunSelector
     {
+        public Request(RunSelector selector)
+            : base(selector)
+        {
+        }
+
         public required TaskKey? Task { get; init; }
 
         public TaskRecord? Record { get; set; }
 
         public required (TaskId Task, long Sequence)? Run { get; init; }
 
-        public required TaskType? Type { get; init; }
-
-        public required string? Family { get; init; }
-
         public required string? Status { get; init; }
-
-        public required string UrlPrefix { get; init; }
-
-        public required string? Queue { get; init; }
-
-        public required long SinceMs { get; init; }
-
-        public required long UntilMs { get; init; }
-
-        public required long EndedSinceMs { get; init; }
-
-        public required string NamePrefix { get; init; }
 
         public required RunPlace? After { get; init; }
 
@@ -302,19 +277,14 @@ internal sealed class ListRunsOperation(
         public bool WantsOlderFailures => Status == Failed || Run is not null;
 
         public bool Matches(TaskRun run) =>
-            Covers(run.ScheduledMs, run.LastScheduledMs, run.Place)
+            run.IsIn(this) && IsAfterCursor(run.Place)
             && (Run is null || Run == (run.Task, run.Place.Sequence))
             && (Status is null || Status == StatusOf(run) || (Status == Failed && run.Ended is { IsFailure: true })
-                || (Status == Retrying && run.Open is { IsRetrying: true }))
-            && (run.Ended?.EndMs ?? 0) >= EndedSinceMs && MatchesTask(run);
-
-        public bool MatchesTask(TaskRun run) =>
-            run.Url.StartsWith(UrlPrefix, StringComparison.Ordinal) && (Queue ?? run.Queue) == run.Queue
-            && run.Name.StartsWith(NamePrefix, StringComparison.Ordinal) && run.IsOf(Type, Family);
+                || (Status == Retrying && run.Open is { IsRetrying: true }));
 
         /// <summary>Whether a row for these scheduled times is within since and until, and after the cursor.</summary>
         public bool Covers(long firstMs, long lastMs, RunPlace place) =>
-            lastMs >= SinceMs && firstMs < UntilMs && (After is not { } after || after.CompareTo(place) < 0);
+            Covers(firstMs, lastMs) && IsAfterCursor(place);
 
         public DueQuery ToDueQuery(long nowMs) => new()
         {
@@ -331,6 +301,8 @@ internal sealed class ListRunsOperation(
             OnlyWaiting = Status == RunPresenter.Waiting,
             Most = Limit + 1,
         };
+
+        private bool IsAfterCursor(RunPlace place) => After is not { } after || after.CompareTo(place) < 0;
 
         private static string StatusOf(TaskRun run) =>
             run.Ended is { } ended ? RunPresenter.StatusName(ended.Status) : RunPresenter.StatusName(run.Open!);

@@ -20,12 +20,16 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 
     private readonly Dictionary<TaskId, TaskAccount?> _accounts = [];
 
+    // That of the latest row.
+    private RepairCheck? _check;
+
     /// <param name="account">The task.</param>
     /// <param name="language">That of the message.</param>
     /// <param name="defaultZone">For a task that has no zone.</param>
     public TaskTime? NextRepairOf(TaskAccount account, Language language, Zone defaultZone)
     {
-        var (task, reports) = (account.Task, new RunReports(state.Tasks, state.Guard?.Prefix, defaultZone));
+        var task = account.Task;
+        var reports = new RunReports(state.Tasks, state.Guard?.Prefix, defaultZone, state.NowMs);
         if (Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog)
             return reports.Of(backlog, task).WithWords(language);
 
@@ -40,13 +44,20 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
             ? Of(hold)
             : null;
 
-    public TaskRunResponse With(TaskRunResponse row, TaskRecord task, TimeAccount time) => row with
+    public TaskRunResponse With(TaskRunResponse row, TaskAccount account, TimeAccount time)
     {
-        Repair = RunReports.NameOf(Repair.For(time)),
-        Dismissed = time.Standing == Standing.Dismissed,
-        InDoubt = Repair.For(time) is Repair.Retry or Repair.MakeUp && Repair.IsInDoubt(task, time, keepsId: true),
-        WaitsFor = Repair.For(time) is Repair.Wait ? WaitOf(task, time.ScheduledMs) : null,
-    };
+        _check = _check?.Account == account ? _check : new RepairCheck(state.Tasks, account, state.NowMs);
+        var outcome = RunReports.Judge(_check, time);
+        return row with
+        {
+            Repair = RunReports.RepairOf(time, outcome),
+            Caution = RunReports.CautionOf(outcome),
+            Dismissed = time.Standing == Standing.Dismissed,
+            InDoubt = outcome is RepairOutcome.InDoubt
+                || (outcome is RepairOutcome.RunIsNearby && account.Task.IsWatched),
+            WaitsFor = Repair.For(time) is Repair.Wait ? WaitOf(account.Task, time.ScheduledMs) : null,
+        };
+    }
 
     /// <summary>Of several rows of one time, only that of its latest run has the repair.</summary>
     public TaskRunResponse With(TaskRunResponse row, TaskRun run)
@@ -66,7 +77,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         }
 
         return isLatest
-            ? With(row, account.Task, time)
+            ? With(row, account, time)
             : row with { Repair = RepairWords.None, Dismissed = time.Standing == Standing.Dismissed };
     }
 
@@ -84,7 +95,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         var times = new ScheduledTimes(state, account).Within(skips).Select(account.At)
             .Where(static time => time.Latest is null);
         return (times.FirstOrDefault(static time => time.IsUnsettled) ?? times.FirstOrDefault()) is { } first
-            ? With(row, account.Task, first)
+            ? With(row, account, first)
             : row with { Repair = RepairWords.None };
     }
 

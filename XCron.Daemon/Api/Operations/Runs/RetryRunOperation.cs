@@ -1,10 +1,12 @@
+using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Tables;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
@@ -71,32 +73,31 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
 
-        var account = state.AccountOf(task);
-        var check = new SendCheck(state, budget, caller.Role)
-        {
-            UnlessSettled = request.UnlessSettled || request.IsAll, IsChosen = !request.IsAll, IsBulk = request.IsAll,
-        };
+        var (check, gate) = (state.CheckOf(task), new RepairGate(state, budget, caller.Role));
+        var account = check.Account;
         if (request.IsAll)
-            return await new RetryAll(state, check, account).RunAsync(request.TimeMs, request.IsDryRun);
+            return await RepairAllAsync(request, gate, account);
+
         if (request.Run is { } run)
         {
             if (account.FindRun(run.Sequence) is { HasOwnBody: true } own && !account.At(own.ScheduledMs).HasOwnBody)
                 return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
             return account.OfRun(run.Sequence) is { } ofRun
-                ? await RepairAsync(request, check, account, ofRun)
+                ? await RepairAsync(request, gate, check, ofRun)
                 : state.ErrorOf(ResultCode.NothingToRetry, request.Key)!;
         }
 
         var times = new ScheduledTimes(state, account);
         return times.Find(request.TimeMs) is { } timeMs
-            ? await RepairAsync(request, check, account, account.At(times.OfSameDay(timeMs)))
+            ? await RepairAsync(request, gate, check, account.At(times.OfSameDay(timeMs)))
             : times.NoSuchTime(request.TimeMs);
     }
 
     private async Task<ApiResult<ChangeResponse>> RepairAsync(
-        Request request, SendCheck check, TaskAccount account, TimeAccount time)
+        Request request, RepairGate gate, RepairCheck check, TimeAccount time)
     {
-        var plan = check.Of(account, time, isMeant: request.Means);
+        var ask = new RepairAsk(RepairAsker.ByName) { UnlessSettled = request.UnlessSettled };
+        var (account, plan) = (check.Account, gate.Of(check, time, ask, isMeant: request.Means));
         if (plan.Error is not null)
             return plan.Error;
 
@@ -104,43 +105,69 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? (isDone ? time.ScheduledMs : 0))
         {
             Running = repair is Repair.Wait,
-            Existing = plan.Outcome == SendOutcome.Known,
+            Existing = plan.Outcome == RepairOutcome.Known,
         };
         if (plan.Command is not null && !request.IsDryRun)
         {
-            var outcome = await state.Replica.ProposeAsync(plan.Encode());
+            var outcome = await state.Replica.ProposeAsync(plan.Command.ToByteArray());
             if (state.ErrorOf(outcome, request.Key) is { } error)
                 return error;
             result = ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span);
         }
 
-        var warning = result.Existing ? null : WarningOf(account, time);
-        return ChangePresenter.ResponseOf(result, warning is null ? null : [warning]) with
+        var hasWarnings = !result.Existing && plan.Warnings.Count > 0;
+        return ChangePresenter.ResponseOf(result, hasWarnings ? [.. plan.Warnings] : null) with
         {
             ScheduledTime = new Moment(time.ScheduledMs),
             Repair = !result.Existing ? (repair is Repair.MakeUp ? RepairWords.MakeUp : RepairWords.Retry)
                 : result.Running ? RepairWords.Wait
                 : RepairWords.None,
+            Owed = time.IsUnsettled,
             Settled = time.IsSettled || time.IsForgotten,
             Forgotten = time.IsForgotten,
             Dismissed = time.Standing == Standing.Dismissed,
         };
     }
 
-    private Wording? WarningOf(TaskAccount account, TimeAccount time) => time.Standing switch
+    /// <summary>Opens as many runs as the task has room for. A further call begins at the first that had none.
+    /// </summary>
+    private async Task<ApiResult<ChangeResponse>> RepairAllAsync(Request request, RepairGate gate, TaskAccount account)
     {
-        Standing.Dismissed => RunWarnings.WasDismissed,
-        _ when time is { IsUnsettled: false, Latest: null } && state.Tasks.Find(account.Task.Predecessor) is { } earlier
-            && account.Task.Definition.After?.When == AfterWhen.Succeeds
-            && state.AccountOf(earlier).At(time.ScheduledMs).IsUnsettled =>
-            RunWarnings.PredecessorOpen,
-        _ when time.IsForgotten || (account.Task.Settled is null && time.Standing == Standing.Unknown
-            && time.ScheduledMs <= account.ForgottenUntilMs) =>
-            RunWarnings.NoLongerKept,
-        Standing.NotOwed when account.Task.Settled is null || time.Result is not null => RunWarnings.NotNeeded,
-        Standing.NotOwed => RunWarnings.NotOwed,
-        _ => null,
-    };
+        List<(RepairItem Item, RepairVerdict Verdict)> ended = [];
+        var loop = new RepairLoop(
+            state,
+            (check, item, opening) => BulkRetries.Judge(gate, check, item, opening),
+            (item, verdict) => ended.Add((item, verdict)))
+        {
+            IsDryRun = request.IsDryRun,
+            WaitsForRoom = false,
+        };
+        var times = BulkRetries.Find(state, account)
+            .Where(time => time.ScheduledMs >= request.TimeMs && !BulkRetries.IsHeld(time));
+        var error = await loop.RunAsync(times.Select(time => BulkRetries.ItemOf(account, time)), default)
+            ?? ended.Find(static one => one.Verdict.Outcome is RepairOutcome.Refused or RepairOutcome.NoMemory)
+                .Verdict?.Error;
+        if (error is not null)
+        {
+            return loop.Repaired == 0 || request.IsDryRun
+                ? error
+                : error.AfterEarlierWrites() with { Text = ActionRefusals.SomeStarted(loop.Repaired, error.Text) };
+        }
+
+        var remaining = ended.FindAll(static one => one.Verdict.Outcome == RepairOutcome.NoRoom);
+        var warnings = new WarningList();
+        warnings.Add(ended.SelectMany(static one => one.Verdict.Warnings));
+        return new ChangeResponse
+        {
+            TaskId = account.Task.Id.ToString(),
+            Running = loop.Repaired > 0 || !account.Task.Runs.IsEmpty,
+            Started = loop.Repaired,
+            Remaining = remaining.Count,
+            LeftOut = ended.Count(static one => RunReports.CautionOf(one.Verdict.Outcome) is not null),
+            ScheduledTime = remaining.Count == 0 ? null : new Moment(remaining.Min(static one => one.Item.TimeMs)),
+            Warnings = warnings.ToArray(),
+        };
+    }
 
     internal sealed class Request
     {

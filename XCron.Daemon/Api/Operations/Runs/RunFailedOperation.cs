@@ -6,7 +6,6 @@ using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
-using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
@@ -17,117 +16,55 @@ namespace XCron.Daemon.Api.Operations.Runs;
 internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget, IRecentRuns recentRuns)
     : IBodyOperation<RunFilter, RunFailedResponse>
 {
-    /// <summary>The number of concurrent commands, which share a few log entries.</summary>
-    private const int AtOnce = 256;
-
     private const int MostErrors = 10;
-
-    // A task has room for only so many open runs. The call waits with the others until none has ended for 10 s.
-    private const int MostWaiting = 100_000;
-    private const int MostIdleLooks = 100;
-    private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request) =>
         (request = new RunFilter { NowMs = state.NowMs }).Read(body);
 
     public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
     {
-        var check = new SendCheck(state, budget, caller.Role)
-        {
-            KeepsIds = request.KeepsIds,
-            UnlessSettled = request.Runs is null,
-            IsBulk = request.Runs is null,
-            IsChosen = request is not { Error: null, Runs: null },
-        };
-        if (check.RefuseRole() is { } notAllowed)
+        // A new id makes the service do the work again, which is more than a repair.
+        if (!request.KeepsIds
+            && caller.Role.Lacks(ApiRole.Write, ActionRefusals.RetryWithNewIds(RunFilter.SameId)) is { } notAllowed)
             return notAllowed;
         if (request.KeepsIds
             && await state.RefuseUntilUpgradedAsync(Rule.RetriesById, RunFilter.SameId, caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
-        var tally = new Tally(state);
-        return await RepeatAsync(request, check, tally, caller.Aborted) is { } error ? error : ResponseOf(tally);
-    }
-
-    /// <summary>
-    /// Returns the error that stopped the call, or null. A repeated call skips the runs that were already started.
-    /// </summary>
-    private async Task<ApiError?> RepeatAsync(
-        RunFilter filter, SendCheck check, Tally tally, CancellationToken cancellationToken)
-    {
         // After a restart, the recent runs are read from the state in the background.
-        await recentRuns.Seeded.WaitAsync(cancellationToken);
-        var all = RunsByTask(filter, tally)
-            .SelectMany(runs => runs.Where(filter.Matches).OrderBy(static run => run.ScheduledMs));
-        var error = await StartAsync(all, check, tally, cancellationToken);
-        for (var idleLooks = 0; error is null && tally.Waiting.Count > 0 && idleLooks < MostIdleLooks;)
+        await recentRuns.Seeded.WaitAsync(caller.Aborted);
+        var ask = new RepairAsk(request.Runs is null ? RepairAsker.Bulk : RepairAsker.ByName)
         {
-            await Task.Delay(LookAgain, state.Time, cancellationToken);
-            TaskRun[] waiting =
-                [.. from one in tally.Waiting orderby one.Run.Task.Value, one.Run.ScheduledMs select one.Run];
-            tally.Waiting.Clear();
-            tally.HasWaited = true;
-            error = await StartAsync(waiting, check, tally, cancellationToken);
-            idleLooks = tally.Waiting.Count < waiting.Length ? 0 : idleLooks + 1;
-        }
-
-        foreach (var (run, why) in tally.Waiting)
-            tally.Refuse(run, why);
-        return error is null || tally.Started == 0 ? error : error.AfterEarlierWrites() with
-        {
-            Text = ActionRefusals.SomeFailedStarted(tally.Started, error.Text),
+            KeepsIds = request.KeepsIds,
+            UnlessSettled = request.Runs is null,
+            AcceptsDoubt = request.Error is not null,
         };
-    }
-
-    private async Task<ApiError?> StartAsync(
-        IEnumerable<TaskRun> runs, SendCheck check, Tally tally, CancellationToken cancellationToken)
-    {
-        foreach (var some in CommandsFor(runs, check, tally).Chunk(AtOnce))
+        var (gate, tally) = (new RepairGate(state, budget, caller.Role), new Tally());
+        var loop = new RepairLoop(state, (check, item, opening) => Judge(gate, ask, check, item, opening), tally.Count);
+        var items = RunsByTask(request, tally)
+            .SelectMany(runs => runs.Where(request.Matches).OrderBy(static run => run.ScheduledMs))
+            .Select(static run => new RepairItem(run.Task, run.ScheduledMs, new RunAccount(null, run.Ended)));
+        if (await loop.RunAsync(items, caller.Aborted) is { } error)
         {
-            cancellationToken.ThrowIfCancellationRequested();
-            var outcomes = await Task.WhenAll(some.Select(async one => await state.Replica.ProposeAsync(one.Command)));
-            ProposeOutcome? failed = null;
-            for (var place = 0; place < some.Length; place++)
+            return loop.Repaired == 0 ? error : error.AfterEarlierWrites() with
             {
-                if (outcomes[place] is ProposeOutcome.Applied applied)
-                    tally.Count(some[place].Run, applied.Result);
-                else if (failed is not ProposeOutcome.Unknown)
-                    failed = outcomes[place];
-            }
-
-            if (failed is not null)
-                return WriteOutcome.Of(failed);
+                Text = ActionRefusals.SomeFailedStarted(loop.Repaired, error.Text),
+            };
         }
 
-        return null;
-    }
-
-    /// <summary>Returns commands for as many runs of each task as it has room for. The others wait.</summary>
-    private IEnumerable<(TaskRun Run, byte[] Command)> CommandsFor(
-        IEnumerable<TaskRun> runs, SendCheck check, Tally tally)
-    {
-        var (account, opening) = (default(TaskAccount), 0);
-        foreach (var run in runs)
+        if (!request.KeepsIds && loop.Repaired > 0)
+            tally.Warnings.Add([RunWarnings.NewIds]);
+        return new RunFailedResponse
         {
-            if (run.Task != account?.Task.Id)
-                (account, opening) = (AccountOf(run.Task), 0);
-
-            // A run that waits is judged again only when it has room.
-            var plan = tally.HasWaited && account is not null
-                ? check.RefuseRoom(account.Task, run.ScheduledMs, opening)
-                : null;
-            plan ??= FindUnrepeated(account, run, tally) is { } time ? check.Of(account!, time, opening) : null;
-            if (plan is { Command: null })
-            {
-                tally.Count(run, plan);
-            }
-            else if (plan is not null)
-            {
-                opening++;
-                yield return (run, plan.Encode());
-            }
-        }
+            Started = loop.Repaired,
+            Existing = tally.Existing,
+            Settled = tally.Settled,
+            Refused = tally.Refused,
+            Complete = tally.IsComplete,
+            Errors = tally.Errors,
+            Warnings = tally.Warnings.ToArray(),
+        };
     }
 
     /// <summary>
@@ -136,7 +73,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
     /// </summary>
     private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Tally tally)
     {
-        var mayHaveForgotten = state.Tasks.Failures.ForgottenUntilMs > filter.EarliestEndMs;
+        var mayHaveForgotten = state.Tasks.Failures.ForgottenUntilMs > filter.Selector.BeginMs;
         var recent = recentRuns.Read().GroupBy(static run => run.Task).ToDictionary(static runs => runs.Key);
         using var scan = new TaskScan(state.Tasks);
         while (scan.MoveNext())
@@ -149,7 +86,8 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
                 ? [.. runs.UnionBy(own, static run => run.Place.Sequence)]
                 : [.. own];
             if (mayHaveForgotten && task.FailCount > known.Count(static run => run.Ended is { IsFailure: true })
-                && known.Any(filter.MatchesTarget) && known.Min(static run => run.Place.EndMs) > filter.EarliestEndMs)
+                && known.Any(run => run.IsOfTaskIn(filter.Selector))
+                && known.Min(static run => run.Place.EndMs) > filter.Selector.BeginMs)
                 tally.IsComplete = false;
             yield return known;
         }
@@ -161,39 +99,27 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         }
     }
 
-    /// <summary>The time of a failed run that is still its latest one. Any other run is only counted.</summary>
-    private static TimeAccount? FindUnrepeated(TaskAccount? account, TaskRun run, Tally tally)
+    /// <summary>Only a failed run that is still the latest of its time is repeated.</summary>
+    private RepairVerdict Judge(RepairGate gate, RepairAsk ask, RepairCheck check, RepairItem item, int opening)
     {
-        if (account?.OfRun(run.Ended!.Sequence) is not { } time)
-            tally.Refuse(run, account is null ? ResultCode.UnknownTask : ResultCode.UnknownRun);
-        else if (run.Ended.HasOwnBody && time is not { HasOwnBody: true, IsBodyForgotten: false } && !time.IsSettled)
-            tally.Refuse(run, ResultCode.BodyForgotten);
-        else if (Repair.ForNamed(time) is not Repair.Retry { Run: var latest }
-            || (latest.Sequence, latest.Attempt) != (run.Ended!.Sequence, run.Ended.Attempt))
-            tally.Existing++;
-        else
-            return time;
-        return null;
+        if (check.Account.OfRun(item.Seen!.Sequence) is not { } time)
+            return Refusal(ResultCode.UnknownRun);
+
+        var hasLostItsBody = item.Seen.HasOwnBody && time is not { HasOwnBody: true, IsBodyForgotten: false };
+        if (hasLostItsBody && !time.IsSettled)
+            return Refusal(ResultCode.BodyForgotten);
+
+        var isUnrepeated = Repair.ForNamed(time) is Repair.Retry && item.Means(time.Latest!);
+        return isUnrepeated ? gate.Of(check, time, ask, opening) : new(RepairOutcome.Known);
+
+        RepairVerdict Refusal(long code) =>
+            new(RepairOutcome.Refused) { Error = state.ErrorOf(code, new TaskKey(item.Task, null)) };
     }
 
-    private TaskAccount? AccountOf(TaskId id) => state.Tasks.Find(id) is { } task ? state.AccountOf(task) : null;
-
-    private static RunFailedResponse ResponseOf(Tally tally) => new()
+    private sealed class Tally
     {
-        Started = tally.Started,
-        Existing = tally.Existing,
-        Settled = tally.Settled,
-        Refused = tally.Refused,
-        Complete = tally.IsComplete,
-        Errors = tally.Errors,
-    };
-
-    private sealed class Tally(StateAccess state)
-    {
-        public int Started { get; private set; }
-
         /// <summary>The run was already repeated, whatever the result was.</summary>
-        public int Existing { get; set; }
+        public int Existing { get; private set; }
 
         public int Settled { get; private set; }
 
@@ -205,64 +131,18 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         /// <summary>The first few.</summary>
         public List<RefusedRun> Errors { get; } = [];
 
-        /// <summary>Runs to try again in this call.</summary>
-        public List<(TaskRun Run, ApiError Why)> Waiting { get; } = [];
+        public WarningList Warnings { get; } = new();
 
-        public bool HasWaited { get; set; }
-
-        /// <summary>For a plan without a command.</summary>
-        public void Count(TaskRun run, SendPlan plan)
+        public void Count(RepairItem item, RepairVerdict verdict)
         {
-            if (plan.Outcome == SendOutcome.Known)
+            var id = RunId.Format(item.Task, item.Seen!.Sequence);
+            Warnings.Add(id, verdict.Warnings);
+            if (verdict.Outcome == RepairOutcome.Known)
                 Existing++;
-            else if (plan.Outcome == SendOutcome.Settled)
+            else if (verdict.Outcome is RepairOutcome.Settled or RepairOutcome.DayIsDone)
                 Settled++;
-            else if (plan.Outcome is SendOutcome.NoRoom or SendOutcome.NoMemory)
-                Wait(run, plan.Error!);
-            else
-                Refuse(run, plan.Error!);
+            else if (verdict.Error is { } why && ++Refused <= MostErrors)
+                Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Text });
         }
-
-        public void Count(TaskRun run, ApplyResult result)
-        {
-            if (result.Code == ResultCode.Ok)
-            {
-                var isExisting = ChangeResult.Decode(result.Data.Span).Existing;
-                (Started, Existing) = isExisting ? (Started, Existing + 1) : (Started + 1, Existing);
-            }
-            else if (result.Code == ResultCode.Settled)
-            {
-                Settled++;
-            }
-            else if (result.Code is ResultCode.TooManyRuns or ResultCode.Changed)
-            {
-                Wait(run, ErrorOf(run, ResultCode.TooManyRuns));
-            }
-            else
-            {
-                Refuse(run, result.Code);
-            }
-        }
-
-        public void Refuse(TaskRun run, long code) => Refuse(run, ErrorOf(run, code));
-
-        public void Refuse(TaskRun run, ApiError why)
-        {
-            Refused++;
-            if (Errors.Count == MostErrors)
-                return;
-            var id = RunId.Format(run.Task, run.Ended!.Sequence);
-            Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Text });
-        }
-
-        private void Wait(TaskRun run, ApiError why)
-        {
-            if (Waiting.Count < MostWaiting)
-                Waiting.Add((run, why));
-            else
-                Refuse(run, why);
-        }
-
-        private ApiError ErrorOf(TaskRun run, long code) => state.ErrorOf(code, new TaskKey(run.Task, null))!;
     }
 }

@@ -75,8 +75,16 @@ internal sealed class RunFilter
     public string? Error;
     public HashSet<(TaskId Task, long Sequence)>? Runs;
 
-    /// <summary>No run that matches has ended before this.</summary>
-    public long EarliestEndMs => Math.Max(SinceMs, EndedSinceMs);
+    /// <summary>Ask for it only after the request is read.</summary>
+    public RunSelector Selector => field ??= new()
+    {
+        SinceMs = SinceMs,
+        UntilMs = UntilMs,
+        EndedSinceMs = EndedSinceMs,
+        UrlPrefix = UrlPrefix,
+        Queue = Queue,
+        Family = InFamily,
+    };
 
     public static FieldTable Fields => Reader.Fields;
 
@@ -85,19 +93,11 @@ internal sealed class RunFilter
         ?? (seen == 0 || seen == 1U << (Fields.Names.Length - 1) ? NoFilter : null);
 
     public bool Matches(TaskRun run) =>
-        run.Ended is { IsFailure: true } && run.ScheduledMs >= SinceMs && run.ScheduledMs < UntilMs
-        && run.Ended.EndMs >= EndedSinceMs && MatchesTarget(run) && (Error is null || run.Ended.Error == Error)
+        run.Ended is { IsFailure: true } && run.IsIn(Selector) && (Error is null || run.Ended.Error == Error)
         && Runs?.Contains((run.Task, run.Ended.Sequence)) != false;
 
     public bool MatchesSet(EncodedDefinition definition) =>
         Set is null || definition.Set.SequenceEqual(Set);
-
-    public bool MatchesTarget(TaskRun run) =>
-        HasPrefix(run.Url) && (Queue is null || run.Queue == Queue) && run.IsOf(type: null, InFamily);
-
-    /// <summary>"http://shop/" selects "http://shop" too, and neither "http://shop2" nor its other ports.</summary>
-    private bool HasPrefix(string url) =>
-        url.StartsWith(UrlPrefix, StringComparison.Ordinal) || $"{url}/" == UrlPrefix;
 
     private static bool ReadRunIds(ref StrictJson json, FieldTable table, int field, RunFilter filter)
     {

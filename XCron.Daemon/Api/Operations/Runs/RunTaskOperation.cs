@@ -75,10 +75,10 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
                 is { } tooOld)
             return tooOld;
 
-        // The run of a day may be known under another time.
-        if (request.ScheduledMs != 0 && !await state.Replica.ReadBarrierAsync(caller.Aborted))
+        // The verdict on a time needs all that has become of it, and of its day.
+        if (request is not { ScheduledMs: 0, Again: "" } && !await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
-        var (task, check) = (key.FindIn(state.Tasks), new SendCheck(state, budget, caller.Role));
+        var (task, gate) = (key.FindIn(state.Tasks), new RepairGate(state, budget, caller.Role));
         var isExtra = false;
         if (task is not null && request.ScheduledMs != 0 && SettledRules.AreKeptBy(task))
         {
@@ -90,7 +90,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         }
 
         if (task is not null && task.Runs.FindAt(request.ScheduledMs) is null
-            && check.RefuseMemory(task) is { } noMemory)
+            && gate.RefuseMemory(task) is { } noMemory)
             return noMemory;
         if (!body.IsEmpty && task is not null && TaskSize.CheckRun(task, body.Length) is { } tooLarge)
             return tooLarge;
@@ -99,14 +99,10 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             return noRoom;
         caller.Audit?.AddTask(key, state.Tasks);
 
-        if (task is { IsInOrder: true, IsFollower: true } && request is not { ScheduledMs: 0, Again: "" }
-            && await RefuseEarlyAsync(request, check, caller.Aborted) is { } tooEarly)
-            return tooEarly;
-
         // A run with its own body leaves each due time to the schedule, also one that a pause holds back.
         var isDue = !body.IsEmpty && task is { NextDueMs: not 0 } && request.NowMs > task.NextDueMs
             && !IsOffSchedule(task, request.NowMs);
-        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeRun(new RunTask
+        var command = new RunTask
         {
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
@@ -116,21 +112,23 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             OffSchedule = task is not null && IsOffSchedule(task, request.ScheduledMs),
             Body = body,
             Extra = isExtra,
-        }));
-        return state.ResultOf(key, outcome, task is null ? null : WarningsOf(task, request));
+        };
+        var verdict = task is null ? null : Judge(task, request, command);
+        if (verdict?.Error is { } refusal)
+            return refusal;
+        if (verdict?.Outcome == RepairOutcome.Known)
+            return ChangePresenter.ResponseOf(new(task!.Id, request.ScheduledMs) { Existing = true }, null);
+
+        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeRun(command));
+        Wording[] warnings = task is null ? [] : [.. verdict?.Warnings ?? [], .. WarningsOf(task, request) ?? []];
+        return state.ResultOf(key, outcome, warnings.Length == 0 ? null : warnings);
     }
 
-    /// <summary>A run that the step has had is not refused, so that the call can be repeated.</summary>
-    private async Task<ApiError?> RefuseEarlyAsync(Request request, SendCheck check, CancellationToken aborted)
-    {
-        if (!await state.Replica.ReadBarrierAsync(aborted))
-            return WriteOutcome.OfBarrier;
-        if (request.Key.FindIn(state.Tasks) is not { } task)
-            return null;
-        return RepeatedIn(task, request) is { } repeated ? check.RefuseEarly(task, repeated.ScheduledMs)
-            : new RecordAccount(task).Remembers(request.ScheduledMs) ? null
-            : check.RefuseEarly(task, request.ScheduledMs);
-    }
+    /// <summary>Null for an extra run, which is about no time that the task has had.</summary>
+    private RepairVerdict? Judge(TaskRecord task, Request request, RunTask command) =>
+        RepeatedIn(task, request) is { } repeated ? state.CheckOf(task).OfRepetition(command, repeated)
+        : command.ScheduledMs != 0 ? state.CheckOf(task).OfFirstRun(command)
+        : null;
 
     private static RunAccount? RepeatedIn(TaskRecord task, Request request) =>
         RunId.Parse(request.Again) is { } run && run.Task == task.Id

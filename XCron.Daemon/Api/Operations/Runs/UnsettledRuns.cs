@@ -26,7 +26,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         {
             if (found.Last is { } last && oldestMs > -last.EndMs)
                 break;
-            if ((request.Record ?? state.Tasks.Find(id)) is not { } task || !request.MatchesTask(TaskRun.Due(task, 0)))
+            if ((request.Record ?? state.Tasks.Find(id)) is not { } task || !TaskRun.Due(task, 0).IsOfTaskIn(request))
                 continue;
 
             var account = state.AccountOf(task);
@@ -84,7 +84,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     {
         var (task, older) = (account.Task, account.OlderDebts);
         var isOlder = time.Debt is not null && time.ScheduledMs <= older.UntilMs;
-        var row = _repairs.With(presenter.Of(TaskRun.Of(task, time), isOnlyTask ? account : null), task, time) with
+        var row = _repairs.With(presenter.Of(TaskRun.Of(task, time), isOnlyTask ? account : null), account, time) with
         {
             ScheduledTime = new Moment(time.ScheduledMs),
             Missed = isOlder ? older.Count : 0,

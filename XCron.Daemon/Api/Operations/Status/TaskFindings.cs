@@ -21,7 +21,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     /// <summary>Paused tasks have no index. They are only a notice, so their search may end early.</summary>
     private static readonly TimeSpan MaxSearch = TimeSpan.FromMilliseconds(50);
 
-    private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, defaultZone);
+    private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, defaultZone, state.NowMs);
 
     /// <param name="holdups">Those of <see cref="FindHoldups"/> that are problems.</param>
     public Finding[] FindProblems(Finding[] holdups)
@@ -242,12 +242,13 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     /// </summary>
     private string? FindCommonPrefix(TaskRecord first)
     {
-        const int MaxLooks = 10;
         var family = FamilyOf(first);
-        return family.IndexOf('*') is > 0 and var id && first.Definition.DeadlineMs == 0
-            && LatestFailing(MaxLooks).Any(other => other.Id != first.Id && FamilyOf(other) == family)
-                ? family[..id]
-                : null;
+        if (family.IndexOf('*') is not (> 0 and var id))
+            return null;
+
+        var failed = LatestFailing(MaxTasks).Where(task => FamilyOf(task) == family).ToList();
+        var hasOthers = failed.Exists(task => task.Id != first.Id);
+        return hasOthers && failed.TrueForAll(static task => task.Definition.DeadlineMs == 0) ? family[..id] : null;
 
         static string FamilyOf(TaskRecord task) =>
             task.Definition.Type == TaskType.OneShot ? Family.Of(task.Definition.Name, url: "") : "";

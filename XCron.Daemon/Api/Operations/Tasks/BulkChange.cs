@@ -1,5 +1,4 @@
 using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Input;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -12,26 +11,12 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// One call of changeTasks. It writes one small log entry after another, so claims and results pass between them. It is
-/// not atomic, but can be repeated.
+/// A pause, a resume or a delete of changeTasks. It writes one small log entry after another, so claims and results
+/// pass between them. It is not atomic, but can be repeated.
 /// </summary>
-internal sealed class BulkChange(
-    StateAccess state, ApiSettings settings, TaskFilter filter, BulkAction action, bool isDryRun)
+internal sealed class BulkChange(StateAccess state, ApiSettings settings, MemoryBudget budget, BulkRequest request)
 {
     private const int MaxSteps = 500;
-    private const int MaxShown = 20;
-
-    /// <summary>What a task of the list needs, here and in the response.</summary>
-    private const int ListedBytes = 64;
-
-    private static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.Most / ListedBytes);
-
-    private static readonly ApiError TooMany = new(ApiCode.TooLarge, ActionRefusals.TooManyMatch(MaxListed));
-
-    private static readonly ApiError Edited = new(
-        ApiCode.Conflict,
-        ActionRefusals.ChangedMeanwhile,
-        ApiReason.ConcurrentChange);
 
     private readonly List<BulkStep> _steps = [];
     private readonly List<ListedTask> _listed = [];
@@ -51,29 +36,21 @@ internal sealed class BulkChange(
     private long _unchanged;
     private long _refused;
 
-    public bool Deletes => action == BulkAction.Delete;
+    private BulkAction Action => request.Action;
 
-    /// <summary>The only tasks that may change, or null for all that match.</summary>
-    public Dictionary<TaskId, ListedTask>? Only { get; init; }
+    private bool IsDryRun => request.IsDryRun;
 
-    /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can.</summary>
-    public bool ListsIds { get; init; }
-
-    /// <summary>When the pauses end, or 0.</summary>
-    public long UntilMs { get; init; }
-
-    public required MemoryBudget Budget { get; init; }
+    private long UntilMs => request.UntilMs;
 
     /// <summary>Returns the error at which it stopped, or null.</summary>
     /// <param name="audit">Gets the action and the tasks that change, or null.</param>
     public async Task<ApiError?> RunAsync(AuditNotes? audit)
     {
-        _audit = isDryRun ? null : audit;
-        audit?.Purpose = $"action {action.ToString().ToLowerInvariant()}";
+        _audit = IsDryRun ? null : audit;
         var error = await ChangeAsync(Matches()) ?? await ChangeAsync(Predecessors());
-        if (action == BulkAction.Delete && !isDryRun && (error is null || _changed > 0))
+        if (Action == BulkAction.Delete && !IsDryRun && (error is null || _changed > 0))
             await state.AwaitRecalls(CancellationToken.None);
-        return error is null || isDryRun || _changed == 0 ? error : error.AfterEarlierWrites() with
+        return error is null || IsDryRun || _changed == 0 ? error : error.AfterEarlierWrites() with
         {
             Text = ActionRefusals.SomeChanged(_changed, error.Text),
         };
@@ -81,7 +58,7 @@ internal sealed class BulkChange(
 
     public ChangeTasksResponse ToResponse() => new()
     {
-        DryRun = isDryRun,
+        DryRun = IsDryRun,
         Changed = _changed,
         Unchanged = _unchanged,
         Refused = _refused,
@@ -91,17 +68,16 @@ internal sealed class BulkChange(
         Warnings = _endedDebts == 0
             ? _warnings.ToArray()
             : [DebtWarnings.OfEnded(_endedDebts, ChangeWarnings.TheseTasks)],
-        TaskIds = ListsIds && _listed.Count == _changed ? _listed.Select(static task => task.ToString()) : null,
+        TaskIds = request.ListsIds && _listed.Count == _changed ? _listed.Select(static task => $"{task}") : null,
     };
 
     private IEnumerable<TaskRecord> Matches()
     {
-        // A listed task that is gone needs no change.
-        _unchanged += Only?.Keys.Count(id => state.Tasks.Find(id) is null) ?? 0;
-        using var scan = Only is null ? new TaskScan(state.Tasks) : new TaskScan(state.Tasks, [.. Only.Keys]);
+        _unchanged += request.CountGone(state.Tasks);
+        using var scan = request.Scan(state.Tasks);
         while (NextMatch(scan) is { } task)
         {
-            if (action == BulkAction.Delete && DependentsOf(task).Any())
+            if (Action == BulkAction.Delete && DependentsOf(task).Any())
                 _predecessors.Add(task.Id);
             else
                 yield return task;
@@ -113,7 +89,7 @@ internal sealed class BulkChange(
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (filter.Matches(task))
+            if (request.Filter.Matches(task))
                 return task.ToRecord(queue: null);
         }
 
@@ -149,8 +125,8 @@ internal sealed class BulkChange(
         foreach (var task in tasks)
         {
             Add(task);
-            if (ListsIds && _changed > MaxListed)
-                return TooMany;
+            if (request.ListsIds && _changed > BulkRequest.MaxListed)
+                return BulkRequest.TooMany;
             if (_steps.Count == MaxSteps && await WriteAsync() is { } error)
                 return error;
         }
@@ -161,39 +137,37 @@ internal sealed class BulkChange(
     private void Add(TaskRecord task)
     {
         var code = Predict(task, IsFree(task));
-        if (code == ResultCode.Ok && action == BulkAction.Delete && (task.IsFollower || task.IsInOrder))
+        if (code == ResultCode.Ok && Action == BulkAction.Delete && (task.IsFollower || task.IsInOrder))
             _deletedFollowers.Add(task.Id);
-        if (code == ResultCode.Ok && ListsIds && _listed.Count < MaxListed)
+        if (code == ResultCode.Ok && request.ListsIds && _listed.Count < BulkRequest.MaxListed)
             _listed.Add(ListedTask.Of(task));
 
         if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.TakesEnd(task))
             _warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
         else if (PauseEnd.WarningsOf(task, UntilMs, state) is { } held)
             _warnings.Add(DebtWarnings.NameOf(task), held);
-        if (code == ResultCode.Ok && action == BulkAction.Resume)
+        if (code == ResultCode.Ok && Action == BulkAction.Resume)
             _resumes[task.Id] = TaskResume.Make(task, state, settings);
-        if (action == BulkAction.Delete && task.IsWatched)
+        if (Action == BulkAction.Delete && task.IsWatched)
             _debts[task.Id] = new RecordAccount(task).DebtCount;
 
         // The log knows expectations only by name. A task without a name has no followers, so it may go first.
         var name = task.Definition.Name;
-        if (code != ResultCode.Ok || isDryRun)
+        if (code != ResultCode.Ok || IsDryRun)
             Count(task.Id, name, code);
         else
             _steps.Add(new(task.Id, name, CommandFor(task), IsGuarded(name) ? Expectations.OfTask(name, task) : null));
     }
 
-    private bool IsGuarded(string name) => Only is not null && name.Length > 0;
-
-    private bool IsEdited(TaskRecord task) => Only is not null && !Only[task.Id].Describes(task);
+    private bool IsGuarded(string name) => request.Only is not null && name.Length > 0;
 
     /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
-    private int Predict(TaskRecord task, bool isFree) => action switch
+    private int Predict(TaskRecord task, bool isFree) => Action switch
     {
         BulkAction.Pause when (task.IsPausedWithoutEnd || !task.CanPause)
             && !PauseHandler.StopsBackfill(task, state.Tasks) => ResultCode.Unchanged,
         BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
-        _ when IsEdited(task) => ResultCode.Changed,
+        _ when request.IsEdited(task) => ResultCode.Changed,
         BulkAction.Delete when !isFree =>
             task.Followers.IsEmpty ? ResultCode.BreaksOrder : ResultCode.HasFollowers,
         BulkAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
@@ -201,16 +175,16 @@ internal sealed class BulkChange(
         _ => ResultCode.Ok,
     };
 
-    private TaskCommand CommandFor(TaskRecord task) => action switch
+    private TaskCommand CommandFor(TaskRecord task) => Action switch
     {
         BulkAction.Pause => new() { Pause = new PauseTask { TaskId = task.Id.Value, UntilMs = UntilMs } },
         BulkAction.Resume => new() { Resume = _resumes[task.Id].Command },
-        BulkAction.Delete => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
+        _ => new() { Delete = new DeleteTask { TaskId = task.Id.Value } },
     };
 
     private async Task<ApiError?> WriteAsync()
     {
-        if (UntilMs != 0 && _steps.Count > 0 && Budget.RefuseGrowth(_steps.Count * TaskGrowth.PauseEnd) is { } noMemory)
+        if (UntilMs != 0 && _steps.Count > 0 && budget.RefuseGrowth(_steps.Count * TaskGrowth.PauseEnd) is { } noMemory)
             return noMemory;
         var writer = new BulkWriter(state.Replica, (step, code) =>
             Count(step.Id, step.Name, code == ResultCode.Changed ? Explain(step.Id) : code));
@@ -235,16 +209,16 @@ internal sealed class BulkChange(
             _warnings.Add(resume?.Warnings ?? []);
             var runsNow = Moment.OrNull(resume?.RunsNowMs ?? 0);
             _runsNow += runsNow is null ? 0 : 1;
-            if (++_changed <= MaxShown)
+            if (++_changed <= BulkRequest.MaxShown)
                 _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
         }
         else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork
             or ResultCode.InBackfill or ResultCode.Changed)
         {
-            if (++_refused > MaxShown)
+            if (++_refused > BulkRequest.MaxShown)
                 return;
-            var why = code == ResultCode.Changed && state.Tasks.Find(id) is { } task && IsEdited(task)
-                ? Edited
+            var why = code == ResultCode.Changed && state.Tasks.Find(id) is { } task && request.IsEdited(task)
+                ? BulkRequest.Edited
                 : state.ErrorOf(code, new TaskKey(id, null))!;
             _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Text });
         }
@@ -255,11 +229,4 @@ internal sealed class BulkChange(
 
         MatchedTask Shown() => new() { TaskId = id.ToString(), Name = ResponseValue.OrNull(name) };
     }
-}
-
-internal enum BulkAction
-{
-    Pause,
-    Resume,
-    Delete,
 }

@@ -6,21 +6,25 @@ using XCron.Daemon.State;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>POST /xcron/changeTasks: pauses, resumes or deletes all tasks that match a filter.</summary>
+/// <summary>POST /xcron/changeTasks: changes or repairs all tasks that match a filter.</summary>
 internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settings, MemoryBudget budget)
-    : IBodyOperation<BulkChange, ChangeTasksResponse>
+    : IBodyOperation<BulkRequest, ChangeTasksResponse>
 {
     private const int MaxTags = 16;
 
     /// <summary>A full task_ids fits, however small max_request_bytes is.</summary>
-    private const int MaxTaskIdsBytes = ApiLimits.MaxTaskIds * 48;
+    private const int MaxTaskIdsBytes = ApiLimits.MaxTaskIds * 80;
 
     private static readonly ObjectReader<Body> Reader = TaskFilter.Fields
         .Aggregate(new ObjectReader<Body>(), static (reader, field) => field.IsRepeated
             ? reader.Add(AsArray(field), ReadTags)
             : reader.Add(field, ReadFilter))
         .CheckedText(
-            new("action", FieldType.Text, "\"pause\", \"resume\" or \"delete\"") { IsRequired = true }, TrySetAction)
+            new("action", FieldType.Text, "\"pause\", \"resume\", \"delete\", \"retry\" or \"dismiss\"")
+            {
+                IsRequired = true,
+            },
+            TrySetAction)
         .Flag("dry_run", "Counts the tasks without changing them.", static (body, value) => body.IsDryRun = value)
         .Add(
             new(
@@ -36,9 +40,12 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
             "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
             static (body, value) => body.ListsIds = value)
         .Add(
-            PauseEnd.Field,
-            static (ref json, table, field, body) =>
-                PauseEnd.Read(ref json, table, field, body.NowMs, out body.UntilMs));
+            PauseEnd.Field with
+            {
+                Doc = $"{PauseEnd.Field.Doc} For a dismissal: the last scheduled time, which periodic tasks need.",
+            },
+            static (ref json, table, field, body) => json.Time(table, field, body.NowMs, out body.UntilMs)
+                && (body.UntilMs != 0 || json.Refuse(table, field)));
 
     private static readonly ApiError NoFilter = ApiError.BadRequest(
         "the request has no filter; must have at least one of "
@@ -46,44 +53,69 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
     private static readonly ApiError NoDryRun = ApiError.BadRequest("list_ids is true, so dry_run must be true too");
 
-    private static readonly ApiError NoPause = ApiError.BadRequest("until is given, so action must be \"pause\"");
+    private static readonly ApiError TakesNoUntil =
+        ApiError.BadRequest("until is given, so action must be \"pause\" or \"dismiss\"");
 
     public static FieldTable Fields => Reader.Fields;
 
     public BodyRules Rules => new() { MaxBytes = Math.Max(settings.MaxRequestBytes, MaxTaskIdsBytes) };
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out BulkChange? request)
+    public ApiError? Read(ReadOnlyMemory<byte> body, out BulkRequest? request)
     {
         var read = new Body { NowMs = state.NowMs };
         TaskFilter? filter = null;
         var error = Reader.ReadDocument(body, read) ?? TaskFilter.Read(read.Filters, state.Time, out filter)
             ?? (read.Only is null && TaskFilter.Fields.All(each => read.Filters[each.Name] is null) ? NoFilter : null)
             ?? (read is { ListsIds: true, IsDryRun: false } ? NoDryRun : null)
-            ?? (read is { UntilMs: not 0, Action: not BulkAction.Pause } ? NoPause : null);
-        request = error is not null ? null : new BulkChange(state, settings, filter!, read.Action, read.IsDryRun)
+            ?? RefuseUntil(read);
+        request = error is not null ? null : new BulkRequest(read.Action, filter!)
         {
+            IsDryRun = read.IsDryRun,
             Only = read.Only,
             ListsIds = read.ListsIds,
             UntilMs = read.UntilMs,
-            Budget = budget,
         };
         return error;
     }
 
-    public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkChange request, ICaller caller)
+    public async ValueTask<ApiResult<ChangeTasksResponse>> RunAsync(BulkRequest request, ICaller caller)
     {
-        if (request.Deletes && caller.Role.Lacks(ApiRole.Write, ActionRefusals.Deleting) is { } refusal)
+        if (request.Action == BulkAction.Delete
+            && caller.Role.Lacks(ApiRole.Write, ActionRefusals.Deleting) is { } refusal)
             return refusal;
-        var (rule, what) = request.UntilMs == 0 ? (Rule.Batches, "changeTasks") : (Rule.Backfills, "until");
+
+        var (rule, what) = request switch
+        {
+            { Action: BulkAction.Retry } => (Rule.RetriesById, "retry"),
+            { Action: BulkAction.Dismiss } => (Rule.StoredDismissals, "dismiss"),
+            { UntilMs: not 0 } => (Rule.Backfills, "until"),
+            _ => (Rule.Batches, "changeTasks"),
+        };
         if (await state.RefuseUntilUpgradedAsync(rule, what, caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
 
         // It goes on if the client leaves, so that a timeout of the client does not leave half of the tasks changed.
-        var error = await request.RunAsync(caller.Audit);
-        return new(request.ToResponse(), error);
+        caller.Audit?.Purpose = $"action {request.Action.ToString().ToLowerInvariant()}";
+        if (request.Action is BulkAction.Retry or BulkAction.Dismiss)
+        {
+            var repair = new BulkRepair(state, settings, new(state, budget, caller.Role), request);
+            return await repair.RunAsync(caller.Audit);
+        }
+
+        var change = new BulkChange(state, settings, budget, request);
+        var error = await change.RunAsync(caller.Audit);
+        return new(change.ToResponse(), error);
     }
+
+    private static ApiError? RefuseUntil(Body body) => body switch
+    {
+        { UntilMs: 0 } or { Action: BulkAction.Dismiss } => null,
+        { Action: not BulkAction.Pause } => TakesNoUntil,
+        _ when body.UntilMs > body.NowMs => null,
+        _ => ApiError.BadRequest(ActionRefusals.PauseEndHasPassed(UnixTime.Format(body.UntilMs))),
+    };
 
     private static Field AsArray(Field tag) => tag with
     {

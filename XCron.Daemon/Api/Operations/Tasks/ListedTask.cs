@@ -1,5 +1,6 @@
 using System.Globalization;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -15,6 +16,9 @@ internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
     private const int TimeBits = 20;
     private const long TimeMask = (1L << TimeBits) - 1;
 
+    /// <summary>The runs that the dry run of a repair has shown. Null for any.</summary>
+    public ShownRuns? Runs { get; init; }
+
     public static ListedTask Of(TaskRecord task)
     {
         var content = StoredCalendar.HashOf(task.Definition.Bytes) ^ (task.Phase == TaskPhase.Paused ? 1 : 0)
@@ -26,18 +30,45 @@ internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
     /// <summary>Returns null if the text has neither form.</summary>
     public static ListedTask? Parse(string text)
     {
-        var parts = text.Split(':', 2);
+        var parts = text.Split(':');
         if (!long.TryParse(parts[0], NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
             return null;
-        return parts.Length == 1 ? new(new TaskId(id), null)
-            : long.TryParse(parts[1], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var fingerprint)
-                ? new(new TaskId(id), fingerprint)
-            : null;
+
+        return Array.ConvertAll(parts[1..], NumberOf) switch
+        {
+            [] => new(new TaskId(id), null),
+            [{ } fingerprint] => new(new TaskId(id), fingerprint),
+            [{ } fingerprint, { } untilMs, { } open] => new(new TaskId(id), fingerprint) { Runs = new(untilMs, open) },
+            _ => null,
+        };
+
+        static long? NumberOf(string digits) =>
+            long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var number)
+                ? number
+                : null;
     }
 
     /// <summary>Whether nobody has edited the task. A one-time task that has fired has no time to compare.</summary>
     public bool Describes(TaskRecord task) => Fingerprint is not { } listed
         || (Of(task).Fingerprint is var now && (now == listed || now == (listed & ~TimeMask)));
 
-    public override string ToString() => Fingerprint is { } fingerprint ? $"{Id}:{fingerprint:x}" : Id.ToString();
+    public override string ToString() => Fingerprint is not { } fingerprint ? Id.ToString()
+        : Runs is var (untilMs, open) ? $"{Id}:{fingerprint:x}:{untilMs:x}:{open:x}"
+        : $"{Id}:{fingerprint:x}";
+}
+
+/// <summary>Which runs of a task a person has seen. A run that fails later, or fails again, is not among them.
+/// </summary>
+/// <param name="UntilMs">The latest scheduled time or end of those that were not open.</param>
+/// <param name="OpenSequence">The number of the one that was retrying, or 0.</param>
+internal readonly record struct ShownRuns(long UntilMs, long OpenSequence)
+{
+    public static ShownRuns Of(List<TimeAccount> times) => new(
+        times.Where(static time => time.Latest is not { IsOpen: true }).Select(LastChangeMs).DefaultIfEmpty().Max(),
+        times.Find(static time => time.Latest is { IsOpen: true })?.Latest!.Sequence ?? 0);
+
+    public bool Include(TimeAccount time) => time.Latest?.Sequence == OpenSequence
+        || (time.Latest is not { IsOpen: true } && LastChangeMs(time) <= UntilMs);
+
+    private static long LastChangeMs(TimeAccount time) => Math.Max(time.ScheduledMs, time.Result?.EndMs ?? 0);
 }

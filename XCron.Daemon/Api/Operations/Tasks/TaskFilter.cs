@@ -171,8 +171,9 @@ internal sealed class TaskFilter
         (PausedBy is null || task.Pause?.By == PausedBy) &&
         (!NeedsDefinition || Matches(task.Definition));
 
-    public bool Matches(in TaskFrame task) =>
-        (State is null || HasState(task)) &&
+    public bool Matches(in TaskFrame task) => (State is null || HasState(task)) && MatchesInAnyState(task);
+
+    public bool MatchesInAnyState(in TaskFrame task) =>
         (!HasFailed || (task.MayHaveFailed && task.ToRecord(queue: null).HasFailed)) &&
         (PausedBy is null || (task.Phase == TaskPhase.Paused && task.ToRecord(queue: null).Pause?.By == PausedBy)) &&
         (!NeedsDefinition || Matches(task.Definition));

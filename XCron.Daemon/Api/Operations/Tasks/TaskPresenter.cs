@@ -45,7 +45,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             PauseNote = ResponseValue.OrNull(record.Pause?.Note ?? ""),
             PausedUntil = Moment.OrNull(record.Pause?.UntilMs ?? 0),
             Backfill = (Backfills.FirstOf(record, state.Tasks) ?? record) is { Backfill.All: [_, ..] } first
-                ? new RunReports(state.Tasks, state.Guard?.Prefix, settings.DefaultZone).ProgressOf(first)
+                ? new RunReports(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs).ProgressOf(first)
                     .WithWords(audience.Language)
                 : null,
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, only) : null,

@@ -147,10 +147,14 @@ internal static class ActionRefusals
         + "service, and then repeat the call without unless_settled",
         "这次执行已不再保留，无法确定是否完成，没有发送。请先向服务核实，再去掉 unless_settled 重试");
 
-    public static readonly Wording PastDeadline = new(
-        "this failure is older than completed_retention, and its deadline has passed; to send it anyway, name the "
-        + "run",
-        "这次失败已超过保留期限和最晚开始时间。仍要发送，请单独重试这次执行");
+    public static Wording OnlyByName(object? why) =>
+        new("{0} Nothing was sent; to send it anyway, retry it by name", "{0}没有发送；如仍要发送，请单独重试它", why);
+
+    public static Wording DayIsDone(object? time) => new(
+        "this day has succeeded at another hour, {0}; nothing was sent. Dismiss this run⟦, or call runTask with again "
+        + "to do the work a second time⟧",
+        "当天已在其他钟点执行成功：{0}，没有发送。请忽略这次执行⟦，或用 runTask 的 again 再做一次⟧",
+        time);
 
     public static readonly Wording NeedlessRun = new("a run that needs no repair", "发起无需修复的执行");
 

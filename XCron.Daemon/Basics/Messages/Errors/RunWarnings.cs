@@ -22,6 +22,24 @@ internal static class RunWarnings
     public static readonly Wording NotOwed =
         new("This time has had no run, and the task does not owe it.", "这个时间没有执行过，也不需要执行。");
 
+    public static Wording PastDeadline(object? time) =>
+        new("The deadline of this run passed at {0}.", "这次执行的最晚开始时间 {0} 已过。", time);
+
+    public static Wording DayHasOtherRun(object? time) => new(
+        "This day has another run, at {0}. Both together would do its work twice.",
+        "当天在 {0} 另有一次执行，两次都执行会造成重复。",
+        time);
+
+    public static Wording RunsNearby(object? times) => new(
+        "The schedule has changed, and these runs nearby may be for the same period: {0}. The work could be done "
+        + "twice.",
+        "计划已经修改，附近这些执行可能属于同一周期：{0}。工作可能重复。",
+        times);
+
+    public static readonly Wording NewIds = new(
+        "The runs have new ids, so the service cannot tell what it has already done. same_id keeps them.",
+        "这些执行使用新的 ID，服务无法识别已经做过的工作。same_id 可以保留原 ID。");
+
     public static Wording FollowersKeepResults(object? followers, object? command) => new(
         "Its followers keep their old results: {0}. To repeat a day with all its steps: {1}",
         "后续任务仍保留原来的结果：{0}。要重做一天的所有步骤：{1}",

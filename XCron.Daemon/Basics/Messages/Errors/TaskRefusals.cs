@@ -310,6 +310,12 @@ internal static class TaskRefusals
         "执行 {0} {1}",
         run, isRunning ? new Wording("has started", "已开始") : new Wording("has ended", "已结束"));
 
+    public static Wording TimeIsOverInRun(object? why) => new(
+        "you can no longer change the time of this one-time task, because it {0}; nothing was changed. For a later "
+        + "time, delete the task and create it again⟦. With retry.for, retryRun sends its next attempt now⟧",
+        "不能再修改这个一次性任务的时间：{0}。如需推迟，请删除任务后重新创建⟦。有 retry.for 时，retryRun 会马上发送下一次尝试⟧",
+        why);
+
     public static Wording TimeIsOver(object? why) => new(
         "you can no longer change the time of this one-time task, because it {0}; nothing was changed⟦. To run it "
         + "again, call runTask⟧",

@@ -52,7 +52,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (runs.FindFirstToExpire(outageEndMs, alsoHeld: version.Has(Rule.HeldJobsExpire)) is { } job
             && job.Job!.ExpiryMs(outageEndMs) <= nowMs)
             return Ending(record, ClaimAction.Expire, job.Sequence, nowMs);
-        if (RetryWindow.EndMs(record, self) <= nowMs && RetryWindow.FindWaiting(record, self) is { } over
+        if (RetryWindow.EndMs(record, self, version) <= nowMs && RetryWindow.FindWaiting(record, self) is { } over
             && (over.HasAttemptToCome || over.IsLost(owners ?? Ownership.Nobody, nowMs)))
             return Ending(record, ClaimAction.EndRetries, over.Sequence, nowMs);
 

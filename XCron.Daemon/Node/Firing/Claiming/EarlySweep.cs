@@ -1,5 +1,4 @@
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
@@ -10,9 +9,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Removes finished tasks early if memory is low, the oldest first. All nodes have the same tasks and choose the same
-/// ones. Each node removes those in its own shards. Failed work stays, so that a person can retry it,
-/// until it has outlasted completed_retention. Then it goes after all other tasks.
+/// Removes finished tasks early if memory is low, by their <see cref="Worth"/>, and the oldest first. All nodes have
+/// the same tasks and choose the same ones. Each node removes those in its own shards. Failed work stays, so that a
+/// person can retry it, until it has outlasted completed_retention.
 /// </summary>
 internal sealed class EarlySweep(
     ITaskReader tasks, IReplica replica, OwnerSession self, FiringOptions options, TimeProvider time)
@@ -29,12 +28,13 @@ internal sealed class EarlySweep(
     public async Task RunAsync(long bytes, CancellationToken cancellationToken)
     {
         var owners = tasks.Ownership;
-        var own = Oldest(bytes).Where(task => owners.Of(task.Shard) == self).GroupBy(static task => task.IsFailure);
+        var own = Oldest(bytes).Where(task => owners.Of(task.Shard) == self).GroupBy(static task => task.Worth);
         foreach (var some in own.SelectMany(static kind => kind.Chunk(MaxClaims)))
         {
             // The claim is only granted if the tasks have expired at the time in the command. So use the time at which
             // all of them have expired. Failures have expired already, and status says when they were removed.
-            var atMs = some[0].IsFailure ? time.GetUtcNow().ToUnixTimeMilliseconds() : some[^1].ExpireAtMs;
+            var areFailures = some[0].Worth == Worth.OldFailure;
+            var atMs = areFailures ? time.GetUtcNow().ToUnixTimeMilliseconds() : some[^1].ExpireAtMs;
             var command = TaskCommands.EncodeClaims(self, atMs, some.Select(static task => new ClaimRun
             {
                 TaskId = task.Id.Value,
@@ -47,12 +47,12 @@ internal sealed class EarlySweep(
     }
 
     /// <summary>
-    /// Sorted by the time of their expiry, which is the order in which they finished. Keeps only as many as necessary,
-    /// because memory is low.
+    /// Sorted by their worth and then by their expiry, which is the order in which they finished. Keeps only as many as
+    /// necessary, because memory is low.
     /// </summary>
     private Finished[] Oldest(long bytes)
     {
-        var newestFirst = new PriorityQueue<Finished, (bool, long)>();
+        var newestFirst = new PriorityQueue<Finished, (int, long)>();
         var namesExpireMs = options.ExpireAtMs(time.GetUtcNow().ToUnixTimeMilliseconds() - NameKeptMs);
         using var scan = new TaskScan(tasks);
         while (scan.MoveNext())
@@ -62,14 +62,17 @@ internal sealed class EarlySweep(
                 || !frame.Definition.Set.IsEmpty
                 || (frame.ExpireAtMs > namesExpireMs && !frame.Definition.Utf8Name.IsEmpty && !frame.IsKeptFailure))
                 continue;
-            var rank = (!frame.IsKeptFailure, -frame.ExpireAtMs);
+            var worth = frame.IsKeptFailure ? Worth.OldFailure
+                : frame.Definition.Utf8Name.IsEmpty ? Worth.Nameless
+                : Worth.Named;
+            var rank = (-(int)worth, -frame.ExpireAtMs);
             if ((bytes <= 0 && newestFirst.TryPeek(out _, out var last) && rank.CompareTo(last) <= 0)
                 || (!frame.IsKeptFailure && NeedsRepair(frame)))
                 continue;
 
             var task = new Finished(
                 frame.ExpireAtMs, frame.Id, frame.Revision, scan.Frame.Length + TaskGrowth.Timer,
-                TaskOwners.ShardOf(frame.Id, tasks.Queues.Of(frame.Definition)), frame.IsKeptFailure);
+                TaskOwners.ShardOf(frame.Id, tasks.Queues.Of(frame.Definition)), worth);
             newestFirst.Enqueue(task, rank);
             bytes -= task.Bytes;
             while (bytes + newestFirst.Peek().Bytes <= 0)
@@ -83,8 +86,20 @@ internal sealed class EarlySweep(
     }
 
     private bool NeedsRepair(TaskFrame frame) =>
-        frame.MayHaveFailed && new TaskAccount(frame.ToRecord(queue: null), tasks.Failures).NextRepair is not null;
+        frame.MayHaveFailed && tasks.AccountOf(frame.ToRecord(queue: null)).NextRepair is not null;
+
+    /// <summary>What is lost with a finished task. The least comes first.</summary>
+    private enum Worth
+    {
+        Nameless,
+
+        /// <summary>A person can no longer retry it. Status says so.</summary>
+        OldFailure,
+
+        /// <summary>A repeated create would do its work again, and nobody would know.</summary>
+        Named,
+    }
 
     private readonly record struct Finished(
-        long ExpireAtMs, TaskId Id, long Revision, long Bytes, ShardId Shard, bool IsFailure);
+        long ExpireAtMs, TaskId Id, long Revision, long Bytes, ShardId Shard, Worth Worth);
 }

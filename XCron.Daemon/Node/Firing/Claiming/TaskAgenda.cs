@@ -347,7 +347,7 @@ internal sealed class TaskAgenda
         var wakeMs = IsOutdated(task) ? AtOnce
             : task.IsWatched ? _tasks.Order.WakeAtMs(task, _self, _noteWait)
             : task.WakeAtMs(_self);
-        expiryMs = Math.Min(_outage.ExpiryOf(task), RetryWindow.EndMs(task, _self));
+        expiryMs = Math.Min(_outage.ExpiryOf(task), RetryWindow.EndMs(task, _self, _tasks.Version));
         return expiryMs == long.MaxValue || (wakeMs != 0 && wakeMs < expiryMs) ? wakeMs : expiryMs;
     }
 

@@ -21,6 +21,8 @@ internal sealed class SendCheck(
     ITaskReader tasks, IReplica replica, Func<bool> maySend, OwnerSession self, TimeProvider time)
 {
     /// <inheritdoc cref="Ownership.IsLeaving"/>
+    public ClusterVersion Version => tasks.Version;
+
     public bool IsLeaving => tasks.Ownership.IsLeaving(self);
 
     /// <summary>Whether this session still owns the task, so that it would also make the next claim.</summary>

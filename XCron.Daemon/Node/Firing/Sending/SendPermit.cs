@@ -113,9 +113,15 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     private SendOutcome.GivenBack? CheckWindow() =>
         Definition.RetryForMs != 0 && !IsInWindow(Record) ? new SendOutcome.GivenBack() : null;
 
-    private bool IsInWindow(TaskRecord task) =>
-        !task.RetriesForTime || task.Run!.IsAskedFor
-        || (!task.Run.IsHeld && time.GetUtcNow().ToUnixTimeMilliseconds() <= RetryWindow.LastStartMs(task, task.Run));
+    private bool IsInWindow(TaskRecord task)
+    {
+        if (!task.RetriesForTime)
+            return true;
+
+        var isHeld = task.Run is { IsHeld: true, IsAskedFor: false };
+        return !isHeld
+            && time.GetUtcNow().ToUnixTimeMilliseconds() <= RetryWindow.LastStartMs(task, task.Run!, check.Version);
+    }
 
     /// <summary>The deadline does not apply to later attempts, because their run may already have been sent.</summary>
     private SendOutcome.PastDeadline? CheckDeadline()

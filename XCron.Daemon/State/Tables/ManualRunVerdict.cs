@@ -5,28 +5,29 @@ using XCron.Daemon.State.Runs;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>What a command that sends a time by hand would do. <see cref="ManualRunCheck"/> decides it.</summary>
-internal abstract record SendVerdict
+internal abstract record ManualRunVerdict
 {
-    private SendVerdict()
+    private ManualRunVerdict()
     {
     }
 
     /// <param name="Code">A <see cref="ResultCode"/>.</param>
-    public sealed record Refused(long Code) : SendVerdict;
+    public sealed record Refused(long Code) : ManualRunVerdict;
 
     /// <summary>Nothing changes, because the time has this run already.</summary>
-    public sealed record Known(RunAccount Run) : SendVerdict;
+    public sealed record Known(RunAccount Run) : ManualRunVerdict;
 
     /// <summary>An open run in order gets its next attempt now.</summary>
-    public sealed record Hasten(OpenRun Run) : SendVerdict;
+    public sealed record Hasten(OpenRun Run) : ManualRunVerdict;
 
     /// <summary>A failed or cancelled run is opened again, with its id.</summary>
-    public sealed record Reopen(FinishedRun Run) : SendVerdict;
+    public sealed record Reopen(FinishedRun Run) : ManualRunVerdict;
 
     /// <summary>The time gets a new run.</summary>
     /// <param name="ScheduledMs">The time.</param>
     /// <param name="AfterRun">The run of the predecessor that it follows, or empty.</param>
     /// <param name="Body">Empty for the body of the task.</param>
     /// <param name="Owner">Who may send it at once. None if it waits for its turn.</param>
-    public sealed record Open(long ScheduledMs, string AfterRun, ByteString Body, OwnerSession Owner) : SendVerdict;
+    public sealed record Open(long ScheduledMs, string AfterRun, ByteString Body, OwnerSession Owner)
+        : ManualRunVerdict;
 }

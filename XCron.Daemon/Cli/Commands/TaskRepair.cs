@@ -6,7 +6,7 @@ using XCron.Daemon.Cli.Output;
 namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>xcron retry --all: shows the unsettled times of a task, and repairs those, oldest first.</summary>
-internal sealed class BulkRepair(Invocation cli, TaskResponse task)
+internal sealed class TaskRepair(Invocation cli, TaskResponse task)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(500);
 
@@ -82,9 +82,12 @@ internal sealed class BulkRepair(Invocation cli, TaskResponse task)
         if (held > 0)
         {
             cli.Terminal.Warn(
-                $"left out: {Words.Count(held, "run")}. The work may be done, and the task has max_attempts 1. Ask "
-                + "the service, and then use xcron retry or xcron dismiss with --at");
+                $"left out: {Words.Count(held, "run")}. The work may be done. Ask the service, and then use "
+                + "xcron retry or xcron dismiss with --at");
         }
+
+        if (rows.Count(static row => row.Caution == Cautions.PastDeadline) is > 0 and var late)
+            cli.Terminal.Warn($"the deadline has passed for {Words.Count(late, "run")}");
     }
 
     /// <summary>

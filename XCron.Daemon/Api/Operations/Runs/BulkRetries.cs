@@ -1,0 +1,22 @@
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>What "retry all" means for one task, in changeTasks and in retryRun.</summary>
+internal static class BulkRetries
+{
+    /// <summary>The times that xcron has given up, and those between two attempts. The oldest comes first.</summary>
+    public static IEnumerable<TimeAccount> Find(StateAccess state, TaskAccount account) =>
+        UnsettledRuns.UnsettledOf(state, account).Order().Select(account.At).Where(static time =>
+            time.Latest?.Open is { } open ? open.IsRetrying : Repair.For(time) is Repair.Retry or Repair.MakeUp);
+
+    /// <summary>Only a person who names the run can take it out of a pause.</summary>
+    public static bool IsHeld(TimeAccount time) => time.Latest?.Open is { IsHeld: true };
+
+    public static RepairItem ItemOf(TaskAccount account, TimeAccount time) =>
+        new(account.Task.Id, time.ScheduledMs, time.Latest);
+
+    public static RepairVerdict Judge(RepairGate gate, RepairCheck check, RepairItem item, int opening) =>
+        gate.Of(check, check.Account.At(item.TimeMs), RepairAsk.InBulk, opening, item.Means);
+}

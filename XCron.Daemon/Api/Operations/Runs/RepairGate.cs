@@ -1,0 +1,31 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>Adds to the verdict of <see cref="RepairCheck"/> what the state does not know: role and memory.</summary>
+internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole role)
+{
+    /// <inheritdoc cref="RepairCheck.Of"/>
+    public RepairVerdict Of(
+        RepairCheck check, TimeAccount time, RepairAsk ask, int opening = 0, Predicate<RunAccount>? isMeant = null)
+    {
+        var (task, verdict) = (check.Account.Task, check.Of(time, ask, opening, isMeant));
+        if (verdict.Code != ResultCode.Ok)
+            return verdict with { Error = state.ErrorOf(verdict.Code, new TaskKey(task.Id, null)) };
+        if (verdict.Outcome != RepairOutcome.Opens)
+            return verdict;
+
+        if (!time.IsUnsettled && role.Lacks(ApiRole.Write, ActionRefusals.NeedlessRun) is { } notAllowed)
+            return new(RepairOutcome.Refused) { Error = notAllowed };
+        return RefuseMemory(task, opening) is { } full ? new(RepairOutcome.NoMemory) { Error = full } : verdict;
+    }
+
+    /// <summary>The memory that is counted for a task includes only its first open run.</summary>
+    public ApiError? RefuseMemory(TaskRecord task, int opening = 0) =>
+        task.Runs.Count + opening > 0 ? budget.RefuseGrowth(0) : null;
+}

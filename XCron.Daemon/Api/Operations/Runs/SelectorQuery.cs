@@ -1,0 +1,31 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.State.Runs;
+
+namespace XCron.Daemon.Api.Operations.Runs;
+
+/// <summary>Reads a <see cref="RunSelector"/> from the parameters of a list.</summary>
+internal static class SelectorQuery
+{
+    /// <summary>Returns the error, or null.</summary>
+    public static ApiError? Read(QueryValues query, long nowMs, out RunSelector selector)
+    {
+        var (sinceMs, untilMs, endedSinceMs) = (0L, long.MaxValue, 0L);
+        var error = KindFilter.Read(query, out var type, out var family)
+            ?? query.ReadTime("since", nowMs, ref sinceMs)
+            ?? query.ReadTime("until", nowMs, ref untilMs)
+            ?? query.ReadTime("ended_since", nowMs, ref endedSinceMs);
+        selector = new()
+        {
+            Type = type,
+            Family = family,
+            Queue = query["queue"],
+            NamePrefix = query["name_prefix"] ?? "",
+            UrlPrefix = query["url_prefix"] ?? "",
+            SinceMs = sinceMs,
+            UntilMs = untilMs,
+            EndedSinceMs = endedSinceMs,
+        };
+        return error;
+    }
+}

@@ -1,0 +1,201 @@
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>
+/// A retry or a dismissal of changeTasks. It finds the times of the matching tasks for <see cref="RepairLoop"/>, and
+/// counts what it leaves out. Use it once.
+/// </summary>
+internal sealed class BulkRepair(StateAccess state, ApiSettings settings, RepairGate gate, BulkRequest request)
+{
+    private readonly RepairTally _tally = new(state);
+
+    /// <summary>A dismissal in bulk plans no pause, so it ends at the present.</summary>
+    private readonly long _untilMs = Math.Min(request.UntilMs, state.NowMs);
+
+    // The tasks of a dry run that lists them, until the loop has judged one of their times.
+    private readonly Dictionary<TaskId, ListedTask> _found = [];
+    private readonly List<ListedTask> _listed = [];
+    private long _matched;
+
+    private bool Retries => request.Action == BulkAction.Retry;
+
+    private bool AsksForRetrying => request.Filter.State == TaskWords.Retrying;
+
+    /// <param name="audit">Gets the tasks that change, or null.</param>
+    public async Task<ApiResult<ChangeTasksResponse>> RunAsync(AuditNotes? audit)
+    {
+        _tally.Audit = request.IsDryRun ? null : audit;
+        _matched = request.CountGone(state.Tasks);
+        var loop = new RepairLoop(state, Judge, Count) { IsDryRun = request.IsDryRun };
+        var items = Matches().TakeWhile(_ => _listed.Count <= BulkRequest.MaxListed).SelectMany(ItemsOf);
+        var error = await loop.RunAsync(items, CancellationToken.None);
+        if (_listed.Count > BulkRequest.MaxListed)
+            return BulkRequest.TooMany;
+
+        var response = _tally.ToResponse(request.IsDryRun, _matched) with
+        {
+            TaskIds = request.ListsIds ? _listed.Select(static task => task.ToString()) : null,
+        };
+        return new(response, error is null || response.Changed == 0 ? error : error.AfterEarlierWrites() with
+        {
+            Text = ActionRefusals.SomeChanged(response.Changed, error.Text),
+        });
+    }
+
+    private static bool NeedsRepair(TaskAccount account) => account.Task.HasFailed || account.OutstandingCount > 0;
+
+    private static bool IsRetrying(TimeAccount time) => time.Latest?.Open is { LastAttempt: not null };
+
+    private IEnumerable<TaskRecord> Matches()
+    {
+        using var scan = request.Scan(state.Tasks);
+        while (NextMatch(scan) is { } task)
+            yield return task;
+    }
+
+    /// <summary>Most tasks are orders that have had no failure, and need not be decoded.</summary>
+    private TaskRecord? NextMatch(TaskScan scan)
+    {
+        while (scan.MoveNext())
+        {
+            var frame = new TaskFrame(scan.Frame);
+            if (!(AsksForRetrying ? IsRetryingMatch(frame) : request.Filter.Matches(frame)))
+                continue;
+
+            _matched++;
+            if (frame.MayHaveFailed || frame.IsRunning || frame.Definition.Type == TaskType.Periodic)
+                return frame.ToRecord(queue: null);
+        }
+
+        return null;
+    }
+
+    /// <summary>Unlike a list, this must not miss the runs whose next attempt is in flight or held just now.</summary>
+    private bool IsRetryingMatch(in TaskFrame frame) => frame.IsRunning && request.Filter.MatchesInAnyState(frame)
+        && frame.ToRecord(queue: null).Runs.Any(static run => run.LastAttempt is not null);
+
+    private IEnumerable<RepairItem> ItemsOf(TaskRecord task)
+    {
+        var account = state.AccountOf(task);
+        var times = Retries ? FindRetries(account) : FindDismissals(account);
+        if (times.Count == 0)
+            return [];
+
+        if (request.IsEdited(task))
+        {
+            _tally.Refuse(task.Id, BulkRequest.Edited);
+            return [];
+        }
+
+        // One command dismisses all times of a task, so it must wait if any of them is new.
+        var shown = request.Only?[task.Id].Runs;
+        var unseen = times.RemoveAll(time => shown?.Include(time) == false);
+        _tally.LeaveOut(LeftOutRuns.NotShown, unseen);
+        if (times.Count == 0 || (unseen > 0 && !Retries))
+            return [];
+
+        if (request.ListsIds)
+            _found[task.Id] = ListedTask.Of(task) with { Runs = ShownRuns.Of(times) };
+        return Retries
+            ? times.Select(time => BulkRetries.ItemOf(account, time))
+            : [new(task.Id, times[0].ScheduledMs, times[0].Latest) { NeedsRoom = false }];
+    }
+
+    /// <summary>A periodic task that is not failing can have old failures. Only its id reaches those.</summary>
+    private List<TimeAccount> FindRetries(TaskAccount account)
+    {
+        if (account.IsOneTime && account.Task.LastRun is { IsDismissed: true } && account.Task.Runs.IsEmpty)
+            _tally.LeaveOut(LeftOutRuns.Dismissed, 1);
+
+        var reachesAll = !AsksForRetrying && (NeedsRepair(account) || request.Only is not null);
+        if (!reachesAll && account.Task.Runs.IsEmpty)
+            return [];
+
+        var times = BulkRetries.Find(state, account).Where(time => reachesAll || IsRetrying(time)).ToList();
+        _tally.LeaveOut(LeftOutRuns.Paused, times.RemoveAll(BulkRetries.IsHeld));
+        return times;
+    }
+
+    /// <summary>A dismissal cannot be undone. So it needs until for periodic tasks, and a filter for retrying orders.
+    /// </summary>
+    private List<TimeAccount> FindDismissals(TaskAccount account)
+    {
+        var task = account.Task;
+        if (!account.IsOneTime)
+        {
+            var isMeant = NeedsRepair(account) || AsksForRetrying;
+            _tally.LeaveOut(LeftOutRuns.Periodic, isMeant && _untilMs == 0 ? 1 : 0);
+            return isMeant ? [.. account.Unsettled.Where(time => time.ScheduledMs <= _untilMs)] : [];
+        }
+
+        var order = account.Unsettled.FirstOrDefault(time => task.HasFailed || IsRetrying(time));
+        if (order is null || (_untilMs != 0 && order.ScheduledMs > _untilMs))
+            return [];
+
+        var wasShownRetrying = request.Only?[task.Id].Runs is { OpenSequence: not 0 };
+        if (order.Latest is not { IsOpen: true } || AsksForRetrying || wasShownRetrying)
+            return [order];
+
+        _tally.LeaveOut(LeftOutRuns.Retrying, 1);
+        return [];
+    }
+
+    private RepairVerdict Judge(RepairCheck check, RepairItem item, int opening) =>
+        Retries ? BulkRetries.Judge(gate, check, item, opening) : JudgeDismissal(check.Account, item);
+
+    private RepairVerdict JudgeDismissal(TaskAccount account, RepairItem item)
+    {
+        var isAsSeen = account.At(item.TimeMs) is { IsUnsettled: true, Latest: { } run } && item.Means(run);
+        if (account.IsOneTime && !isAsSeen)
+            return new(RepairOutcome.Known);
+
+        DismissalWish wish = account.IsOneTime ? new(item.TimeMs, 0) : new(0, _untilMs);
+        var plan = new DismissalPlan(state, settings, account.Task, wish);
+        if (plan.Error is { } error)
+            return new(RepairOutcome.Refused) { Error = error };
+
+        var runs = account.IsOneTime ? 1 : plan.Predict().Dismissed;
+        return new(RepairOutcome.Dismisses)
+        {
+            Command = new() { Dismiss = plan.Command }, Runs = runs, Warnings = plan.Check.WarningsOf(runs),
+        };
+    }
+
+    private void Count(RepairItem item, RepairVerdict verdict)
+    {
+        var lacksRoom = verdict.Outcome == RepairOutcome.NoRoom;
+        var caution = lacksRoom ? LeftOutRuns.NoRoom : RunReports.CautionOf(verdict.Outcome);
+        if (verdict.Outcome < RepairOutcome.Known)
+        {
+            _tally.Repair(item, verdict);
+            if (_found.Remove(item.Task, out var listed))
+                _listed.Add(listed);
+        }
+        else if (caution is not null)
+        {
+            _tally.LeaveOut(caution, 1);
+        }
+        else if (verdict is { Error: { } error, Outcome: not RepairOutcome.Settled, Code: not ResultCode.UnknownTask })
+        {
+            _tally.Refuse(item.Task, error);
+        }
+        else if (Retries && item.Seen is { Open.IsRetrying: true } && IsStillWaiting(item))
+        {
+            _tally.LeaveOut(LeftOutRuns.Backoff, 1);
+        }
+    }
+
+    /// <summary>The retries of a periodic task keep their times, unless it is in order.</summary>
+    private bool IsStillWaiting(RepairItem item) =>
+        state.Tasks.Find(item.Task)?.Runs.Find(item.Seen!.Sequence) is { IsRetrying: true } run
+        && run.Attempt == item.Seen.Attempt;
+}

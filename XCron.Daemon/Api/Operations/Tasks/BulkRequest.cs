@@ -1,0 +1,52 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>A call of changeTasks: what to do, and with which tasks.</summary>
+internal sealed record BulkRequest(BulkAction Action, TaskFilter Filter)
+{
+    /// <summary>How many tasks a response names.</summary>
+    public const int MaxShown = 20;
+
+    /// <summary>What a task of the list needs, here and in the response.</summary>
+    private const int ListedBytes = 64;
+
+    public static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.Most / ListedBytes);
+
+    public static readonly ApiError TooMany = new(ApiCode.TooLarge, ActionRefusals.TooManyMatch(MaxListed));
+
+    public static readonly ApiError Edited =
+        new(ApiCode.Conflict, ActionRefusals.ChangedMeanwhile, ApiReason.ConcurrentChange);
+
+    public bool IsDryRun { get; init; }
+
+    /// <summary>The only tasks that may change, or null for all that match.</summary>
+    public Dictionary<TaskId, ListedTask>? Only { get; init; }
+
+    /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can.</summary>
+    public bool ListsIds { get; init; }
+
+    /// <summary>When the pauses end, or the last time to dismiss. 0 for none.</summary>
+    public long UntilMs { get; init; }
+
+    public TaskScan Scan(ITaskReader tasks) => Only is null ? new(tasks) : new(tasks, [.. Only.Keys]);
+
+    /// <summary>A listed task that is gone needs no change.</summary>
+    public int CountGone(ITaskReader tasks) => Only?.Keys.Count(id => tasks.Find(id) is null) ?? 0;
+
+    public bool IsEdited(TaskRecord task) => Only is not null && !Only[task.Id].Describes(task);
+}
+
+internal enum BulkAction
+{
+    Pause,
+    Resume,
+    Delete,
+    Retry,
+    Dismiss,
+}

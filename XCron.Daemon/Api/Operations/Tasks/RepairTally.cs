@@ -1,0 +1,77 @@
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>Makes the response of a <see cref="BulkRepair"/>, which counts tasks and runs.</summary>
+internal sealed class RepairTally(StateAccess state)
+{
+    private readonly List<MatchedTask> _changedTasks = [];
+    private readonly List<MatchedTask> _refusedTasks = [];
+    private readonly SortedDictionary<string, long> _leftOut = new(StringComparer.Ordinal);
+    private readonly WarningList _warnings = new();
+
+    // Only periodic tasks are here. There can be millions of orders, and each has only one time.
+    private readonly HashSet<(TaskId Task, bool IsRefused)> _counted = [];
+    private long _changed;
+    private long _refused;
+    private long _runs;
+
+    public AuditNotes? Audit { get; set; }
+
+    public void Repair(RepairItem item, RepairVerdict verdict)
+    {
+        var (task, isFirst) = Note(item.Task, isRefused: false);
+        _runs += verdict.Runs;
+        _warnings.Add(task.Name ?? task.TaskId, verdict.Warnings);
+        if (!isFirst)
+            return;
+
+        Audit?.AddTask(item.Task, task.Name ?? "");
+        var last = item.Seen?.Ended ?? item.Seen?.Open?.LastAttempt;
+        if (++_changed <= BulkRequest.MaxShown)
+            _changedTasks.Add(task with { Error = ResponseValue.OrNull(last?.Error ?? "") });
+    }
+
+    public void Refuse(TaskId id, ApiError why)
+    {
+        var (task, isFirst) = Note(id, isRefused: true);
+        if (isFirst && ++_refused <= BulkRequest.MaxShown)
+            _refusedTasks.Add(task with { Reason = why.Reason, Message = why.Text });
+    }
+
+    public void LeaveOut(string reason, int count)
+    {
+        if (count > 0)
+            _leftOut[reason] = _leftOut.GetValueOrDefault(reason) + count;
+    }
+
+    public ChangeTasksResponse ToResponse(bool isDryRun, long matched)
+    {
+        LeftOutRuns[] leftOut = [.. _leftOut.Select(one => new LeftOutRuns { Reason = one.Key, Count = one.Value })];
+        return new()
+        {
+            DryRun = isDryRun,
+            Changed = _changed,
+            Unchanged = Math.Max(0, matched - _changed - _refused),
+            Refused = _refused,
+            Runs = _runs,
+            LeftOut = leftOut,
+            Tasks = _changedTasks,
+            Errors = _refusedTasks,
+            Warnings =
+                [.. _leftOut.Select(static one => LeftOutWarnings.Of(one.Key, one.Value)), .. _warnings.ToArray()],
+        };
+    }
+
+    private (MatchedTask Task, bool IsFirst) Note(TaskId id, bool isRefused)
+    {
+        var task = state.Tasks.Find(id);
+        var isFirst = task?.Definition.Type != TaskType.Periodic || _counted.Add((id, isRefused));
+        return (new() { TaskId = id.ToString(), Name = ResponseValue.OrNull(task?.Definition.Name ?? "") }, isFirst);
+    }
+}

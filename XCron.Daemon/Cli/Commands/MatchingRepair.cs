@@ -1,0 +1,87 @@
+using System.CommandLine;
+using System.Text.Json;
+using System.Text.Json.Nodes;
+using XCron.Daemon.Basics.Contract;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>retry and dismiss with filters. The node finds the runs; this shows them, asks, and reports.</summary>
+/// <param name="cli">The command.</param>
+/// <param name="action">retry or dismiss.</param>
+/// <param name="until">The last time to dismiss, or null.</param>
+internal sealed class MatchingRepair(Invocation cli, string action, Moment? until = null)
+{
+    private const int MaxNamed = 10;
+
+    private bool Retries => action == "retry";
+
+    /// <summary>Throws unless the command has either a task or filters.</summary>
+    public static bool IsAsked(Invocation cli, Argument<string> task) =>
+        (cli.Get(task), TaskFilters.Query(cli)) switch
+        {
+            (not null, []) => false,
+            (null, [_, ..] filters) when filters.TrueForAll(static filter => filter.Value != "") => true,
+            _ => throw CommandException.Usage("name a TASK, or use a filter such as --prefix, but not both"),
+        };
+
+    /// <returns>The exit code.</returns>
+    public async Task<int> RunAsync()
+    {
+        var (calls, filters) = (new BulkCalls(cli, action, until), TaskFilters.Body(cli));
+        var older = default(OlderRepair);
+        ChangeTasksResponse plan;
+        try
+        {
+            plan = await calls.SendAsync(filters, isDryRun: true, listsIds: cli.Asks && !cli.IsDryRun);
+        }
+        catch (ApiException error) when (OlderRepair.IsNeeded(cli, error))
+        {
+            older = new OlderRepair(cli, Retries, until);
+            plan = await older.PlanAsync();
+        }
+
+        foreach (var task in plan.Tasks.Take(MaxNamed))
+            cli.Terminal.Note($"  {task.Name ?? task.TaskId}  {task.Error}".TrimEnd());
+        if (plan.Changed > MaxNamed)
+            cli.Terminal.Note($"  and {Words.Number(plan.Changed - MaxNamed)} more");
+
+        var what = $"the unresolved runs of {Words.Count(plan.Changed, "task")}";
+        if (cli.IsDryRun)
+            return cli.ReportDryRun($"Would {action} {what}.", JsonOf(plan));
+        if (plan.Changed == 0)
+            return Report(plan);
+
+        await cli.ConfirmAsync($"{(Retries ? "Retry" : "Dismiss")} {what}?");
+        return Report(await (older is not null ? older.RepairAsync()
+            : plan.TaskIds is null ? calls.SendAsync(filters, isDryRun: false)
+            : calls.ChangeAsync(plan)));
+    }
+
+    /// <summary>Whether the person must do something else to reach these runs, and has not decided against it.
+    /// </summary>
+    private static bool IsLeftUndone(LeftOutRuns left) =>
+        left.Reason is not (LeftOutRuns.Dismissed or LeftOutRuns.Periodic or LeftOutRuns.Paused or LeftOutRuns.Backoff);
+
+    private static JsonObject JsonOf(ChangeTasksResponse outcome) => new()
+    {
+        ["tasks"] = outcome.Changed,
+        ["runs"] = outcome.Runs ?? 0,
+        ["refused"] = outcome.Refused + (outcome.LeftOut ?? []).Where(IsLeftUndone).Sum(static left => left.Count),
+        ["left_out"] = (outcome.LeftOut ?? []).Sum(static left => left.Count),
+    };
+
+    private int Report(ChangeTasksResponse outcome)
+    {
+        cli.Report(
+            $"{(Retries ? "Retried" : "Dismissed")} {Words.Count(outcome.Runs ?? 0, "run")}.",
+            JsonElement.Parse(JsonOf(outcome).ToJsonString()));
+        if (outcome.Refused > 0)
+        {
+            cli.Terminal.Error(
+                $"not repaired: {Words.Count(outcome.Refused, "task")}",
+                outcome.Errors.Take(MaxNamed).Select(static task => $"{task.Name ?? task.TaskId}: {task.Message}"));
+        }
+
+        return outcome.Refused > 0 || outcome.LeftOut?.Any(IsLeftUndone) == true ? ExitCode.Failed : ExitCode.Ok;
+    }
+}

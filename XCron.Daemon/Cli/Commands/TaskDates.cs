@@ -1,0 +1,92 @@
+using System.CommandLine;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Schedules;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>
+/// Reads the times of a command that names one task. A date without a time means that day in the task's zone. A
+/// one-time task has no zone, so there it is the day of this machine.
+/// </summary>
+/// <param name="cli">The command.</param>
+/// <param name="first">The first task of the chain. Null if no date needs it.</param>
+/// <param name="zone">Its zone. Null for the zone of this machine.</param>
+internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone)
+{
+    private const int MaxDepth = 200;
+    private const int MaxRuns = 100;
+
+    /// <param name="cli">The command.</param>
+    /// <param name="task">Null if the command names none, or if it is gone.</param>
+    /// <param name="options">Those that can have a date.</param>
+    public static async Task<TaskDates> OfAsync(Invocation cli, TaskResponse? task, params Option<string>[] options)
+    {
+        if (task is null || !Array.Exists(options, option => IsDate(cli, option)))
+            return new(cli, null, null);
+
+        var first = await FindFirstAsync(cli.Api, task);
+        if (first.Type != 1 || first.Text("timezone") is not { } name)
+            return new(cli, null, null);
+
+        return ZoneCatalog.TryFind(name, out var zone)
+            ? new(cli, first, zone)
+            : throw CommandException.Usage($"this machine does not know the zone {name}; give a time with its offset");
+    }
+
+    /// <summary>For lists, which also show tasks that are gone.</summary>
+    public static async Task<TaskDates> OfNameAsync(Invocation cli, string? text, params Option<string>[] options)
+    {
+        var needsTask = text is not null && Array.Exists(options, option => IsDate(cli, option));
+        return await OfAsync(cli, needsTask ? (await cli.Api.FindIfAnyAsync(text!))?.Data : null, options);
+    }
+
+    public static async Task<TaskResponse> FindFirstAsync(ApiClient api, TaskResponse task)
+    {
+        for (var depth = 0; depth < MaxDepth && await api.FindByIdAsync(task.Predecessor ?? "") is { } up; depth++)
+            task = up.Data;
+        return task;
+    }
+
+    /// <inheritdoc cref="TimeArgument.GetTime"/>
+    public Moment? GetTime(Option<string> option) =>
+        DayOf(option) is { } day ? new Moment(zone!.StartOf(day)) : cli.GetTime(option);
+
+    /// <inheritdoc cref="TimeArgument.GetEnd"/>
+    public Moment? GetEnd(Option<string> option, bool isIncluded = false) =>
+        DayOf(option) is { } day ? new Moment(zone!.EndOf(day) + (isIncluded ? 0 : 1)) : cli.GetEnd(option, isIncluded);
+
+    /// <summary>For --at. A date means the run of that day, or its beginning if the day has several.</summary>
+    public async Task<Moment?> GetRunAsync(Option<string> option, TaskResponse task)
+    {
+        if (DayOf(option) is not { } day)
+            return cli.GetTime(option);
+
+        var (start, endMs) = (new Moment(zone!.StartOf(day)), zone.EndOf(day));
+        var due = await RunCommand.NextDueAsync(cli, first!, start.UnixMs - 1);
+        var hasDueTime = due?.UnixMs <= endMs;
+        if (hasDueTime && (await RunCommand.NextDueAsync(cli, first!, due!.Value.UnixMs))?.UnixMs <= endMs)
+            return start;
+
+        // The task can have had another hour on that day. A run for "now" has milliseconds, and is not meant.
+        (string, string?)[] query =
+            [("task_id", task.TaskId), ("since", UnixTime.Format(start.UnixMs)), ("until", UnixTime.Format(endMs))];
+        var rows = await cli.Api.ListRuns(query, MaxRuns).ReadAsync().Select(static row => row.Data)
+            .Where(row => row is { OwnBody: false, Missed: <= 1 } && row.ScheduledTime.UnixMs % 1000 == 0)
+            .ToListAsync(cli.Interrupt);
+        var meant = rows.Find(static row => row.NeedsRepair) ?? rows.Find(static row => row.Caution is not null);
+        return (meant ?? rows.FirstOrDefault())?.ScheduledTime ?? (hasDueTime ? due : start);
+    }
+
+    /// <summary>Call this after all times are read. The plan then shows the zone of its dates.</summary>
+    public void ShowInZone()
+    {
+        if (zone is not null)
+            cli.ShowTimesIn(zone);
+    }
+
+    private static bool IsDate(Invocation cli, Option<string> option) =>
+        TimeArgument.DateOf(cli.Get(option)) is { Year: > 1970 and < 9999 };
+
+    private DateOnly? DayOf(Option<string> option) =>
+        zone is not null && IsDate(cli, option) ? TimeArgument.DateOf(cli.Get(option)) : null;
+}

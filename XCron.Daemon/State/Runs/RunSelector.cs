@@ -1,0 +1,41 @@
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Runs;
+
+/// <summary>The filters that listRuns, listHistory and runFailed share. Null and empty select all.</summary>
+internal record RunSelector
+{
+    public TaskType? Type { get; init; }
+
+    public string? Family { get; init; }
+
+    public string? Queue { get; init; }
+
+    public string NamePrefix { get; init; } = "";
+
+    public string UrlPrefix { get; init; } = "";
+
+    public long SinceMs { get; init; }
+
+    /// <summary>Not included.</summary>
+    public long UntilMs { get; init; } = long.MaxValue;
+
+    public long EndedSinceMs { get; init; }
+
+    /// <summary>No run that matches has ended earlier.</summary>
+    public long BeginMs => Math.Max(SinceMs, EndedSinceMs);
+
+    public bool MatchesTask(TaskType type, string name, string url, string queue) =>
+        (Type ?? type) == type
+        && (Queue ?? queue) == queue
+        && name.StartsWith(NamePrefix, StringComparison.Ordinal)
+        && HasUrlPrefix(url)
+        && (Family is null || (type == TaskType.OneShot && Basics.Contract.Family.Of(name, url) == Family));
+
+    /// <summary>Whether one of the scheduled times from the first to the last is within since and until.</summary>
+    public bool Covers(long firstMs, long lastMs) => lastMs >= SinceMs && firstMs < UntilMs;
+
+    /// <summary>"http://shop/" selects "http://shop" too, and neither "http://shop2" nor its other ports.</summary>
+    private bool HasUrlPrefix(string url) =>
+        url.StartsWith(UrlPrefix, StringComparison.Ordinal) || (url.Length > 0 && $"{url}/" == UrlPrefix);
+}

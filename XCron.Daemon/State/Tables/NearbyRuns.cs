@@ -1,0 +1,137 @@
+using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.State.Tables;
+
+/// <summary>
+/// Finds other times of a task that do the same work as one time, or may do it, because the schedule has changed. It
+/// needs time zones, so the applier does not use it. Not thread-safe.
+/// </summary>
+internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long nowMs)
+{
+    private const long HourMs = 3_600_000;
+
+    /// <summary>A day has 23 hours when summer time begins.</summary>
+    private const long DailyMs = 23 * HourMs;
+
+    /// <summary>With shorter gaps between its runs, a task is taken to do the work of one day in each.</summary>
+    private const long WeeklyMs = 6 * 24 * HourMs;
+
+    private TaskRecord Head => field ??= tasks.Order.FirstOf(account.Task);
+
+    private bool HasCron => Head is { IsFollower: false, Definition: { Type: TaskType.Periodic, DelayMs: 0 } first }
+        && !first.IsManual && !ScheduleParser.CountsFromStart(first.Format);
+
+    private Zone Zone => field ??= ZoneCatalog.TryFind(Head.Definition.Terms.Timezone, out var zone) ? zone : Zone.Utc;
+
+    private Lazy<bool> RunsOnceADay => field ??= new(() => BusinessDays.ZoneOf(Head) is not null);
+
+    /// <summary>Returns the next time of today's schedule and calendar, or 0.</summary>
+    private Func<long, long> NextAfter => field ??=
+        new ScheduleCache().FindWithCalendar(Head, tasks.Calendars, nowMs) is { } schedule
+            ? schedule.NextAfter
+            : static _ => 0;
+
+    private long[] Named => field ??= [.. account.Times.Append(account.Task.NextDueMs)];
+
+    /// <summary>When the chain last got another zone, as far as the journal knows. 0 if it never has.</summary>
+    private Lazy<long> NewZoneMs => field ??= new(() => tasks.Journal.Entries
+        .Where(entry => entry.TaskId == Head.Id.Value).Select(static entry => entry.Decode()).Where(ChangesZone)
+        .Select(static change => change.TimeMs).DefaultIfEmpty().Max());
+
+    /// <summary>
+    /// The run at another hour that stands for the day of this time, or null. That is one that has succeeded, or else
+    /// one that xcron is still to send, or else the last one of the day.
+    /// </summary>
+    public TimeAccount? OfSameDay(TimeAccount time)
+    {
+        if (!SettledRules.AreKeptBy(account.Task) || !IsOfSomeSchedule(time) || !HasCron)
+            return null;
+
+        var day = Zone.DateOf(time.ScheduledMs);
+        var (firstMs, lastMs) = (Zone.StartOf(day), Zone.EndOf(day));
+        var others = Between(firstMs, lastMs).Concat(ComingFromEarlierSteps(time, lastMs))
+            .Where(other => other.ScheduledMs != time.ScheduledMs && !HasNewZoneSince(time, other));
+        if (!others.Any() || !RunsOnceADay.Value)
+            return null;
+
+        return others.FirstOrDefault(static other => other.Standing == Standing.Succeeded)
+            ?? others.FirstOrDefault(static other => other.Standing is Standing.Open or Standing.Coming)
+            ?? others.Where(other => other.ScheduledMs > time.ScheduledMs).MaxBy(static other => other.ScheduledMs);
+    }
+
+    /// <summary>
+    /// The times next to this one that are of another schedule. xcron cannot know whether they are for the same week
+    /// or month, or after a new zone for the same day.
+    /// </summary>
+    public IEnumerable<long> Unmatched(TimeAccount time)
+    {
+        if (!IsOfSomeSchedule(time) || !HasCron || NextAfter(time.ScheduledMs) is not (not 0 and var nextMs))
+            return [];
+
+        var gapMs = Math.Max(nextMs - time.ScheduledMs, NextAfter(nextMs) - nextMs);
+        if (gapMs < DailyMs)
+            return [];
+
+        var wasScheduled = time is not { Latest: null, Debt: null, Skip: null };
+        return Between(time.ScheduledMs - (2 * gapMs), nextMs)
+            .Where(other => AreNeighbours(time.ScheduledMs, other.ScheduledMs))
+            .Where(other => wasScheduled ? MayReplace(other, time, gapMs) : HasNoMatch(other, time))
+            .Select(static other => other.ScheduledMs).Order();
+    }
+
+    private static bool IsOfSomeSchedule(TimeAccount time) => !time.HasOwnBody && !BusinessDays.IsExtra(time);
+
+    private static bool ChangesZone(ChangeEntry change) => change.Action == ChangeAction.Update && (change.IsJson
+        ? change.After.Span.IndexOf("\"timezone\""u8) >= 0
+        : TaskDefinition.Parser.ParseFrom(change.After).Timezone.Length > 0);
+
+    /// <summary>The times of a span that have succeeded, or still need to.</summary>
+    private IEnumerable<TimeAccount> Between(long firstMs, long lastMs) =>
+        (account.Task.Settled?.Between(firstMs, lastMs) ?? [])
+            .Concat(Named.Where(timeMs => timeMs != 0 && firstMs <= timeMs && timeMs <= lastMs)).Distinct()
+            .Select(account.At)
+            .Where(static time => IsOfSomeSchedule(time) && (time.IsUnsettled || time.Standing == Standing.Succeeded));
+
+    /// <summary>A follower can owe a time for which it has had no run, while a later one is on its way to it.</summary>
+    private IEnumerable<TimeAccount> ComingFromEarlierSteps(TimeAccount time, long lastMs) =>
+        from step in time.Latest is null ? tasks.Order.Up(account.Task).Skip(1) : []
+        from timeMs in new RecordAccount(step).Debts.Where(static debt => debt.State != DebtState.Dismissed)
+            .Select(static debt => debt.ScheduledMs).Append(step.NextDueMs)
+        where time.ScheduledMs < timeMs && timeMs <= lastMs
+        select new TimeAccount(timeMs) { Standing = Standing.Coming };
+
+    private bool HasNewZoneSince(TimeAccount one, TimeAccount other) =>
+        NewZoneMs.Value > Math.Min(one.ScheduledMs, other.ScheduledMs);
+
+    private bool IsOfSchedule(long timeMs) => NextAfter(timeMs - 1) == timeMs;
+
+    /// <summary>Whether today's schedule has no time between the two.</summary>
+    private bool AreNeighbours(long oneMs, long otherMs) =>
+        oneMs != otherMs && NextAfter(Math.Min(oneMs, otherMs)) >= Math.Max(oneMs, otherMs);
+
+    /// <summary>Whether a later run may be for the period of a time that an earlier schedule has had.</summary>
+    private bool MayReplace(TimeAccount later, TimeAccount time, long gapMs)
+    {
+        if (later.ScheduledMs < time.ScheduledMs || IsOfSchedule(time.ScheduledMs))
+            return false;
+
+        var isSameDay = Zone.DateOf(later.ScheduledMs) == Zone.DateOf(time.ScheduledMs);
+        return isSameDay || gapMs >= WeeklyMs || HasNewZoneSince(time, later);
+    }
+
+    /// <summary>Whether today's schedule has no time that is known to stand for a stored run.</summary>
+    private bool HasNoMatch(TimeAccount stored, TimeAccount time)
+    {
+        if (IsOfSchedule(stored.ScheduledMs))
+            return false;
+
+        var day = Zone.DateOf(stored.ScheduledMs);
+        var isOnlyOtherHour = NextAfter(Zone.StartOf(day) - 1) <= Zone.EndOf(day);
+        return !isOnlyOtherHour || HasNewZoneSince(time, stored);
+    }
+}
