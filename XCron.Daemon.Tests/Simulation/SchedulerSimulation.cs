@@ -24,6 +24,7 @@ internal sealed class SchedulerSimulation
             WorkloadKind.Backfills => SimulationPlan.DrawBackfills(seed, random),
             WorkloadKind.Outages => SimulationPlan.DrawOutages(seed, random),
             WorkloadKind.Days => SimulationPlan.DrawDays(seed, random),
+            WorkloadKind.Hurried => SimulationPlan.DrawHurried(seed, random),
             WorkloadKind.Watched => SimulationPlan.Draw(seed, random).Watched(),
             _ => SimulationPlan.Draw(seed, random),
         };
@@ -54,7 +55,10 @@ internal sealed class SchedulerSimulation
         var backfills = Plan.HasBackfills ? new BackfillWorkload(Plan, _world) : null;
         var outages = Plan.HasOutages ? new OutageWorkload(Plan, _world) : null;
         var days = Plan.HasDays ? new DaysWorkload(Plan, _world) : null;
-        if (days is not null)
+        var hurried = Plan.IsHurried ? new HurriedOperator(Plan, _world) : null;
+        if (hurried is not null)
+            hurried.Begin();
+        else if (days is not null)
             days.Begin();
         else if (outages is not null)
             outages.Begin();
@@ -79,12 +83,14 @@ internal sealed class SchedulerSimulation
         backfills?.CatchUp(_turns);
         outages?.CatchUp(_turns);
         days?.CatchUp(_turns);
+        hurried?.CatchUp(_turns);
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
         _upgrade.RequireDone();
         var report = backfills is not null ? new BackfillChecker(History, backfills).Judge()
             : outages is not null ? new OutageChecker(History, outages, _world.Timeouts).Judge()
             : days is not null ? days.Judge()
+            : hurried is not null ? new HurriedChecker(History, hurried).Judge()
             : Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
             : Plan.IsWatched ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
             : new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
@@ -119,4 +125,5 @@ internal enum WorkloadKind
     Backfills,
     Outages,
     Days,
+    Hurried,
 }

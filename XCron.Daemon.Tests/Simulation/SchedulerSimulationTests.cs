@@ -76,6 +76,11 @@ internal sealed class SchedulerSimulationTests
 
     [Test]
     [Category("Slow")]
+    public void A_hurried_operator_pays_nothing_twice_and_the_advice_makes_status_green() => Assert.That(
+        Run(WorkloadKind.Hurried, firstSeed: 1, seeds: 4).Debts.Values, Has.All.GreaterThan(0));
+
+    [Test]
+    [Category("Slow")]
     public void Each_business_day_is_paid_once() => Assert.That(
         Run(WorkloadKind.Days, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
 

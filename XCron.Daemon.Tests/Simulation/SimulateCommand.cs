@@ -12,7 +12,8 @@ namespace XCron.Daemon.Tests.Simulation;
 internal sealed class SimulateCommand
 {
     public const string Usage =
-        "usage: simulate [--seeds N] [--from S] [--step N] [--workload general|watched|ordered|backfills|outages|days] "
+        "usage: simulate [--seeds N] [--from S] [--step N] "
+        + "[--workload general|watched|ordered|backfills|outages|days|hurried] "
             + "[--history FILE]";
 
     private const int MaxFailuresShown = 10;
@@ -104,8 +105,9 @@ internal sealed class SimulateCommand
             case "--step" when int.TryParse(value, CultureInfo.InvariantCulture, out var step) && step > 0:
                 Step = step;
                 return true;
-            case "--workload" when value is "general" or "watched" or "ordered" or "backfills" or "outages" or "days":
-                Kind = Enum.Parse<WorkloadKind>(value, ignoreCase: true);
+            case "--workload" when Enum.TryParse<WorkloadKind>(value, ignoreCase: true, out var kind)
+                && Enum.IsDefined(kind):
+                Kind = kind;
                 return true;
             case "--history":
                 HistoryFile = value;

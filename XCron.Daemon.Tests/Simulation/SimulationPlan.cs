@@ -62,6 +62,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether <see cref="DaysWorkload"/> replaces all other clients.</summary>
     public bool HasDays { get; init; }
 
+    /// <summary>Whether <see cref="HurriedOperator"/> replaces all other clients.</summary>
+    public bool IsHurried { get; init; }
+
     /// <summary>For how long the members say that they run the old release. 0 if they never do.</summary>
     public long UpgradeMs { get; init; }
 
@@ -123,6 +126,17 @@ internal sealed record SimulationPlan
             SnapshotLogBytes = random.Next(8_000, 40_000),
             UpgradeMs = seed % 4 == 0 && seed % 3 != 1 ? 3 * DayMs : 0,
             OldRelease = ClusterVersion.V06,
+        };
+
+    /// <summary>Two weeks around the beginning of a month, on one node or three.</summary>
+    public static SimulationPlan DrawHurried(int seed, Random random) =>
+        DrawLong(seed, random, nodes: seed % 3 == 0 ? 3 : 1) with
+        {
+            IsHurried = true,
+            Stretch = 1000,
+            StartMs = (new DateOnly(2026, random.Next(3, 12), 27).DayOfYear * DayMs) + random.NextInt64(DayMs),
+            LengthMs = 14 * DayMs,
+            SnapshotLogBytes = random.Next(8_000, 40_000),
         };
 
     /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>
