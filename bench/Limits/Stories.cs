@@ -30,6 +30,7 @@ internal static class Stories
         new(512, SettledRowsAsync),
         new(10_000, LineOfNeedsAsync),
         new(10_000, ChainOfNeedsAsync),
+        new(100_000, RepairsAsync),
     ];
 
     private const long Day = 86_400;
@@ -170,6 +171,25 @@ internal static class Stories
         await measure("delete them", () => node.PostAsync("changeTasks", """{"action":"delete","type":2}"""));
 
         static char Letter(int number) => (char)('k' + (number % 10));
+    }
+
+    /// <summary>Nothing listens at the port, so each order fails, and again after its retry.</summary>
+    private static async Task RepairsAsync(LimitNode node, int size, Measure measure)
+    {
+        var port = ServerProcess.FreePorts(1)[0];
+        await CreateAsync(node, size, number => $$$"""
+            {"type":2,"format":"+0s","name":"order/{{{number}}}","retry":{"max_attempts":1},
+             "callback":{"url":"http://127.0.0.1:{{{port}}}/"}}
+            """);
+        await measure("retry failed orders, which fail again", () => RepairAsync("retry"));
+        await measure("dismiss them", () => RepairAsync("dismiss"));
+
+        async Task RepairAsync(string action)
+        {
+            var answer = await node.PostAsync("changeTasks", $$"""{"action":"{{action}}","family":"order/*"}""");
+            if (answer.GetProperty("runs").GetInt32() != size)
+                throw new IOException($"{action} has missed orders: {answer.GetProperty("left_out")}");
+        }
     }
 
     private static async Task HistoryAsync(LimitNode node, int size, Measure measure)
