@@ -81,6 +81,11 @@ internal sealed class SchedulerSimulationTests
 
     [Test]
     [Category("Slow")]
+    public void A_day_that_was_done_at_another_hour_is_not_forgotten_after_a_new_zone() => Assert.That(
+        Run(WorkloadKind.Hurried, firstSeed: 2053, seeds: 1).Debts["paid nights"], Is.GreaterThan(0));
+
+    [Test]
+    [Category("Slow")]
     public void Each_business_day_is_paid_once() => Assert.That(
         Run(WorkloadKind.Days, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
 

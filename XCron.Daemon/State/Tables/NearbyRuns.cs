@@ -81,8 +81,14 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         return Between(time.ScheduledMs - (2 * gapMs), nextMs)
             .Where(other => AreNeighbours(time.ScheduledMs, other.ScheduledMs))
             .Where(other => wasScheduled ? MayReplace(other, time, gapMs) : HasNoMatch(other, time))
-            .Select(static other => other.ScheduledMs).Order();
+            .Concat(wasScheduled ? MayShareFormerDay(time) : [])
+            .Select(static other => other.ScheduledMs).Distinct().Order();
     }
+
+    /// <summary>Today's zone and schedule do not say which runs were on the same day in a former zone.</summary>
+    private IEnumerable<TimeAccount> MayShareFormerDay(TimeAccount time) =>
+        Between(time.ScheduledMs - DailyMs + 1, time.ScheduledMs + DailyMs - 1)
+            .Where(other => other.ScheduledMs != time.ScheduledMs && HasNewZoneSince(time, other));
 
     private static bool IsOfSomeSchedule(TimeAccount time) => !time.HasOwnBody && !BusinessDays.IsExtra(time);
 
