@@ -109,8 +109,10 @@ internal sealed class HurriedChecker(History history, HurriedOperator person)
                     yield return $"{NameOf(story)} is retried after its deadline without a warning: {call}";
             }
 
-            // Counted attempts go on after the deadline. The clocks of nodes are a little apart.
-            var late = history.Calls.Find(call => call.Story == story && call.StartMs > deadlineMs + (HourMs / 60)
+            // Counted attempts go on after the deadline. A node whose clock is behind sends late, as "Clocks" in
+            // guarantees.md says.
+            var late = history.Calls.Find(call => call.Story == story
+                && call.StartMs + Math.Min(0, call.AheadMs) > deadlineMs + (HourMs / 60)
                 && !asked.Exists(retry => retry.InvokedMs <= call.StartMs));
             if (late is not null && KindOf(story) == InsistentSale && !HadWrongClock)
                 yield return $"{NameOf(story)} is sent after its deadline: {late}";
