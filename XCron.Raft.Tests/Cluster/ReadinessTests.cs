@@ -35,6 +35,12 @@ internal sealed class ReadinessTests
             MemberStation.WhyNotInStep(Follower with { InstallingSnapshot = new LogIndex(5001) }),
             Is.EqualTo("catching up: applied 5000, installing the snapshot of 5001"));
 
+    [TestCase(0, "catching up: this node is new, and is getting the state from the leader")]
+    [TestCase(5001, "catching up: applied 5000, installing the snapshot of 5001")]
+    public void A_new_one_that_hears_the_leader_is_not_called_removed(long snapshot, string why) => Assert.That(
+        MemberStation.WhyNotInStep(Follower with { Self = new NodeId(3), InstallingSnapshot = new(snapshot) }),
+        Is.EqualTo(why));
+
     [Test]
     public void One_that_was_removed_says_so_and_not_that_the_cluster_has_no_leader() =>
         Assert.That(

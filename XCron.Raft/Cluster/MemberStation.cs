@@ -61,8 +61,16 @@ internal sealed class MemberStation
     {
         if (raft.Disk == DiskHealth.Full)
             return "the log cannot be written: the disk is full, or there is no file descriptor left";
+        if (raft.InstallingSnapshot > LogIndex.Zero)
+            return $"catching up: applied {raft.Applied}, installing the snapshot of {raft.InstallingSnapshot}";
         if (raft.Membership.Find(raft.Self) is null)
-            return "this node is not a member of its cluster: it was removed, or it has not joined yet";
+        {
+            // A leader talks only to members, but a new one learns that from the log or the snapshot.
+            return raft.Leader != NodeId.None
+                ? "catching up: this node is new, and is getting the state from the leader"
+                : "this node is not a member of its cluster: it was removed, or it has not joined yet";
+        }
+
         if (raft.Membership.Find(raft.Disputed.Node) is { } differing)
         {
             return $"the state of this node differs from that of {differing.Address} at index {raft.Disputed.Index}. "
@@ -77,8 +85,6 @@ internal sealed class MemberStation
 
         if (raft.Leader == NodeId.None)
             return "no leader is known";
-        if (raft.InstallingSnapshot > LogIndex.Zero)
-            return $"catching up: applied {raft.Applied}, installing the snapshot of {raft.InstallingSnapshot}";
         return raft.Commit - raft.Applied > MaxBehind ? $"catching up: applied {raft.Applied} of {raft.Commit}" : null;
     }
 
