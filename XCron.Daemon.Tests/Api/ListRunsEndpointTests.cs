@@ -222,7 +222,7 @@ internal sealed class ListRunsEndpointTests
     }
 
     [TestCase(
-        "status=done", "status is \"done\"; must be one of ok, failed, skipped, cancelled, running, retrying, waiting")]
+        "status=done", "status is \"done\"; must be one of ok, failed, skipped, cancelled, dismissed, running")]
     [TestCase("since=now", "since is \"now\"; must be unix seconds")]
     [TestCase("until=-1", "until is \"-1\"; must be unix seconds")]
     [TestCase("limit=0", "limit is \"0\"; must be an integer, 1 to 1000")]

@@ -92,7 +92,7 @@ internal sealed class OpenApiTests
         (
             "listRuns",
             "get",
-            "task_id name status url_prefix since until ended_since name_prefix queue limit cursor consistency "
+            "task_id name status url_prefix since until ended_since name_prefix q queue limit cursor consistency "
                 + "type family run_id",
             [1020, 1030, 1050]),
         (
@@ -124,7 +124,7 @@ internal sealed class OpenApiTests
         ("deleteQueue", "post", "name! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("listHistory", "get",
             "task_id name status url_prefix since until ended_since name_prefix queue type family run_id limit cursor "
-            + "consistency",
+            + "consistency q ended_until",
             [1020, 1050, 1051]),
         ("listChanges", "get", "task_id name name_prefix by since until limit cursor consistency", [1050]),
         ("listQueues", "get", "consistency", [1050]),

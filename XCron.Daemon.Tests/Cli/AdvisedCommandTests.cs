@@ -53,7 +53,7 @@ internal sealed partial class AdvisedCommandTests : IDisposable
             await _world.PassAsync(2);
         });
 
-        await TypeAsync(CommandLines.RetryAll("order/*"));
+        await TypeAsync(CommandLines.ForFamily("retry", "order/*", team: null));
 
         Assert.That(_world.Calls.Select(static call => call.Task), Is.EquivalentTo(["order/1", "order/2", "order/3"]));
     }

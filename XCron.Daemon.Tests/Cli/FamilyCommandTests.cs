@@ -26,8 +26,11 @@ internal sealed class FamilyCommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(
-            (string[])[status.Output, list.Output],
-            Is.All.Match(@"(?s)pay/settle.*order/\*/cancel +120 +120 .*HTTP 500").And.All.Not.Match(@"order/\d"));
+            status.Output,
+            Does.Match(@"(?s)^2 problems.*pay/settle.*xcron retry \d.*120 tasks of order/\*/cancel.*retry --family"));
+        Assert.That(
+            list.Output,
+            Does.Match(@"(?s)pay/settle.*order/\*/cancel +120 +120 .*HTTP 500").And.Not.Match(@"order/\d"));
         Assert.That(family.Output, Does.Contain("order/1/cancel").And.Not.Contain("pay/settle"));
     }
 

@@ -25,6 +25,28 @@ internal sealed class HistoryCommandTests : CommandFixture
     }
 
     [Test]
+    public async Task The_number_of_an_order_finds_it_and_no_other_order()
+    {
+        foreach (var name in (string[])["order/7001/cancel", "order/70012/cancel"])
+        {
+            await Pipe.RunAsync("create", name, "+30m", $"{Receiver.Url}/cancel");
+            await Pipe.RunAsync("delete", name, "--note", "已支付", "--yes");
+        }
+
+        var table = await Pipe.RunAsync("history", "7001");
+        var json = await Pipe.RunAsync("history", "7001", "--json");
+        var excel = await Pipe.RunAsync("history", "--search", "7001", "--excel");
+        var early = await Pipe.RunAsync("history", "--search", "7001", "--ended-until", "2020-01-01");
+
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(table.Lines[1..], Has.Length.EqualTo(1).And.All.Contain("order/7001/cancel"), table.Errors);
+        Assert.That(json.Json.GetProperty("runs").GetArrayLength(), Is.Zero);
+        Assert.That(excel.Lines, Has.Length.EqualTo(3));
+        Assert.That((excel.Output[0], excel.Lines[1].Contains("已支付")), Is.EqualTo(('\uFEFF', true)));
+        Assert.That(early.Output, Is.Empty);
+    }
+
+    [Test]
     public async Task Get_finds_a_run_whose_task_is_gone()
     {
         await CreateAsync("past/job");

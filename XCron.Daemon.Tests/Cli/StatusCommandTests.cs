@@ -33,10 +33,10 @@ internal sealed class StatusCommandTests : CommandFixture
         using var _ = Assert.EnterMultipleScope();
         Assert.That((misspelt.Exit, ofOthers.Exit, all.Exit, own.Exit), Is.EqualTo((1, 0, 1, 1)));
         Assert.That(ofOthers.Output, Does.StartWith("Everything is all right."));
-        Assert.That(all.Output, Does.Contain("Queue sms is paused").And.Contain("9 tasks are failing"));
+        Assert.That(all.Output, Does.StartWith("10 problems:").And.Contain("Queue sms is paused"));
         Assert.That(all.Output.Split('\n'), Has.Length.LessThanOrEqualTo(24));
         Assert.That(all.Lines.Select(Cells.Count), Has.All.LessThanOrEqualTo(80));
-        Assert.That(own.Output, Does.Contain("1 task is failing").And.Contain("HTTP 500").And.Not.Contain("shop/"));
+        Assert.That(own.Output, Does.Contain("pay/settle failed: HTTP 500").And.Not.Contain("shop/"));
         Assert.That(json.GetProperty("ok").GetBoolean(), Is.False);
         Assert.That(
             json.GetProperty("problems").EnumerateArray().Select(problem => problem.GetProperty("kind").GetString()),

@@ -154,6 +154,6 @@ internal sealed class AdviceTests : IDisposable
     private async Task<Finding[]> ProblemsAsync() =>
     [
         .. (await _world.GetAsync("status")).Deserialize(ResponseJson.TypeOf<StatusResponse>())!.Problems
-            .Where(static found => found.Name is null),
+            .Where(static found => found.Kind is not (FindingKinds.ClockWrong or FindingKinds.NodeDown)),
     ];
 }

@@ -43,7 +43,7 @@ internal sealed class PastTimeTests : IDisposable
         var afterSweep = await _world.PostAsync("createTask", task);
 
         Assert.That(whileKept.GetProperty("existing").ValueKind, Is.EqualTo(JsonValueKind.True));
-        Assert.That(afterSweep.Text, Does.Contain("within completed_retention, 86400 seconds"));
+        Assert.That(afterSweep.Text, Does.Contain("within completed_retention, 1 day"));
         Assert.That(_world.Calls, Has.Count.EqualTo(1));
     }
 

@@ -40,7 +40,7 @@ internal sealed class RetryForTests : IDisposable
     [TestCase("+1s", """{"for": 60, "max_attempts": 3}""", "retry.for and retry.max_attempts are both given")]
     [TestCase("+1s", """{"min_backoff": 1, "for": 60}""", "retry.for and retry.min_backoff are both given")]
     [TestCase("+1s", """{"for": 0.5}""", "retry.for is 0.5; must be")]
-    [TestCase("+1s", """{"for": "31d"}""", "(30 days)")]
+    [TestCase("+1s", """{"for": "31d"}""", "(1 second to 30 days)")]
     [TestCase("@every 1m", """{"for": 60}""", "only a one-time task")]
     public async Task It_is_refused_where_it_has_no_meaning(string format, string retry, string expected)
     {

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Text.Json;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
@@ -15,15 +16,25 @@ internal sealed class AlertHook
 
     private readonly SimulationWorld _world;
 
-    public AlertHook(SimulationWorld world, TimeSpan remindAfter = default)
+    /// <param name="world">The cluster.</param>
+    /// <param name="remindAfter">Zero for no reminders.</param>
+    /// <param name="teams">Each gets a further address, whose path is its prefix.</param>
+    public AlertHook(SimulationWorld world, TimeSpan remindAfter = default, params string[] teams)
     {
-        Assert.That(AlertAddress.TryParse($"https://{Host}/", out var to));
-        (_world, Options) = (world, new AlertOptions { To = [to!], RemindAfter = remindAfter });
+        AlertAddress[] addresses = [AddressOf(""), .. teams.Select(static team => AddressOf($"{team}#prefix={team}"))];
+        (_world, Options) = (world, new AlertOptions { To = addresses, RemindAfter = remindAfter });
+
+        static AlertAddress AddressOf(string path) =>
+            AlertAddress.TryParse($"https://{Host}/{path}", out var to) ? to : throw new FormatException(path);
     }
 
     public AlertOptions Options { get; }
 
+    /// <summary>Only without teams.</summary>
     public List<AlertCall> Calls { get; } = [];
+
+    /// <summary>What each address got. The team is empty for the one without a prefix.</summary>
+    public List<(long AtMs, string Team, JsonElement Body)> Messages { get; } = [];
 
     /// <summary>Gets the command of each incident in a message.</summary>
     public Action<Advice>? Reader { get; set; }
@@ -39,8 +50,18 @@ internal sealed class AlertHook
         }
     }
 
+    public Task<HttpResponseMessage> AnswerAsync(SchedulerProcess sender, Uri url, string body)
+    {
+        Messages.Add((_world.History.NowMs, url.AbsolutePath[1..], JsonElement.Parse(body)));
+        if (Options.To.Count == 1)
+            NoteCall(sender);
+        var answered = new TaskCompletionSource<HttpResponseMessage>();
+        _world.Agenda.After(AnswerMs, () => answered.SetResult(new HttpResponseMessage(HttpStatusCode.OK)));
+        return answered.Task;
+    }
+
     /// <summary>A message arrives in the turn that composed it, so the sender's state has its content.</summary>
-    public Task<HttpResponseMessage> AnswerAsync(SchedulerProcess sender)
+    private void NoteCall(SchedulerProcess sender)
     {
         var state = sender.State.Alerts;
         var message = AlertMessage.Compose(state, state.Addresses.SingleOrDefault()?.Told, Options, sender.State)!;
@@ -54,9 +75,6 @@ internal sealed class AlertHook
         if (Reader is { } reader)
             _world.Agenda.After(0, () => Array.ForEach(advice, reader));
         Calls.Add(new AlertCall(_world.History.NowMs, sender, message.UpTo, message.Incidents) { Advice = advice });
-        var answered = new TaskCompletionSource<HttpResponseMessage>();
-        _world.Agenda.After(AnswerMs, () => answered.SetResult(new HttpResponseMessage(HttpStatusCode.OK)));
-        return answered.Task;
     }
 }
 

@@ -1,6 +1,4 @@
 using System.Text.Json;
-using XCron.Daemon.Api.Operations.Status;
-using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Overview;
@@ -329,10 +327,8 @@ internal sealed class GreyFailureTests
     /// <summary>What a key with a prefix gets.</summary>
     private static int CountProblemsOfTeam(SimulatedMachine machine)
     {
-        var parts = machine.Process!.Scheduler.ApiParts;
         Assert.That(NamePrefix.TryParse("pay/", out var prefix));
-        var (state, runs) = TeamAccess.Limit(parts.State, parts.Runs, prefix!);
-        return new StatusOperation(state, parts.Settings, runs, parts.Cluster, parts.Sender).CountProblems();
+        return machine.Process!.Scheduler.StatusOf(prefix).CountProblems();
     }
 
     private void Form(int nodes = 3)

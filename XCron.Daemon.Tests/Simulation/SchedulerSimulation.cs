@@ -25,6 +25,7 @@ internal sealed class SchedulerSimulation
             WorkloadKind.Outages => SimulationPlan.DrawOutages(seed, random),
             WorkloadKind.Days => SimulationPlan.DrawDays(seed, random),
             WorkloadKind.Hurried => SimulationPlan.DrawHurried(seed, random),
+            WorkloadKind.Neglected => SimulationPlan.DrawNeglected(seed, random),
             WorkloadKind.Watched => SimulationPlan.Draw(seed, random).Watched(),
             _ => SimulationPlan.Draw(seed, random),
         };
@@ -32,7 +33,8 @@ internal sealed class SchedulerSimulation
         _turns = new SimulationTurns(_world);
         _nemesis = new Nemesis(Plan, _world);
         _workload = new Workload(Plan, _world, _nemesis);
-        _alerts = new AlertHook(_world, TimeSpan.FromMilliseconds(Plan.IsWatched ? Plan.LengthMs / 10 : 0));
+        var remindAfter = TimeSpan.FromMilliseconds(Plan.IsWatched ? Plan.LengthMs / 10 : 0);
+        _alerts = new AlertHook(_world, remindAfter, Plan.IsNeglected ? NeglectWorkload.Teams : []);
         _upgrade = new Upgrade(Plan, _world);
     }
 
@@ -56,7 +58,10 @@ internal sealed class SchedulerSimulation
         var outages = Plan.HasOutages ? new OutageWorkload(Plan, _world) : null;
         var days = Plan.HasDays ? new DaysWorkload(Plan, _world) : null;
         var hurried = Plan.IsHurried ? new HurriedOperator(Plan, _world) : null;
-        if (hurried is not null)
+        var neglect = Plan.IsNeglected ? new NeglectWorkload(Plan, _world) : null;
+        if (neglect is not null)
+            neglect.Begin();
+        else if (hurried is not null)
             hurried.Begin();
         else if (days is not null)
             days.Begin();
@@ -84,6 +89,9 @@ internal sealed class SchedulerSimulation
         outages?.CatchUp(_turns);
         days?.CatchUp(_turns);
         hurried?.CatchUp(_turns);
+        var quietSinceMs = Plan.IsCalm ? History.StartMs : History.NowMs;
+        if (neglect is not null)
+            _turns.GoOn(2 * NeglectChecker.LastsMs);
         History.EndMs = History.NowMs;
         new EqualStates(_world, _turns).Require();
         _upgrade.RequireDone();
@@ -91,6 +99,7 @@ internal sealed class SchedulerSimulation
             : outages is not null ? new OutageChecker(History, outages, _world.Timeouts).Judge()
             : days is not null ? days.Judge()
             : hurried is not null ? new HurriedChecker(History, hurried).Judge()
+            : neglect is not null ? new NeglectChecker(neglect, _alerts, quietSinceMs).Judge()
             : Plan.IsOrdered ? new OrderChecker(History, Plan, _world.Timeouts).Judge()
             : Plan.IsWatched ? new DebtChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge()
             : new HistoryChecker(History, Plan, _world.Timeouts, _alerts.Calls).Judge();
@@ -126,4 +135,5 @@ internal enum WorkloadKind
     Outages,
     Days,
     Hurried,
+    Neglected,
 }

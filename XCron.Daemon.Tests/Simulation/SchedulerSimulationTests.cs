@@ -86,6 +86,12 @@ internal sealed class SchedulerSimulationTests
 
     [Test]
     [Category("Slow")]
+    public void Every_problem_that_lasts_is_told_to_each_address_that_may_see_it() => Assert.That(
+        Run(WorkloadKind.Neglected, firstSeed: 1, seeds: 4).Debts.Keys,
+        Is.SupersetOf(["runs_retrying", "runs_paused", "queue_paused", "tasks_failing"]));
+
+    [Test]
+    [Category("Slow")]
     public void Each_business_day_is_paid_once() => Assert.That(
         Run(WorkloadKind.Days, firstSeed: 2, seeds: 3).Debts.Values, Has.All.GreaterThan(0));
 

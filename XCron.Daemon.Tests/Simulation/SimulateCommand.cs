@@ -13,7 +13,7 @@ internal sealed class SimulateCommand
 {
     public const string Usage =
         "usage: simulate [--seeds N] [--from S] [--step N] "
-        + "[--workload general|watched|ordered|backfills|outages|days|hurried] "
+        + "[--workload general|watched|ordered|backfills|outages|days|hurried|neglected] "
             + "[--history FILE]";
 
     private const int MaxFailuresShown = 10;

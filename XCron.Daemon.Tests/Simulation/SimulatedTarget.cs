@@ -51,7 +51,7 @@ internal sealed class SimulatedTarget(SimulationWorld world)
         SchedulerProcess process, HttpRequestMessage request, CancellationToken cancellationToken)
     {
         if (request.RequestUri!.Host == AlertHook.Host)
-            return world.Alerts!.AnswerAsync(process);
+            return world.Alerts!.AnswerAsync(process, request.RequestUri, BodyOf(request));
 
         var host = request.RequestUri.Host.Split('.')[0].TrimEnd('0', '1', '2', '3', '4', '5', '6', '7', '8', '9');
         var firewall = _firewalls.GetValueOrDefault((request.RequestUri.Host, process.Session.Node));

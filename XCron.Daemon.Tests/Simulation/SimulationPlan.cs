@@ -65,6 +65,9 @@ internal sealed record SimulationPlan
     /// <summary>Whether <see cref="HurriedOperator"/> replaces all other clients.</summary>
     public bool IsHurried { get; init; }
 
+    /// <summary>Whether <see cref="NeglectWorkload"/> replaces all other clients.</summary>
+    public bool IsNeglected { get; init; }
+
     /// <summary>For how long the members say that they run the old release. 0 if they never do.</summary>
     public long UpgradeMs { get; init; }
 
@@ -137,6 +140,18 @@ internal sealed record SimulationPlan
             StartMs = (new DateOnly(2026, random.Next(3, 12), 27).DayOfYear * DayMs) + random.NextInt64(DayMs),
             LengthMs = 14 * DayMs,
             SnapshotLogBytes = random.Next(8_000, 40_000),
+        };
+
+    /// <summary>Half an hour, on one node or three. Even seeds are calm, and every sixth starts at 0.7.</summary>
+    public static SimulationPlan DrawNeglected(int seed, Random random) =>
+        DrawDense(seed, random, nodes: seed % 3 == 2 ? 1 : 3) with
+        {
+            IsNeglected = true,
+            IsCalm = seed % 2 == 0,
+            Stretch = 5,
+            LengthMs = 30 * MinuteMs,
+            UpgradeMs = seed % 6 == 3 ? 10 * MinuteMs : 0,
+            OldRelease = ClusterVersion.V07,
         };
 
     /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>

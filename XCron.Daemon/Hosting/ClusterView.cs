@@ -51,6 +51,9 @@ internal sealed class ClusterView(
 
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
 
+    private bool IsLoading => raft.Status is { } status && status.Leader != NodeId.None
+        && (status.InstallingSnapshot > LogIndex.Zero || status.Membership.Find(status.Self) is null);
+
     public string? HostOf(NodeId id) => raft.Status?.Membership.Find(id)?.Address;
 
     /// <summary>Returns the values that alerts watch.</summary>
@@ -98,6 +101,7 @@ internal sealed class ClusterView(
             HistoryTrouble = HistoryTrouble() is { } found
                 ? new() { Kind = found.Kind, Detail = found.Detail ?? "", UntilMs = found.Until?.UnixMs ?? 0 }
                 : null,
+            IsLoading = IsLoading,
             HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
             Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
             Certificates = { Certificates().ToDictionary() },
@@ -141,6 +145,9 @@ internal sealed class ClusterView(
         if (poll.Answers.Any(answer => answer.Id == member.Id && answer.Reply.Condition is { HoldsLostChanges: true }))
             return new(member.Id, member.Address, IsUp: false) { IsReached = true, HoldsLostChanges = true };
 
+        if (poll.Answers.Any(answer => answer.Id == member.Id && answer.Reply.Condition is { IsLoading: true }))
+            return new(member.Id, member.Address, IsUp: false) { IsReached = true, IsLoading = true };
+
         var isReached = IsReached(member.Id, poll.Answers);
         if (liveness.Find(member.Id) is not { Session.LastRenewal: var renewal } heard)
             return new(member.Id, member.Address, IsUp: false) { IsReached = isReached };
@@ -175,8 +182,12 @@ internal sealed class ClusterView(
         LeftOut = LeftOut(),
     };
 
-    private (string Host, string Why)? LeftOut() =>
-        raft.Exclusion != Exclusion.None && raft.WhyNotReady is { } why ? (options.Self, why) : null;
+    private (string Host, string Why)? LeftOut()
+    {
+        var isJoining = IsLoading && raft.Status?.Membership.Find(raft.Self) is null;
+        var takesNoPart = isJoining || raft.Exclusion != Exclusion.None;
+        return takesNoPart && raft.WhyNotReady is { } why ? (options.Self, why) : null;
+    }
 
     private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)
     {

@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Tls;
 using XCron.Daemon.State.Compatibility.Version01;
 using XCron.Raft;
@@ -122,6 +123,11 @@ internal static class Daemon
             logger.PeersAreOpen();
         if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
             logger.UtcFileReplaced(mounted);
+        foreach (var key in (TypedKey<TimeSpan>[])[Settings.HistoryKeep, Settings.FailedRetention])
+        {
+            if (options.Get(key) is { Ticks: > 0 } kept && kept < HistoryOptions.ShortestMeant)
+                logger.RetentionIsShort(key.Label, kept.TotalSeconds);
+        }
     }
 
     /// <summary>Returns the exit code, or null if the node has stopped in order to start again.</summary>

@@ -7,6 +7,7 @@ using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Tables;
 using XCron.Raft;
@@ -81,7 +82,7 @@ internal static class MeterWiring
     {
         metrics.ObserveGauge(
             "xcron.incidents", "{incident}", "Current incidents. The same on every node.",
-            () => tasks.OpenIncidents.Count());
+            () => tasks.OpenIncidents.Count(static incident => !incident.IsShare()));
         metrics.ObserveGauge(
             "xcron.runs.outstanding", "{run}",
             "Due times that have not succeeded within done_within. The same on every node.",
@@ -130,6 +131,10 @@ internal static class MeterWiring
             "xcron.backup.failures", "{backup}", "Automatic backups of this node that have failed in a row.",
             () => backups?.Figures.Failures ?? 0L);
     }
+
+    public static void Observe(DaemonMetrics metrics, HistoryStation history) => metrics.ObserveGauge(
+        "xcron.history.reach", "s", "How far back the history of this node reaches, up to [history] keep.",
+        () => history.Reach?.TotalSeconds);
 
     public static void Observe(DaemonMetrics metrics, Reloader reloader) => metrics.ObserveGauge(
         "xcron.config.last_reload_successful", "{reload}", "0 while the configuration file is wrong, otherwise 1.",

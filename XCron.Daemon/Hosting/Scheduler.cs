@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Api.Operations.Tasks;
+using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Api.Stores;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Timing;
@@ -135,7 +136,7 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             MissedServices = () => _handover.MissedServices,
             TaskMemoryLimit = () => _memory.LimitBytes,
-            Problems = () => Status!.FindUnwatched(),
+            Problems = team => StatusOf(team).FindForAlerts(),
             MayHaveLostData = () => _loss is { IsUndecided: true }
                 || _clusterView.Read().Members.Any(static member => member.Lost.Count > 0),
         };
@@ -155,7 +156,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _signIn = new SignInSetup(_firingOptions.Sender, _time, _logger);
         ApiParts = ApiPartsOf(options);
         Api = new ApiEndpoints(ApiParts);
-        Status = new StatusOperation(ApiParts.State, ApiParts.Settings, _runs, _clusterView, ApiParts.Sender);
+        Status = StatusOf(null);
         _outages = new OutageWatch(_state, _replica, () => _raft.IsAlone, _time.Settled, _time)
         {
             Self = Session.Node, Look = around.LookInterval, FailingWrites = _clusterView.FindWritesFailingOnMost,
@@ -190,6 +191,13 @@ internal sealed class Scheduler : IAsyncDisposable
     /// <summary>What is wrong, for a reader who sees everything.</summary>
     public StatusOperation Status { get; }
 
+    /// <summary>What is wrong for a key or an address with this prefix.</summary>
+    public StatusOperation StatusOf(NamePrefix? team)
+    {
+        var (state, runs) = team is null ? (ApiParts.State, _runs) : TeamAccess.Limit(ApiParts.State, _runs, team);
+        return new StatusOperation(state, ApiParts.Settings, runs, _clusterView, ApiParts.Sender);
+    }
+
     /// <summary>Adds the metrics of the parts. The Raft node must be running.</summary>
     public void Measure(DaemonMetrics metrics, RaftNode node, FiringMeters meters, MachineSampler machine)
     {
@@ -197,6 +205,8 @@ internal sealed class Scheduler : IAsyncDisposable
         MeterWiring.Observe(metrics, _state, _alerts);
         MeterWiring.Observe(metrics, Status, _clusterView, Readiness);
         MeterWiring.Observe(metrics, _backups, _time);
+        if (_history is not null)
+            MeterWiring.Observe(metrics, _history.Station);
         if (_options.Get(Settings.TaskMetrics))
             MeterWiring.Observe(metrics, new WatchedFigures(_state));
     }

@@ -224,4 +224,8 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A repair or a dismissal that a restore finds changes the record like any other.</summary>
     public static Rule RestoresEndRuns => new(ClusterVersion.V08);
+
+    /// <summary>Every problem of status is an incident, and an address with a prefix has incidents of its own.
+    /// </summary>
+    public static Rule AllProblemsAlert => new(ClusterVersion.V08);
 }

@@ -30,7 +30,7 @@ internal sealed class OneShotTimeTests
     [TestCase("2027-12-24", "UTC", 1001, "a date and time such as")]
     [TestCase("2027-02-30T08:00:00Z", null, 1001, "a date and time such as")]
     [TestCase("9999-12-31T23:59:59.9999999", "UTC", 1001, "2286")]
-    [TestCase("0001-01-01T00:00:00", "UTC", 1002, "seconds ago")]
+    [TestCase("0001-01-01T00:00:00", "UTC", 1002, "years ago")]
     [TestCase("2027-01-15T07:59:54Z", null, 1002, "6 seconds ago")]
     [TestCase("2027-12-24T08:00:00", "Shanghai", 1011, "perhaps Asia/Shanghai")]
     [TestCase("2027-12-24T08:00:00Z", "Asia/Shanghai", 1000, "timezone is given")]

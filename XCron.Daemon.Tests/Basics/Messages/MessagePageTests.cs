@@ -99,7 +99,13 @@ internal sealed class MessagePageTests
         Of("tasks_failing") with { Run = Runs[1] }, Of("needs_broken"), Of("predecessor_missing"),
         Of("runs_retrying", "HTTP 503", "order/*/cancel") with { Endpoint = "http://shop/orders/*/cancel" },
         Of("runs_retrying", name: null) with { Endpoint = "http://shop/orders/*/cancel" },
-        Of("tasks_failing", "order/"), Of("failures_dropped"), Of("restore_unfinished"),
+        Of("runs_retrying", "HTTP 503", "order/*/cancel") with { Sparing = true },
+        OfFamily("tasks_failing", "retry_all", "retry") with { Run = Runs[1], Error = "HTTP 500" },
+        OfFamily("runs_paused", "resume_all", "resume"), OfFamily("runs_expired", "dismiss_all", "dismiss"),
+        OfFamily("runs_paused", "resume_all", "resume") with { RunningOut = true, Detail = "restore" },
+        Of("runs_paused", "queue", "order/*/cancel"), Of("more", "queue_paused"),
+        Of("history_short", "max_bytes"), Of("history_short", "keep"),
+        Of("tasks_failing") with { Rest = true }, Of("failures_dropped"), Of("restore_unfinished"),
         Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),
         Of("backfill_stopped") with { Backfill = Backfill with { StoppedBy = "run", Run = Runs[1] } },
         .. ((string[])["run", "pause", "http_410", "restore"]).Select(
@@ -172,6 +178,12 @@ internal sealed class MessagePageTests
 
     private static TaskTime With(TaskTime run, string action, string command = "get pay/transfer") =>
         run with { Next = new() { Action = action, Command = $"xcron {command}" } };
+
+    private static Finding OfFamily(string kind, string action, string verb) => Of(kind, name: "order/*/cancel") with
+    {
+        Family = "order/*/cancel",
+        Actions = [new() { Action = action, Command = CommandLines.ForFamily(verb, "order/*/cancel", team: null) }],
+    };
 
     private static Finding Of(string kind, string? detail = null, string? name = Node) => new()
     {

@@ -9,34 +9,74 @@ namespace XCron.Daemon.Tests.Node.Alerts;
 
 internal sealed class FindingDetectorTests
 {
+    private static readonly OwnerSession Self = new(new NodeId(1), 11);
+
+    private MemoryLog _log = null!;
+    private ManualClock _clock = null!;
+    private ProblemWatch _watch = null!;
+    private Finding _problem = null!;
+
     [Test]
     public async Task A_certificate_that_has_expired_is_news_once_and_no_longer_called_expiring()
     {
-        var (log, clock) = (new MemoryLog(), new ManualClock(1_800_000_000_000));
-        var self = new OwnerSession(new NodeId(1), 11);
-        log.AssignAll(self);
+        Start(ClusterVersions.Newest);
         var problem = new Finding
         {
-            Kind = FindingKinds.CertificateExpiring, Name = "a:1", Detail = "tls.peer_cert", Until = new(clock.NowMs),
+            Kind = FindingKinds.CertificateExpiring, Name = "a:1", Detail = "tls.peer_cert", Until = new(_clock.NowMs),
         };
-        var watch = new ProblemWatch(
-            new FindingDetector(log.Tasks, self, () => [problem], clock), log.Tasks, new MemoryProposer(log), clock);
-        Assert.That((await OpenAfterMinutesAsync()).Expired, Is.False);
+        Assert.That((await OpenAfterMinutesAsync(problem))!.Expired, Is.False);
 
-        problem = problem with { Expired = true };
+        Assert.That((await OpenAfterMinutesAsync(problem with { Expired = true }))!.Expired, Is.True);
+        Assert.That(_log.Tasks.Alerts.News, Is.EqualTo(2), "the end of the first incident is no news");
+    }
 
-        Assert.That((await OpenAfterMinutesAsync()).Expired, Is.True);
-        Assert.That(log.Tasks.Alerts.News, Is.EqualTo(2), "the end of the first incident is no news");
+    [TestCase("1 19 20 199 200", ExpectedResult = "1 1 20 20 200")]
+    [TestCase("500 1 15 500", ExpectedResult = "500 500 500 500")]
+    public async Task<string> An_alert_speaks_again_when_its_count_has_grown_tenfold(string counts)
+    {
+        Start(ClusterVersions.Newest);
+        var told = new List<long>();
 
-        async Task<Finding> OpenAfterMinutesAsync()
+        foreach (var count in counts.Split(' ').Select(long.Parse))
         {
-            for (var second = 0; second < 300; second += 10)
-            {
-                clock.Advance(10_000);
-                await watch.TurnAsync();
-            }
-
-            return log.Tasks.OpenIncidents.Single().ToFinding();
+            var problem = new Finding { Kind = FindingKinds.RunsRetrying, Name = "order/*", Count = count };
+            told.Add((await OpenAfterMinutesAsync(problem))!.Count);
         }
+
+        Assert.That(_log.Tasks.Alerts.News, Is.EqualTo(counts.StartsWith('1') ? 3 : 2));
+        return string.Join(' ', told);
+    }
+
+    [TestCase(ClusterVersion.V07, null, ExpectedResult = false)]
+    [TestCase(ClusterVersion.V08, null, ExpectedResult = true)]
+    [TestCase(ClusterVersion.V08, FindingKinds.MemberGone, ExpectedResult = false)]
+    public async Task<bool> A_further_kind_alerts_after_the_upgrade_unless_its_cause_does(
+        ClusterVersion version, string? cause)
+    {
+        Start(version);
+
+        var problem = new Finding { Kind = FindingKinds.NodeNotReady, Name = "a:1", CausedBy = cause };
+
+        return await OpenAfterMinutesAsync(problem) is not null;
+    }
+
+    private void Start(ClusterVersion version)
+    {
+        (_log, _clock) = (new MemoryLog(version), new ManualClock(1_800_000_000_000));
+        _log.AssignAll(Self);
+        var detector = new FindingDetector(_log.Tasks, Self, new AlertOptions(), _ => [_problem], _clock);
+        _watch = new ProblemWatch(detector, _log.Tasks, new MemoryProposer(_log), _clock);
+    }
+
+    private async Task<Finding?> OpenAfterMinutesAsync(Finding problem)
+    {
+        _problem = problem;
+        for (var second = 0; second < 300; second += 10)
+        {
+            _clock.Advance(10_000);
+            await _watch.TurnAsync();
+        }
+
+        return _log.Tasks.OpenIncidents.SingleOrDefault()?.ToFinding();
     }
 }

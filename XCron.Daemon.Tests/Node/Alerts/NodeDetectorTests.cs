@@ -117,6 +117,17 @@ internal sealed class NodeDetectorTests
     }
 
     [Test]
+    public async Task A_member_that_loads_its_snapshot_is_not_silent()
+    {
+        _members = [_members[0], _members[1] with { IsUp = false, IsReached = true, IsLoading = true }];
+        await TurnAsync();
+
+        _clock.Advance(120_000);
+
+        Assert.That(await TurnAsync(), Is.Empty);
+    }
+
+    [Test]
     public async Task A_member_is_gone_after_half_a_minute_and_then_is_back_or_was_removed()
     {
         var (self, other) = (_members[0], _members[1]);

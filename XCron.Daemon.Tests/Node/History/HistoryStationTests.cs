@@ -265,7 +265,58 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
 
         var (rows, isWhole) = await node.ReadAsync();
         Assert.That(rows.Select(static row => row.TaskId), Is.EqualTo(Numbers(80_001 - rows.Count, 80_000)));
-        Assert.That((rows.Count > 10_000, isWhole, node.Trouble), Is.EqualTo((true, false, (string?)null)));
+        Assert.That((rows.Count > 10_000, isWhole, node.Trouble),
+            Is.EqualTo((true, false, FindingKinds.HistoryShort)));
+    }
+
+    [Test]
+    [Category("Slow")]
+    public async Task A_new_node_copies_what_fits_and_both_say_how_far_back_they_reach([Values(9, 12, 15)] int turns)
+    {
+        var options = new HistoryOptions { MaxBytes = 1_000_000 };
+        var (node, full) = (Start(0, options), Start(1, options));
+        for (var turn = 0; turn < turns * 10; turn++)
+        {
+            full.Apply((turn * 150) + 1, (turn + 1) * 150);
+            _clock.Advance(1000);
+            await full.TurnAsync();
+        }
+
+        node.Restore(turns * 1500);
+        node.Peers.Add(full);
+        for (var turn = 0; turn < 20; turn++)
+        {
+            await node.TurnAsync();
+            await node.Copier.TurnAsync(default);
+        }
+
+        var (copied, kept) = ((await node.ReadAsync()).Rows.Count, (await full.ReadAsync()).Rows.Count);
+        Assert.That(copied, Is.AtLeast(0.9 * kept), $"of {kept}");
+        Assert.That((string?[])[node.Trouble, full.Trouble], Is.All.EqualTo(FindingKinds.HistoryShort));
+        Assert.That(node.Station.Reach, Is.LessThan(TimeSpan.FromSeconds(turns * 10)));
+    }
+
+    [Test]
+    public async Task A_keep_of_minutes_is_a_notice()
+    {
+        var node = Start(0, new() { Keep = TimeSpan.FromMinutes(6) });
+
+        await node.WorkAsync(1, 10);
+
+        Assert.That(node.Trouble, Is.EqualTo(FindingKinds.HistoryShort));
+    }
+
+    [TestCase("ER/7", ExpectedResult = 11)]
+    [TestCase("00", ExpectedResult = 1)]
+    [TestCase("r_7", ExpectedResult = 0)]
+    [TestCase("%", ExpectedResult = 0)]
+    [TestCase("\\", ExpectedResult = 0)]
+    public async Task<int> A_part_of_a_name_is_found_in_any_case_and_is_no_pattern(string part)
+    {
+        var node = Start();
+        await node.WorkAsync(1, 100);
+
+        return (await node.ReadAsync(new() { Part = part })).Rows.Count;
     }
 
     private HistoryNode Start(int machine = 0, HistoryOptions? options = null)

@@ -123,8 +123,7 @@ internal static class TaskFields
         IsAlwaysShown = true,
     };
 
-    public static readonly SecondsField Deadline = new(
-        "deadline", DeadlineMsFieldNumber, 100, 365 * DayMs, FieldRefusals.AYear)
+    public static readonly SecondsField Deadline = new("deadline", DeadlineMsFieldNumber, 100, 365 * DayMs)
     {
         Doc = "A run is skipped if it cannot start within this time. By default no run is skipped.",
     };
@@ -183,7 +182,7 @@ internal static class TaskFields
     };
 
     public static readonly SecondsField DoneWithin =
-        new("done_within", DoneWithinMsFieldNumber, SecondMs, 31 * DayMs, FieldRefusals.AMonth)
+        new("done_within", DoneWithinMsFieldNumber, SecondMs, 31 * DayMs)
         {
             Doc = "For a cron expression or @every: a due time that has not succeeded this much later is outstanding.",
             NotForOneShot = TaskRefusals.HasOneRun,
@@ -234,8 +233,7 @@ internal static class TaskFields
             StoresDefault = true,
         };
 
-    public static readonly SecondsField RetryFor = new(
-        "for", RetryForMsFieldNumber, SecondMs, 30 * DayMs, FieldRefusals.ThirtyDays)
+    public static readonly SecondsField RetryFor = new("for", RetryForMsFieldNumber, SecondMs, 30 * DayMs)
     {
         Doc = "For type 2, in place of the other fields: xcron keeps trying for this long after the first attempt. It "
             + "chooses the waits itself, and spares a service that is down or overloaded.",
@@ -250,14 +248,14 @@ internal static class TaskFields
     };
 
     public static readonly SecondsField JobTimeout =
-        new("timeout", AsyncTimeoutMsFieldNumber, SecondMs, 7 * DayMs, FieldRefusals.AWeek)
+        new("timeout", AsyncTimeoutMsFieldNumber, SecondMs, 7 * DayMs)
         {
             Doc = "The time limit for the work, from the moment when the service accepts it.",
             IsRequired = true,
         };
 
     public static readonly SecondsField Heartbeat =
-        new("heartbeat", AsyncHeartbeatMsFieldNumber, SecondMs, 7 * DayMs, FieldRefusals.AWeek)
+        new("heartbeat", AsyncHeartbeatMsFieldNumber, SecondMs, 7 * DayMs)
         {
             Doc = "The attempt fails if no report comes for this long. By default only timeout counts.",
         };

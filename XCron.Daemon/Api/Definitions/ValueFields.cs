@@ -132,7 +132,7 @@ internal sealed class IntegerField(string name, int number, int least, int most)
 /// <param name="mostMs">The longest duration.</param>
 /// <param name="remark">Follows the range in messages.</param>
 internal sealed class SecondsField(string name, int number, long leastMs, long mostMs, Wording? remark = null)
-    : NumberField(name, number, FieldType.Number, FieldRefusals.Seconds(Text(leastMs), Text(mostMs), remark))
+    : NumberField(name, number, FieldType.Number, FieldRefusals.Seconds(Seconds(leastMs), Seconds(mostMs), remark))
 {
     protected override string? DefaultText => Default == 0 ? null : Text(Default);
 

@@ -293,7 +293,8 @@ internal static class ApiCalls
         new("/xcron/listUpcoming", ApiRole.Read, "Counts the coming runs of each periodic task and each family.")
         {
             Binding = Pipeline.Get(
-                ListUpcomingOperation.Parameters, static scope => new ListUpcomingOperation(scope.State)),
+                ListUpcomingOperation.Parameters,
+                static scope => new ListUpcomingOperation(scope.State, scope.Parts.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.BadType],
         });

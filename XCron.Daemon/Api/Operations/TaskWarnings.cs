@@ -71,7 +71,7 @@ internal static class TaskWarnings
         var cause = heartbeatMs == 0 ? ChangeWarnings.NoHeartbeat
             : heartbeatMs > timeoutMs ? ChangeWarnings.HeartbeatTooLong
             : null;
-        return cause is null ? null : ChangeWarnings.SilentJob(cause, SecondsField.Text(timeoutMs));
+        return cause is null ? null : ChangeWarnings.SilentJob(cause, timeoutMs / 1000m);
     }
 }
 

@@ -5,7 +5,18 @@ namespace XCron.Daemon.Basics.Contract;
 /// <summary>The findings that follow from other responses. The command line needs them for older servers.</summary>
 internal static class Findings
 {
+    /// <summary>Status names this many items of a kind, and this many tasks in an item.</summary>
+    public const int MaxOfKind = 20;
+
+    /// <summary>How many tasks a message names.</summary>
     public const int MaxNamedTasks = 5;
+
+    /// <summary>The detail of runs_paused if their queue is paused, and not their tasks.</summary>
+    public const string OfQueue = "queue";
+
+    // The details of history_short.
+    public const string OfMaxBytes = "max_bytes";
+    public const string OfKeep = "keep";
 
     // The details of writes_refused.
     public const string OfDisk = "disk";
@@ -18,6 +29,35 @@ internal static class Findings
     public const string HoldsLostChanges = "it may hold changes that the cluster has lost";
 
     private const decimal MaxClockOffsetSeconds = 1;
+
+    /// <summary>Whether an alert that has told one count speaks again.</summary>
+    public static bool IsMuchWorse(long count, long told) => count >= Math.Max(20, 10 * told);
+
+    public static bool IsOfUndoneRuns(this Finding found) =>
+        found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired;
+
+    /// <summary>
+    /// The first items, and one for the rest of the count. That one is a consequence if all that it counts are.
+    /// </summary>
+    public static Finding[] NameFirst(string kind, Finding[] items, long count)
+    {
+        Finding[] named = [.. items.Where(static found => !found.Rest).Take(MaxOfKind)];
+        Finding[] others = [.. items.Except<Finding>(named, ReferenceEqualityComparer.Instance)];
+        var left = count - named.Sum(static found => found.Count);
+        var areAllCaused = others.Sum(static found => found.CausedBy is null ? 0 : found.Count) >= left;
+        return left <= 0 ? named :
+        [
+            .. named,
+            new()
+            {
+                Kind = kind,
+                Rest = true,
+                Count = left,
+                Tasks = [.. others.SelectMany(static found => found.Tasks?.Take(1) ?? [])],
+                CausedBy = areAllCaused ? others[0].CausedBy : null,
+            },
+        ];
+    }
 
     public static IEnumerable<Finding> OfNodes(ClusterResponse? cluster)
     {
@@ -55,7 +95,10 @@ internal static class Findings
 
     public static Finding[] OfHeld(IEnumerable<HeldTask> held) => Of(
         FindingKinds.TasksHeldBack,
-        [.. held.Select(static task => new FoundTask { TaskId = task.TaskId, Name = task.Name, Since = task.Since })]);
+        [
+            .. from task in held
+               select new FoundTask { TaskId = task.TaskId, Name = task.Name, Title = task.Title, Since = task.Since },
+        ]);
 
     /// <summary>Empty if there are no tasks.</summary>
     public static Finding[] Of(string kind, FoundTask[] tasks, bool hasMore = false) =>

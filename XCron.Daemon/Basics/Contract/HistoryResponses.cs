@@ -14,6 +14,9 @@ internal sealed record HistoryResponse : ResponseWithWarnings
     [Description("From this time on, the history has no gap. Null if it lacks the newest rows.")]
     public required Moment? CompleteSince { get; init; }
 
+    [Description("Whether the search has stopped at its time limit. next_cursor goes on with it.")]
+    public bool Unfinished { get; init; }
+
     [Description(ResponseTexts.NextCursor)]
     public required string? NextCursor { get; init; }
 }

@@ -247,6 +247,9 @@ internal sealed record TaskTime
 
     [Description("With message: what to do.")]
     public NextStep? Next { get; init; }
+
+    [Description(OtherActions.Description)]
+    public IReadOnlyList<NextStep>? Actions { get; init; }
 }
 
 /// <summary>The values of the field cause.</summary>

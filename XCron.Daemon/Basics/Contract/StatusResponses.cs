@@ -28,11 +28,32 @@ internal sealed record Finding
     [Description("What to do.")]
     public NextStep? Next { get; init; }
 
+    [Description(OtherActions.Description)]
+    public IReadOnlyList<NextStep>? Actions { get; init; }
+
     [Description("The kind of the problem that causes this one. It is then no problem of its own.")]
     public string? CausedBy { get; init; }
 
-    [Description("The node, queue, calendar, family or alert address that it is about.")]
+    [Description("The node, task, queue, calendar, family or alert address that it is about.")]
     public string? Name { get; init; }
+
+    [Description("The family, if it is about one.")]
+    public string? Family { get; init; }
+
+    [Description("Whether it only counts what the other items of its kind have no place for.")]
+    public bool Rest { get; init; }
+
+    [Description("For tasks and families: why the latest attempt failed, or why the run was skipped.")]
+    public string? Error { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
+
+    [Description("For runs_retrying: whether xcron holds retries back, to spare the service.")]
+    public bool Sparing { get; init; }
+
+    [Description("For runs_paused: whether half of their retry.for has passed, or their deadline.")]
+    public bool RunningOut { get; init; }
 
     [Description("For link_broken: the node that cannot be reached.")]
     public string? Peer { get; init; }
@@ -65,11 +86,18 @@ internal sealed record Finding
     [Description("For times_waiting: the run that blocks the others.")]
     public TaskTime? WaitsFor { get; init; }
 
-    [Description("For runs_outstanding and tasks_failing: the run to begin with.")]
+    [Description("For runs_outstanding, tasks_failing and runs_expired: the run to begin with.")]
     public TaskTime? Run { get; init; }
 
     [Description("For backfill_stopped: that backfill.")]
     public BackfillProgress? Backfill { get; init; }
+
+    /// <summary>Of several problems of the kind that causes this one, it is the one about this task.</summary>
+    internal string? CauseTaskId { get; init; }
+
+    /// <summary>The family, also while only one of its tasks is concerned. So a second one is the same incident.
+    /// </summary>
+    internal string? FamilyKey { get; init; }
 }
 
 /// <summary>What to do about a problem.</summary>
@@ -110,6 +138,19 @@ internal static class NextActions
     public const string RenewCertificate = "renew_certificate";
 }
 
+/// <summary>The values that only a list of actions has.</summary>
+internal static class OtherActions
+{
+    public const string Description =
+        "What a person can do about it, such as retry, try_now, dismiss, resume, retry_all, dismiss_all or resume_all. "
+        + "xcron does not advise one that has no command.";
+
+    public const string TryNow = "try_now";
+    public const string RetryAll = "retry_all";
+    public const string DismissAll = "dismiss_all";
+    public const string ResumeAll = "resume_all";
+}
+
 /// <summary>The data of acceptLoss.</summary>
 internal sealed record AcceptLossResponse
 {
@@ -125,10 +166,13 @@ internal sealed record FoundTask
     [Description("The task's name.")]
     public string? Name { get; init; }
 
-    [Description("What the task needs or follows.")]
+    [Description("The task's title.")]
+    public string? Title { get; init; }
+
+    [Description("What the task needs or follows, or the note of its pause.")]
     public string? Detail { get; init; }
 
-    [Description("Since when it has been held back.")]
+    [Description("Since when it has been paused or held back.")]
     public Moment? Since { get; init; }
 }
 
@@ -176,7 +220,7 @@ internal static class FindingKinds
     /// <summary>With waits_for, and the tasks that wait with their count. A problem or a notice.</summary>
     public const string TimesWaiting = "times_waiting";
 
-    /// <summary>With the count of times.</summary>
+    /// <summary>For one task: with name, tasks, run, since, and the count of times.</summary>
     public const string RunsOutstanding = "runs_outstanding";
 
     /// <summary>With name, and the count of waiting runs.</summary>
@@ -189,13 +233,22 @@ internal static class FindingKinds
     public const string PredecessorMissing = "predecessor_missing";
 
     /// <summary>
-    /// With count, and with since unless the key has a prefix. If the latest are one-time tasks whose names begin
-    /// alike, that beginning is the detail.
+    /// For one task or one family: with name, tasks, count, since, error and run. If all tasks of a family may be
+    /// retried at once, the beginning of their names is the detail.
     /// </summary>
     public const string TasksFailing = "tasks_failing";
 
     /// <summary>With the family as name, count, since, tasks, endpoint, and the last error as detail.</summary>
     public const string RunsRetrying = "runs_retrying";
+
+    /// <summary>With family, count, since, tasks, and restore or queue as detail. A problem or a notice.</summary>
+    public const string RunsPaused = "runs_paused";
+
+    /// <summary>For one task or one family: with name, count, since and tasks. A problem or a notice.</summary>
+    public const string RunsExpired = "runs_expired";
+
+    /// <summary>With the count of further items, and their kind as detail.</summary>
+    public const string More = "more";
 
     /// <summary>A notice with count, since, until, and the latest tasks.</summary>
     public const string FailuresDropped = "failures_dropped";
@@ -208,6 +261,9 @@ internal static class FindingKinds
 
     /// <summary>A notice with the node as name, and the end of the gap as until.</summary>
     public const string HistoryGap = "history_gap";
+
+    /// <summary>A notice with the node as name, the setting as detail, and its oldest time as until.</summary>
+    public const string HistoryShort = "history_short";
 
     /// <summary>A notice with tasks and count.</summary>
     public const string TasksPaused = "tasks_paused";

@@ -9,6 +9,8 @@ internal static class TaskWords
     /// <summary>For people and filters. Responses have a next_attempt_time.</summary>
     public const string Retrying = "retrying";
 
+    public const string Expired = "expired";
+
     // The values of paused_by that name no person.
     public const string PausedByRestore = "restore";
     public const string PausedBy410 = "http_410";
@@ -18,7 +20,7 @@ internal static class TaskWords
 
     /// <summary>All states that can be used as a filter.</summary>
     public static readonly string[] States =
-        ["scheduled", "waiting", "running", "paused", "completed", "failed", "expired"];
+        ["scheduled", "waiting", "running", "paused", "completed", "failed", Expired];
 
     /// <summary>What a filter takes as a state.</summary>
     public static readonly string[] StateFilters = [.. States, Retrying];

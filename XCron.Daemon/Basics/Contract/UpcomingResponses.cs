@@ -42,6 +42,12 @@ internal sealed record UpcomingRow
     [Description("When that pause ends by itself.")]
     public Moment? PausedUntil { get; init; }
 
+    [Description("For a task in order: the run that blocks it. These runs are sent only after that one.")]
+    public TaskTime? WaitsFor { get; init; }
+
+    [Description("Whether its queue, or that of an earlier step, is paused.")]
+    public bool QueuePaused { get; init; }
+
     [Description("Whether it has more than four runs for each day of the span.")]
     public bool Frequent { get; init; }
 

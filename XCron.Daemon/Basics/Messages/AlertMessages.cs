@@ -46,8 +46,8 @@ internal static class AlertMessages
     }
 
     /// <summary>Such as "37 tasks of order/*/cancel failed".</summary>
-    public static Phrase OfFamily(TaskNews news, string family, int tasks) =>
-        Of(news, new($"{tasks} tasks of {family}", $"{family} 的 {tasks} 个任务"), isOne: false);
+    public static Phrase OfFamily(TaskNews news, string family, long tasks) =>
+        Of(news, new($"{Phrase.Count(tasks, "task", "tasks")} of {family}", $"{family} 的 {tasks} 个任务"), isOne: false);
 
     public static Phrase Latest(Phrase example) => new($"The latest: {example.English}", $"最近一个：{example.Chinese}");
 
@@ -137,10 +137,13 @@ internal static class AlertMessages
                 new($"Node {name} no longer presents the old {found.Detail}", $"节点 {name} 已不再使用旧的 {found.Detail}"),
             FindingKinds.WritesRefused => new("New tasks are accepted again", "已可以重新创建任务"),
             FindingKinds.WritesFailing => new("Writes succeed again", "写入已恢复"),
-            FindingKinds.RunsRetrying => RetryMessages.TitleOfEnd(name),
-            _ => new("The problem has ended", "问题已结束"),
+            FindingKinds.QueuePaused => new($"Queue {name} is no longer paused", $"队列 {name} 已不再暂停"),
+            _ when found.IsOfUndoneRuns() => FamilyMessages.TitleOfEnd(found),
+            _ => Ended(FindingMessages.Of(found, zone).Title),
         };
         return new(title, new($"The problem began on {began.English}.", $"问题开始于 {began.Chinese}。"));
+
+        static Phrase Ended(Phrase title) => new($"This has ended: {title.English}", $"已结束：{title.Chinese}");
     }
 }
 

@@ -49,8 +49,15 @@ internal static partial class CommandLines
     /// <summary>The clients declare their tasks again by themselves, so the names are usually taken.</summary>
     public static string Restore(string path) => $"xcron restore {Quoted(path)} --paused --replace";
 
-    public static string RetryAll(string family) =>
-        $"xcron retry --family{(family.StartsWith('-') ? '=' : ' ')}{Quoted(family)}";
+    /// <param name="verb">Such as retry.</param>
+    /// <param name="family">The tasks.</param>
+    /// <param name="team">Null for all of them. Teams whose prefixes differ only in a number share a family.</param>
+    public static string ForFamily(string verb, string family, string? team) =>
+        $"xcron {verb} {Option("family", family)}"
+        + (team is null || family.StartsWith(team, StringComparison.Ordinal) ? "" : $" {Option("prefix", team)}");
+
+    private static string Option(string name, string value) =>
+        $"--{name}{(value.StartsWith('-') ? '=' : ' ')}{Quoted(value)}";
 
     private static string Quoted(string text) => PlainPath().IsMatch(text) ? text : $"'{text.Replace("'", "'\\''")}'";
 

@@ -5,7 +5,7 @@ using XCron.Daemon.Basics.Schedules;
 namespace XCron.Daemon.Basics.Messages;
 
 /// <summary>
-/// The words for each kind of problem and notice. A title has names, and no error, so that a summary can use it.
+/// The words for each kind of problem and notice. A title is short, so that the summary of an alert can use it.
 /// </summary>
 internal static class FindingMessages
 {
@@ -18,7 +18,8 @@ internal static class FindingMessages
         {
             Message = isShort ? message.Title.In(language) : message.In(language),
             Next = message.NextIn(language),
-            Tasks = found.Tasks?.Take(Findings.MaxNamedTasks),
+            Actions = found.Actions ?? (found.WaitsFor ?? found.Backfill?.Run)?.Actions ?? ActionsOf(message),
+            Tasks = found.Tasks?.Take(Findings.MaxOfKind),
             WaitsFor = found.WaitsFor?.WithWords(language, LabelsOf(found)),
             Run = found.Run?.WithWords(language),
         };
@@ -27,8 +28,11 @@ internal static class FindingMessages
     /// <param name="found">A kind that this version does not know keeps the message that it has.</param>
     /// <param name="zone">For times that belong to no task.</param>
     public static Message Of(Finding found, Zone zone) => OfNode(found, zone) ?? OfCluster(found, zone)
-        ?? OfTasks(found) ?? RetryMessages.Of(found, NamesOf(found), zone)
+        ?? OfTasks(found) ?? FamilyMessages.Of(found, NamesOf(found), zone)
         ?? new(Phrase.Same(found.Message ?? $"{found.Kind}: {found.Name} {found.Detail}".Trim()), Phrase.None);
+
+    private static NextStep[]? ActionsOf(Message message) =>
+        message.Next is { Action: NextActions.ResumeQueue or NextActions.ContinueBackfill } next ? [next] : null;
 
     private static Message? OfNode(Finding found, Zone zone)
     {
@@ -117,6 +121,7 @@ internal static class FindingMessages
                 new(
                     $"It lacks rows from before {end.English}, and no other node has them.",
                     $"缺少 {end.Chinese} 之前的部分记录，其他节点上也没有。")),
+            FindingKinds.HistoryShort => OfShortHistory(found, zone),
             FindingKinds.CertificateExpiring when Phrase.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
                     found.Expired
                         ? $"A certificate of node {name} has expired"
@@ -132,6 +137,24 @@ internal static class FindingMessages
                     "请用新证书覆盖该文件，无需重启。"),
             _ => null,
         };
+    }
+
+    private static Message OfShortHistory(Finding found, Zone zone)
+    {
+        var oldest = Phrase.TimeInZone(found.Until!.Value.UnixMs, zone);
+        var message = Say(
+            $"The history of node {found.Name} reaches back only to {oldest.English}",
+            $"节点 {found.Name} 的历史记录只能追溯到 {oldest.Chinese}");
+        return found.Detail == Findings.OfKeep
+            ? message.Advise(
+                NextActions.Configure,
+                "[history] keep is less than an hour. A number means seconds, and m means minutes, so write days as "
+                    + "\"30d\".",
+                "[history] keep 不足一小时。纯数字表示秒，m 表示分钟；天数请写成 \"30d\"。")
+            : message.Advise(
+                NextActions.Configure,
+                "Older rows are deleted because the history is full. Raise [history] max_bytes, or lower keep.",
+                "历史记录已满，更早的记录会被删除。请调大 [history] max_bytes，或调小 keep。");
     }
 
     private static Message? OfCluster(Finding found, Zone zone)
@@ -193,6 +216,10 @@ internal static class FindingMessages
                     $"请恢复该备份。如果不再需要这些任务，请运行“xcron accept-loss {name}”，它不会删除任何内容。",
                     CommandLines.Restore(found.Detail!)),
             FindingKinds.Outage => OfOutage(found, zone),
+            FindingKinds.More => Say(
+                $"{Phrase.Count(found.Count, "more item", "more items")} of the kind {found.Detail}",
+                $"另有 {found.Count} 条 {found.Detail}",
+                new("They are shown when the others have ended.", "其他同类问题结束后才会显示。")),
             FindingKinds.CalendarEnding => Say(
                     $"Calendar {name} has dates only through {found.Detail}", $"日历 {name} 的日期只到 {found.Detail}",
                     new("After that, its tasks also run on holidays.", "此后使用它的任务在节假日也会执行。"))
@@ -243,16 +270,12 @@ internal static class FindingMessages
     private static Message? OfTasks(Finding found)
     {
         var (count, names) = (found.Count, NamesOf(found));
-        var over = found.More ? new("More than ", "超过 ") : Phrase.None;
         return found.Kind switch
         {
             FindingKinds.TimesWaiting => RunMessages.Of(found.WaitsFor!, LabelsOf(found)),
-            FindingKinds.RunsOutstanding when count > 0 => WithRun(found, new(
-                $"{over.English}{Phrase.Count(count, "run is", "runs are")} outstanding",
-                $"{over.Chinese}{count} 次执行已逾期")),
-            FindingKinds.TasksFailing => WithRun(found, new(
-                $"{over.English}{Phrase.Count(count, "task is", "tasks are")} failing",
-                $"{over.Chinese}{count} 个任务正在失败")),
+            FindingKinds.TasksFailing when found.Family is not null => FamilyMessages.OfFailed(found),
+            FindingKinds.TasksFailing or FindingKinds.RunsOutstanding when found.Run is not null => OfTask(found),
+            FindingKinds.TasksFailing or FindingKinds.RunsOutstanding when count > 0 => OfCount(found, names),
             FindingKinds.BackfillStopped => BackfillMessages.Of(found.Backfill!),
             FindingKinds.NeedsBroken => Say(
                     "Tasks do not run, because their needs cannot be met", "有任务因依赖无法满足而不会执行",
@@ -301,21 +324,39 @@ internal static class FindingMessages
         };
     }
 
-    /// <summary>A count, with the run to begin with.</summary>
-    private static Message WithRun(Finding found, Phrase title)
+    /// <summary>One task, by the run to begin with. As a consequence, it only says how many runs are late.</summary>
+    private static Message OfTask(Finding found)
     {
-        if (found.Run is null)
-        {
-            var command =
-                found.Kind == FindingKinds.TasksFailing ? "xcron list --failing" : "xcron runs --status outstanding";
-            return new Message(title, Phrase.None).Advise(NextActions.Inspect, "The list says why.", "原因见列表。", command);
-        }
+        var label = found.Tasks?.FirstOrDefault() is { Title: { } title } task
+            ? AlertMessages.Task(task.Name ?? task.TaskId, 0, PlainText.Of(title))
+            : Phrase.Same(found.Run!.Name ?? found.Run.TaskId!);
+        var run = RunMessages.Of(found.Run!, label: label);
+        if (found.Kind == FindingKinds.TasksFailing)
+            return run;
 
-        var run = RunMessages.Of(found.Run);
-        var message = run with { Title = title, Body = Phrase.Sentences(run.Title.WithFullStop(), run.Body) };
-        return found.Detail is not null && run.Next?.Action == NextActions.Retry
-            ? RetryMessages.AdviseAll(message, Family.Of(found.Run.Name ?? "", url: ""))
-            : message;
+        var count = new Phrase(
+            $"{Phrase.Count(found.Count, "run", "runs")} of {label.English} {(found.Count == 1 ? "is" : "are")} "
+                + "outstanding",
+            $"{label.Chinese} 的 {found.Count} 次执行已逾期");
+        var why = found.Run!.Cause is RunCauses.Paused or RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped
+            or RunCauses.Cancelled;
+        return run with { Title = count, Body = Phrase.Sentences(why ? run.Title.WithFullStop() : null, run.Body) };
+    }
+
+    /// <summary>The tasks without a place in the list, or all of a server before 0.5.</summary>
+    private static Message OfCount(Finding found, Phrase names)
+    {
+        var isFailing = found.Kind == FindingKinds.TasksFailing;
+        var over = found.More ? new("More than ", "超过 ") : found.Rest ? new("", "另有 ") : Phrase.None;
+        var (one, further) = (isFailing ? "task" : "run", found.Rest ? "further " : "");
+        var count = Phrase.Count(found.Count, $"{further}{one} is", $"{further}{one}s are");
+        return Say(
+                $"{over.English}{count} {(isFailing ? "failing" : "outstanding")}",
+                $"{over.Chinese}{found.Count} {(isFailing ? "个任务正在失败" : "次执行已逾期")}",
+                isFailing && found.Tasks?.Any() == true ? names : null)
+            .Advise(
+                NextActions.Inspect, "The list says why.", "原因见列表。",
+                isFailing ? "xcron list --failing" : "xcron runs --status outstanding");
     }
 
     private static Message Say(string english, string chinese, Phrase? body = null) =>
@@ -348,8 +389,8 @@ internal static class FindingMessages
         var names = Phrase.Join(new(", ", "、"), tasks.Select(task => task.Detail is null
             ? Phrase.Same(task.Name ?? task.TaskId)
             : new(
-                $"{task.Name ?? task.TaskId} ({verb.English}{task.Detail})",
-                $"{task.Name ?? task.TaskId}（{verb.Chinese}{task.Detail}）")));
+                $"{task.Name ?? task.TaskId} ({verb.English}{PlainText.Of(task.Detail)})",
+                $"{task.Name ?? task.TaskId}（{verb.Chinese}{PlainText.Of(task.Detail)}）")));
         var rest = found.More ? new(" and more", " 等")
             : found.Count > tasks.Length ? new($" and {found.Count - tasks.Length} more", $" 等 {found.Count} 个任务")
             : Phrase.None;

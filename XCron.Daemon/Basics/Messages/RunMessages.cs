@@ -168,10 +168,10 @@ internal static class RunMessages
                 "It cannot be sent again. Do the work in a new run, and dismiss this one.",
                 "它无法再次发送。请另起一次执行完成工作，再忽略这一次。"),
             NextActions.FixService => Phrase.Sentences(
-                new("Fix the service.", "请修复服务。"),
                 retryTime is null
                     ? new("xcron is retrying.", "xcron 正在重试。")
                     : new($"xcron retries on {retryTime.English}.", $"xcron 将在 {retryTime.Chinese} 重试。"),
+                new("Fix the service.", "请修复服务。"),
                 run.Blocks ? new("After a success, it catches up.", "成功之后会追上进度。") : null),
             NextActions.Wait => new("Nothing is late, so there is nothing to do.", "目前没有逾期，无需处理。"),
             NextActions.CheckWorker when run.Cause == RunCauses.Cancelled => new(

@@ -60,7 +60,7 @@ internal static class ChangesCommand
 
         table.WriteTo(cli.Terminal);
         if (table.IsEmpty)
-            cli.Terminal.Note("No change matches.");
+            cli.Terminal.Note("No change matches. For one-time tasks, xcron history says who has deleted them.");
         if (changes.HasMore && cli.Get(Limit) is null)
             cli.Terminal.Note(Styled.Dim($"These are the latest {limit}. Use --limit for more."));
         if (!changes.HasMore && !changes.IsComplete)

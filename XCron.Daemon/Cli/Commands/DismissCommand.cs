@@ -109,7 +109,7 @@ internal static class DismissCommand
         return runs switch
         {
             [{ Missed: 0 } only] => only.ScheduledTime,
-            [] => task.OpenFailure?.ScheduledTime
+            [] => (task.OpenFailure ?? (task.State == TaskWords.Expired ? task.LastRun : null))?.ScheduledTime
                 ?? throw new CommandException(ExitCode.Failed, $"{task.Label} has no outstanding run and no failure"),
             _ => throw new CommandException(
                 ExitCode.Usage,

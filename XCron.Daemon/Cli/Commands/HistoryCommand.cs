@@ -25,10 +25,16 @@ internal static class HistoryCommand
     private static readonly Option<string> EndedSince =
         Options.Text("--ended-since", "TIME", "Only runs that ended at this time or later");
 
+    private static readonly Option<string> EndedUntil =
+        Options.Text("--ended-until", "TIME", "Only runs that ended before this time. A date includes its day");
+
     private static readonly Option<int?> Limit =
         Options.Count("--limit", $"At most this many. Default: {TerminalRows} on a terminal, otherwise all");
 
     private static readonly Option<bool> AsCsv = Options.Switch("--csv", "Write all rows as CSV, in UTF-8");
+
+    private static readonly Option<bool> ForExcel =
+        Options.Switch("--excel", "Like --csv, with the byte order mark that Excel needs for Chinese text");
 
     private static readonly string[] CsvHeadings =
     [
@@ -40,15 +46,16 @@ internal static class HistoryCommand
     {
         Takes =
         [
-            Task, Status, Since, Until, EndedSince, TaskFilters.Prefix, TaskFilters.Type, TaskFilters.Family,
-            TaskFilters.Queue, TaskFilters.UrlPrefix, Limit, AsCsv,
+            Task, TaskFilters.NamePart, Status, Since, Until, EndedSince, EndedUntil, TaskFilters.Prefix,
+            TaskFilters.Type, TaskFilters.Family, TaskFilters.Queue, TaskFilters.UrlPrefix, Limit, AsCsv, ForExcel,
         ],
         Remarks = "The nodes keep these rows for 30 days by default, also after their task is gone.",
         Examples =
         [
             "xcron history order/1001/cancel",
+            "xcron history --search 1001",
             "xcron history --status failed --since 7d",
-            "xcron history --prefix pay/ --since 2026-12-01 --csv > pay.csv",
+            "xcron history --prefix pay/ --ended-since 2026-12-21 --excel > pay.csv",
         ],
     };
 
@@ -85,20 +92,24 @@ internal static class HistoryCommand
 
     private static async Task<int> RunAsync(Invocation cli)
     {
-        var dates = await TaskDates.OfNameAsync(cli, cli.Get(Task), Since, Until, EndedSince);
+        var dates = await TaskDates.OfNameAsync(cli, cli.Get(Task), Since, Until, EndedSince, EndedUntil);
         var (since, until, endedSince) = (dates.GetTime(Since), dates.GetEnd(Until), dates.GetTime(EndedSince));
-        if (cli.Get(AsCsv) && cli.IsJson)
+        var isCsv = cli.Get(AsCsv) || cli.Get(ForExcel);
+        if (isCsv && cli.IsJson)
             throw CommandException.Usage("--csv and --json are both given; use only one of them");
-        var text = cli.Get(Task);
-        var isForPeople = cli.Terminal.Width is not null && !cli.IsJson && !cli.Get(AsCsv);
+        var isTable = !cli.IsJson && !isCsv;
+        var isForPeople = cli.Terminal.Width is not null && isTable;
         var limit = cli.Get(Limit) ?? (isForPeople ? TerminalRows : int.MaxValue);
+        var (key, text) = await FindKeyAsync(cli, mayGuess: isTable);
         var rows = cli.Api.ListHistory(
             [
-                (text is null ? "name" : await cli.Api.FindHistoryKeyAsync(text), text),
+                (key, text),
+                ("q", cli.Get(TaskFilters.NamePart)),
                 ("status", cli.Get(Status)),
                 ("since", since.ToApi()),
                 ("until", until.ToApi()),
                 ("ended_since", endedSince.ToApi()),
+                ("ended_until", dates.GetEnd(EndedUntil).ToApi()),
                 ("name_prefix", cli.Get(TaskFilters.Prefix)),
                 ("type", TaskFilters.TypeOf(cli)),
                 ("family", cli.Get(TaskFilters.Family)),
@@ -112,7 +123,8 @@ internal static class HistoryCommand
             return ExitCode.Ok;
         }
 
-        await (cli.Get(AsCsv) ? WriteCsvAsync(cli, rows) : WriteTableAsync(cli, rows, showsTask: text is null));
+        var showsTask = text is null || text != cli.Get(Task);
+        await (isCsv ? WriteCsvAsync(cli, rows) : WriteTableAsync(cli, rows, showsTask));
         if (rows.HasMore && cli.Get(Limit) is null)
             cli.Terminal.Note(Styled.Dim($"These are the latest {limit}. Use --limit for more."));
         foreach (var warning in rows.Warnings)
@@ -125,6 +137,31 @@ internal static class HistoryCommand
         }
 
         return ExitCode.Ok;
+    }
+
+    /// <summary>
+    /// The filter for the argument. If no task had that name, "1001" means order/1001/cancel, but never order/10012.
+    /// Output for programs has only what was asked for.
+    /// </summary>
+    private static async Task<(string Key, string? Value)> FindKeyAsync(Invocation cli, bool mayGuess)
+    {
+        if (cli.Get(Task) is not { } text)
+            return ("name", null);
+
+        var key = await cli.Api.FindHistoryKeyAsync(text);
+        var isKnown = key != "name" || await cli.Api.ListHistory([(key, text)], limit: 1).ReadAsync().AnyAsync()
+            || await cli.Api.FindIfAnyAsync(text) is not null;
+        switch (isKnown || !mayGuess ? [] : await cli.Api.FindPastNamesAsync(text))
+        {
+            case [var only]:
+                cli.Terminal.Note($"No task was called \"{text}\". This is the history of {only}.");
+                return (key, only);
+            case [_, _, ..] names:
+                cli.Terminal.Note($"No task was called \"{text}\". Did you mean {string.Join(", or ", names)}?");
+                break;
+        }
+
+        return (key, text);
     }
 
     /// <summary>A history can have millions of rows, so a long table is written in parts.</summary>
@@ -143,14 +180,17 @@ internal static class HistoryCommand
 
         table.WriteTo(cli.Terminal);
         if (count == 0)
-            cli.Terminal.Note("The history has nothing that matches.");
+        {
+            cli.Terminal.Note(
+                "The history has nothing that matches." + (showsTask ? "" : " --search finds any part of a name."));
+        }
     }
 
     /// <summary>Nothing is written before the first page has come, so that an error leaves the output empty.</summary>
     private static async Task WriteCsvAsync(Invocation cli, Listing<PastRunResponse> rows)
     {
         const int MaxCharacters = 32 * 1024;
-        var lines = new StringBuilder(Csv.LineOf(CsvHeadings));
+        var lines = new StringBuilder(cli.Get(ForExcel) ? "\uFEFF" : "").Append(Csv.LineOf(CsvHeadings));
         await foreach (var (row, _) in rows.ReadAsync())
         {
             lines.Append(Csv.LineOf(

@@ -11,7 +11,8 @@ internal static class RunsCommand
     private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id. Default: all", true);
 
     private static readonly Option<string> Status = Options.Status(
-        "ok", "failed", "skipped", "cancelled", "running", "retrying", "waiting", "due", "outstanding", "unsettled");
+        "ok", "failed", "skipped", "cancelled", "dismissed", "running", "retrying", "waiting", "due", "outstanding",
+        "unsettled");
 
     private static readonly Option<string> Since =
         Options.Text("--since", "TIME", "Only runs scheduled for this time or later");
@@ -27,7 +28,7 @@ internal static class RunsCommand
         Takes =
         [
             Task, Status, Since, Until, TaskFilters.Prefix, TaskFilters.Type, TaskFilters.Family, TaskFilters.Queue,
-            TaskFilters.UrlPrefix, Limit,
+            TaskFilters.UrlPrefix, TaskFilters.NamePart, Limit,
         ],
         Remarks = "A run is unresolved until it has succeeded or was dismissed; that status needs a task. The ids of "
             + "runs are shown if there is room, and always in a pipe.",
@@ -92,6 +93,7 @@ internal static class RunsCommand
                 ("since", since.ToApi()),
                 ("until", until.ToApi()),
                 ("name_prefix", cli.Get(TaskFilters.Prefix)),
+                ("q", cli.Get(TaskFilters.NamePart)),
                 ("type", TaskFilters.TypeOf(cli)),
                 ("family", cli.Get(TaskFilters.Family)),
                 ("queue", cli.Get(TaskFilters.Queue)),

@@ -7,8 +7,9 @@ namespace XCron.Daemon.Cli.Commands;
 
 internal static class StatusCommand
 {
-    private const int MaxShownProblems = 8;
-    private const int MaxShownTasks = 3;
+    // On a terminal, everything fits one screen.
+    private const int MaxShownProblems = 7;
+    private const int MaxShownInFull = 3;
 
     public static readonly CliCommand Command = new("status", "Say whether everything is all right", RunAsync)
     {
@@ -45,22 +46,20 @@ internal static class StatusCommand
             : Styled.Red($"{Words.Count(causes.Length, "problem")}:"));
         var isCut = terminal.Width is not null && causes.Length > MaxShownProblems;
         var shown = problems.Take(isCut ? causes[MaxShownProblems] : problems.Count);
-        terminal.Pairs([.. shown.SelectMany(problem => LinesOf(cli, problem, Styled.Red("!")))]);
+        var isBrief = terminal.Width is not null && causes.Length > MaxShownInFull;
+        terminal.Pairs([.. shown.SelectMany(problem => LinesOf(cli, problem, Styled.Red("!"), isBrief))]);
         if (isCut)
             terminal.Line($"   and {causes.Length - MaxShownProblems} more, which a pipe or --json shows");
+        else if (isBrief)
+            terminal.Line(Styled.Dim("   A pipe or --json shows the details."));
 
-        terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-")))]);
-        ShowOutstanding(cli, [.. health.Outstanding?.Runs.Where(run => !IsCounted(run)) ?? []]);
-        if (health.Failing is { } failing && failing.Tasks.Any())
-            await ShowFailingAsync(cli, failing);
+        terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-"), isBrief))]);
+        await OlderStatus.ShowAsync(cli, health, problems);
         terminal.Line();
         terminal.Pairs([.. FactsOf(cli, health).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);
-
-        bool IsCounted(TaskRunResponse run) => run.WaitsFor is not null
-            && problems.Any(found => found.WaitsFor is not null && found.Tasks!.Any(task => task.TaskId == run.TaskId));
     }
 
-    private static IEnumerable<(Styled, Styled)> LinesOf(Invocation cli, Finding found, Styled mark)
+    private static IEnumerable<(Styled, Styled)> LinesOf(Invocation cli, Finding found, Styled mark, bool isBrief)
     {
         var lines = found.Message!.Split('\n');
         if (found.CausedBy is not null)
@@ -71,57 +70,13 @@ internal static class StatusCommand
         var since = found.Since is { } began && !hasTime ? $", since {cli.Times.Short(began)}" : "";
         string?[] rest =
         [
-            lines.Length > 1 ? string.Join(' ', lines[1..]) : null,
+            isBrief && found.Next?.Command is not null ? null : ResponseValue.OrNull(string.Join(' ', lines[1..])),
             found.Next?.Command is { } command ? $"Next: {command}" : null,
+            .. from action in found.Actions ?? []
+               where !isBrief && action.Command is not null && action.Command != found.Next?.Command
+               select $"Or:   {action.Command}",
         ];
         return [(mark, lines[0] + since), .. rest.OfType<string>().Select(static line => ((Styled)" ", (Styled)line))];
-    }
-
-    private static void ShowOutstanding(Invocation cli, TaskRunResponse[] runs)
-    {
-        var table = new Table(new("OUTSTANDING", MinCells: Words.NameCells), "SCHEDULED", "CAUSE", "WORK");
-        foreach (var run in runs.Take(MaxShownTasks))
-            table.Add(run.Name ?? run.TaskId, cli.Cell(run.ScheduledTime), run.Cause, run.Work ?? Words.Nothing);
-        if (!table.IsEmpty)
-            cli.Terminal.Line();
-        table.WriteTo(cli.Terminal);
-        if (runs.Length > MaxShownTasks)
-            cli.Terminal.Line(Styled.Dim("\"xcron runs --status outstanding\" shows all."));
-    }
-
-    /// <summary>Periodic tasks come first, however many orders have failed since.</summary>
-    private static async Task ShowFailingAsync(Invocation cli, TaskListResponse latest)
-    {
-        var periodic = await cli.Api.ListTasks(
-            [("last_run", "failed"), ("type", "1"), ("order", "last_failure")], MaxShownTasks + 1)
-            .ReadAsync().Select(static task => task.Data).ToArrayAsync(cli.Interrupt);
-        if (await FamilyTable.ReadAsync(cli.Api, ("last_run", "failed")) is not { } families)
-        {
-            ShowFailing(cli, [.. periodic, .. latest.Tasks.Where(static task => task.Type != 1)]);
-            return;
-        }
-
-        ShowFailing(cli, periodic);
-        cli.Terminal.Line();
-        FamilyTable.Show(cli, families, MaxShownTasks);
-    }
-
-    private static void ShowFailing(Invocation cli, TaskResponse[] failing)
-    {
-        var table = new Table(new("FAILING TASK", MinCells: Words.NameCells), "FAILED", new("ERROR", MinCells: 20));
-        foreach (var task in failing.Take(MaxShownTasks))
-        {
-            // A server of 0.3 has no open_failure.
-            var failure = task.OpenFailure ?? task.LastRun;
-            var ago = failure?.EndTime is { } end ? cli.Times.Relative(end) : Words.Nothing;
-            table.Add(task.Label, ago, failure?.Error);
-        }
-
-        if (!table.IsEmpty)
-            cli.Terminal.Line();
-        table.WriteTo(cli.Terminal);
-        if (failing.Length > MaxShownTasks)
-            cli.Terminal.Line(Styled.Dim("\"xcron list --failing\" shows all."));
     }
 
     private static IEnumerable<(string Label, string Text)> FactsOf(Invocation cli, Health health)

@@ -18,6 +18,10 @@ internal static class TaskFilters
 
     public static readonly Option<string> Type = Options.OneOf("--type", "TYPE", "Only", "periodic", "once");
 
+    /// <summary>The search in lists of runs, which know less of a task.</summary>
+    public static readonly Option<string> NamePart =
+        Options.Text("--search", "TEXT", "Only tasks with this in their name, or in their URL if they have no name");
+
     private static readonly Option<string> Search =
         Options.Text("--search", "TEXT", "Only tasks with this in their name, title, URL or tags");
 

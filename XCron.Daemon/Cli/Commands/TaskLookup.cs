@@ -97,6 +97,27 @@ internal static partial class TaskLookup
             ? key
             : "name";
 
+    /// <summary>Up to five names in the history that have the text as whole words. None on an older server.</summary>
+    public static async Task<string[]> FindPastNamesAsync(this ApiClient api, string text)
+    {
+        const int MaxRows = 1000;
+        const int MaxNames = 5;
+        var whole = AsWords(text);
+        try
+        {
+            return await api.ListHistory([("q", text)], MaxRows).ReadAsync().Select(static row => row.Data.Name ?? "")
+                .Where(name => AsWords(name).Contains(whole, StringComparison.OrdinalIgnoreCase))
+                .Distinct().Take(MaxNames).ToArrayAsync();
+        }
+        catch (ApiException error) when (error.Code == ApiCode.BadRequest)
+        {
+            return [];
+        }
+
+        static string AsWords(string name) =>
+            $" {string.Concat(name.Select(static sign => char.IsAsciiLetterOrDigit(sign) ? sign : ' ')).Trim()} ";
+    }
+
     private static string? HistoryIdOf(string text) =>
         !long.TryParse(text.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0
             ? null

@@ -60,7 +60,7 @@ internal sealed class AlertStation
         _nodes = new(new NodeDetector(tasks, self, options, figures, time), tasks, replica, time);
         _calendars = new(new CalendarDetector(tasks, self, options, time), tasks, replica, time);
         _memory = new(new MemoryDetector(tasks, self, figures.TaskMemoryLimit), tasks, replica, time);
-        _problems = new(new FindingDetector(tasks, self, figures.Problems, time), tasks, replica, time);
+        _problems = new(new FindingDetector(tasks, self, options, figures.Problems, time), tasks, replica, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
         _heartbeat =

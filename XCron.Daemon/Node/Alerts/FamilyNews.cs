@@ -40,20 +40,23 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     /// <summary>Waiting incidents keep their places in the table, and a failed settlement must find one.</summary>
     private const int MaxWaiting = IncidentTable.MostTasks / 2;
 
-    private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause)> _sent = [];
+    private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause, long Told)> _sent = [];
 
-    public bool Delays(AlertMessage message) => message.Count < MaxWaiting && message.Incidents.All(incident =>
-        FamilyNews.Of(incident, tasks) is { } news && _sent.TryGetValue(news, out var last)
-        && time.GetElapsedTime(last.SentAt) < last.Pause);
+    public bool Delays(AlertMessage message) => message.Count < MaxWaiting && NewsOf(message).All(same =>
+        same.Key is { } news && _sent.TryGetValue(news, out var last) && time.GetElapsedTime(last.SentAt) < last.Pause
+        && (news.IsOver || !Findings.IsMuchWorse(last.Told + same.Count(), last.Told)));
 
     public void NoteSent(AlertMessage message)
     {
         foreach (var (news, _) in _sent.Where(one => time.GetElapsedTime(one.Value.SentAt) > 2 * Longest).ToArray())
             _sent.Remove(news);
-        foreach (var news in message.Incidents.Select(one => FamilyNews.Of(one, tasks)).OfType<FamilyNews>().Distinct())
+        foreach (var same in NewsOf(message).Where(static same => same.Key is not null))
         {
-            var pause = _sent.TryGetValue(news, out var last) ? last.Pause * 2 : First;
-            _sent[news] = (time.GetTimestamp(), pause < Longest ? pause : Longest);
+            var pause = _sent.TryGetValue(same.Key!, out var last) ? last.Pause * 2 : First;
+            _sent[same.Key!] = (time.GetTimestamp(), pause < Longest ? pause : Longest, last.Told + same.Count());
         }
     }
+
+    private IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(AlertMessage message) =>
+        message.Incidents.GroupBy(incident => FamilyNews.Of(incident, tasks));
 }

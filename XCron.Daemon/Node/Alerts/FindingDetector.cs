@@ -11,50 +11,119 @@ namespace XCron.Daemon.Node.Alerts;
 /// <summary>
 /// Makes an incident of each problem that status finds by itself. So a new problem needs only its finding and its
 /// message. The other detectors serve kinds that have numbers of their own in the log, and status shows their
-/// incidents. The owner of <see cref="Notifier.Shard"/> does this.
+/// incidents. The owner of <see cref="Notifier.Shard"/> watches the whole list. An address with a prefix has incidents
+/// of its own, its shares, and the node that sends to it watches the list of that team.
 /// </summary>
+/// <param name="tasks">The state.</param>
+/// <param name="self">This process.</param>
+/// <param name="options">The addresses.</param>
+/// <param name="problems">Those of a team, or all. One with a cause begins no incident, and ends none.</param>
+/// <param name="time">The clock.</param>
 internal sealed class FindingDetector(
-    ITaskReader tasks, OwnerSession self, Func<IEnumerable<Finding>> problems, TimeProvider time) : IDetector
+    ITaskReader tasks, OwnerSession self, AlertOptions options, Func<NamePrefix?, IEnumerable<Finding>> problems,
+    TimeProvider time) : IDetector
 {
     /// <summary>A problem must last this long for an alert, and be gone this long for the news of its end.</summary>
     private static readonly TimeSpan MustLast = TimeSpan.FromMinutes(1);
 
-    /// <summary>Retrying runs have been so for late_after already. A takeover hides them only briefly.</summary>
-    private static readonly TimeSpan RetriesMustBeGone = TimeSpan.FromSeconds(10);
+    /// <summary>Runs become a problem only after a time of their own. A takeover hides them only briefly.</summary>
+    private static readonly TimeSpan RunsMustBeGone = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan OutageIsShownFor = TimeSpan.FromDays(1);
 
+    private readonly ReusedResults<Audience, Finding[]> _problems = new(to => [.. problems(to.Team)], time);
+
+    // By the number of each open incident: its lowest count since it was told. A node that takes over begins again.
+    private Dictionary<long, long> _lowestCounts = [];
+
     public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
     {
-        if (!tasks.Version.Has(Rule.FindingsAsIncidents) || tasks.Ownership.Of(Notifier.Shard) != self)
-            yield break;
+        if (!tasks.Version.Has(Rule.FindingsAsIncidents))
+            return [];
 
-        var reported = open.Values.Where(static incident => incident.Kind == IncidentKind.Finding)
-            .ToDictionary(static incident => incident.Subject, StoredFindings.ToFinding);
-        foreach (var found in problems().DistinctBy(StoredFindings.SubjectOf).ToList())
+        Incident[] findings = [.. open.Values.Where(static incident => incident.Kind == IncidentKind.Finding)];
+        var byShare = findings.ToLookup(static incident => incident.Name);
+        _lowestCounts = findings.ToDictionary(
+            static one => one.Opened, one => _lowestCounts.GetValueOrDefault(one.Opened, long.MaxValue));
+
+        List<Reading> readings = [];
+        if (tasks.Ownership.Of(Notifier.Shard) == self)
+            readings.AddRange([.. Read(new(null, ""), byShare[""]), .. EndSharesWithoutAddress(findings)]);
+        foreach (var to in tasks.Version.Has(Rule.AllProblemsAlert) ? options.To : [])
         {
-            // The title changes when a certificate expires, for example.
-            var isOpen = reported.Remove(StoredFindings.SubjectOf(found), out var former);
-            yield return ReadingOf(found) with { Replaces = isOpen && TitleOf(former!) != TitleOf(found) };
+            var share = StoredFindings.ShareOf(to.Hash);
+            if (to.Tasks is not null && Notifier.SenderOf(to.Hash, tasks) == self)
+                readings.AddRange(Read(new(to.Tasks, share), byShare[share]));
+        }
+
+        return readings;
+    }
+
+    public static Reading ReadingOf(Finding found, string share = "") =>
+        new(IncidentKind.Finding, StoredFindings.SubjectOf(found, share), Begins: found.CausedBy is null, Ends: false)
+        {
+            Name = share,
+            Detail = StoredFindings.DetailOf(found),
+            MustLast = found.IsOfUndoneRuns() ? TimeSpan.Zero : MustLast,
+        };
+
+    /// <summary>A member with 0.7 would end the incidents of other kinds.</summary>
+    private static bool AlertsIn07(Finding found) => found.Kind is FindingKinds.DataLost or FindingKinds.WritesRefused
+        or FindingKinds.WritesFailing or FindingKinds.NodeCloned or FindingKinds.CertificateExpiring
+        or FindingKinds.RestoreUnfinished or FindingKinds.AheadOfClock or FindingKinds.BackfillStopped
+        or FindingKinds.RunsRetrying;
+
+    /// <summary>As when a certificate expires. The titles of other kinds have numbers that keep changing.</summary>
+    private static bool HasTurnedInto(Finding former, Finding found) =>
+        found.Kind is FindingKinds.CertificateExpiring or FindingKinds.WritesRefused or FindingKinds.WritesFailing
+        && TitleOf(former) != TitleOf(found);
+
+    private static Phrase TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;
+
+    private static Reading EndOf(Incident incident) =>
+        new(incident.Kind, incident.Subject, Begins: false, Ends: true) { Detail = incident.Detail };
+
+    private IEnumerable<Reading> Read(Audience audience, IEnumerable<Incident> open)
+    {
+        var reported = open.ToDictionary(static incident => incident.Subject);
+        var current = _problems.Find(audience)
+            .Where(found => tasks.Version.Has(Rule.AllProblemsAlert) || AlertsIn07(found));
+        foreach (var found in current.DistinctBy(static found => StoredFindings.SubjectOf(found, "")))
+        {
+            var reading = ReadingOf(found, audience.Share);
+            var isOpen = reported.Remove(reading.Subject, out var incident);
+            yield return reading with { Replaces = isOpen && reading.Begins && IsNews(incident!, found) };
         }
 
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        foreach (var gone in reported.Values)
+        foreach (var incident in reported.Values)
         {
-            var isOutage = gone.Kind == FindingKinds.Outage;
-            if (gone.Kind == FindingKinds.RunsRetrying)
-                yield return ReadingOf(gone) with { Begins = false, Ends = true, MustLast = RetriesMustBeGone };
-            else if (!isOutage || Math.Abs(nowMs - gone.Until!.Value.UnixMs) > OutageIsShownFor.TotalMilliseconds)
-                yield return ReadingOf(gone) with { Begins = false, Ends = true, IsQuiet = isOutage };
+            var gone = incident.ToFinding();
+            if (gone.Kind != FindingKinds.Outage)
+                yield return EndOf(incident) with { MustLast = gone.IsOfUndoneRuns() ? RunsMustBeGone : MustLast };
+            else if (Math.Abs(nowMs - gone.Until!.Value.UnixMs) > OutageIsShownFor.TotalMilliseconds)
+                yield return EndOf(incident) with { MustLast = MustLast, IsQuiet = true };
         }
     }
 
-    public static Reading ReadingOf(Finding found) =>
-        new(IncidentKind.Finding, StoredFindings.SubjectOf(found), Begins: true, Ends: false)
-        {
-            Detail = StoredFindings.DetailOf(found),
-            MustLast = found.Kind == FindingKinds.RunsRetrying ? TimeSpan.Zero : MustLast,
-        };
+    /// <summary>One order that fails for days keeps its incident open. A second outage must still be told.</summary>
+    private bool IsNews(Incident incident, Finding found)
+    {
+        var told = incident.ToFinding();
+        var lowest = Math.Min(_lowestCounts[incident.Opened], Math.Min(told.Count, found.Count));
+        _lowestCounts[incident.Opened] = lowest;
+        return Findings.IsMuchWorse(found.Count, lowest) || HasTurnedInto(told, found);
+    }
 
-    private static Phrase TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;
+    private IEnumerable<Reading> EndSharesWithoutAddress(Incident[] findings)
+    {
+        var listed = tasks.Alerts.Routes.Select(static route => StoredFindings.ShareOf(route.Address));
+        return from incident in findings
+               where incident.IsShare() && !listed.Contains(incident.Name)
+               select EndOf(incident) with { IsQuiet = true };
+    }
+
+    /// <param name="Team">Null for all tasks and the nodes.</param>
+    /// <param name="Share">The name of its incidents, or empty.</param>
+    private sealed record Audience(NamePrefix? Team, string Share);
 }

@@ -141,6 +141,13 @@ internal sealed class NodeDetector(
             return Of(member, IncidentKind.MemberGone, begins: false, isBack, "");
         }
 
+        // It cannot write to the log yet. If that lasts, node_not_ready tells.
+        if (member.IsLoading)
+        {
+            silence.NoteHeard();
+            return Of(member, IncidentKind.MemberGone, begins: false, ends: false, "");
+        }
+
         if (member.HoldsLostChanges)
             return Of(member, IncidentKind.MemberGone, begins: true, ends: false, Findings.HoldsLostChanges);
 
@@ -177,8 +184,8 @@ internal sealed record NodeFigures
     /// <summary>False while the state of this node can be stale, including which shards it owns.</summary>
     public Func<bool> IsUpToDate { get; init; } = static () => true;
 
-    /// <summary>The problems of status that no other detector reports.</summary>
-    public Func<IEnumerable<Finding>> Problems { get; init; } = static () => [];
+    /// <summary>The problems of status that no other detector reports: those of a team, or all.</summary>
+    public Func<NamePrefix?, IEnumerable<Finding>> Problems { get; init; } = static _ => [];
 
     /// <summary>True while data is lost, and in a new cluster until it has looked for backups.</summary>
     public Func<bool> MayHaveLostData { get; init; } = static () => false;
@@ -199,6 +206,9 @@ internal sealed record MemberHealth(NodeId Id, string Host, bool IsUp, DateTimeO
 
     /// <summary>Whether some node can call it. Then it is not down, even if it is silent.</summary>
     public bool IsReached { get; init; }
+
+    /// <summary>Whether it says that it is getting the state from the leader.</summary>
+    public bool IsLoading { get; init; }
 
     /// <summary>Whether it says that it may have the only copy of some changes.</summary>
     public bool HoldsLostChanges { get; init; }

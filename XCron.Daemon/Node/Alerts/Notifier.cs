@@ -33,8 +33,8 @@ internal sealed class Notifier(
     public static readonly TimeSpan Together = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The state may forget an incident that any address has received. So an address with a prefix skips the events of
-    /// other tasks only after their own addresses have had time to receive them.
+    /// The state may forget an incident that any address has received. So an address skips the events that are not
+    /// for it only after their own addresses have had time to receive them.
     /// </summary>
     public static readonly TimeSpan SkipsAfter = TimeSpan.FromMinutes(2);
 
@@ -93,7 +93,7 @@ internal sealed class Notifier(
             // A failure ends too if its message is no longer needed.
             if (told is null || AlertTurns.LastFailure(to.Hash, state) is not null)
                 await RecordAsync(RecordOf(told ?? state.News));
-            else if (to.Tasks is not null && told < state.News)
+            else if (told < state.News)
                 await SkipAsync(state.News);
             return;
         }
@@ -116,23 +116,22 @@ internal sealed class Notifier(
     }
 
     /// <summary>
-    /// Returns the state with the incidents for this address. With a prefix, these are those of its tasks, and
-    /// the fact that the table is full, because its tasks can then fail without being named.
+    /// Returns the state with the incidents for this address. With a prefix, these are those of its tasks, its
+    /// shares, and the fact that the table is full, because its tasks can then fail without being named.
     /// </summary>
     private AlertState ReadState()
     {
-        var state = tasks.Alerts;
-        if (to.Tasks is not { } prefix)
-            return state;
+        var (state, team) = (tasks.Alerts, to.Tasks);
         var incidents = state.Incidents.Select(incident => incident.Kind switch
         {
-            _ when incident.IsOfTask() && prefix.Covers(incident.Name) => incident,
+            _ when incident.IsShare() => incident.Name == StoredFindings.ShareOf(to.Hash) ? incident : null,
+            _ when team is null || (incident.IsOfTask() && team.Covers(incident.Name)) => incident,
             IncidentKind.MoreFailing => new Incident
             {
                 Kind = incident.Kind, Opened = incident.Opened, Closed = incident.Closed, BeganMs = incident.BeganMs,
                 Renewed = incident.Renewed, RenewedMs = incident.RenewedMs,
             },
-            _ => incident.ForTeam(prefix),
+            _ => incident.ForTeam(team!, tasks.Version),
         });
         return new AlertState
         {

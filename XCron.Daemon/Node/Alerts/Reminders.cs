@@ -14,8 +14,12 @@ namespace XCron.Daemon.Node.Alerts;
 internal sealed class Reminders(
     ITaskReader tasks, IReplica replica, OwnerSession self, AlertOptions options, TimeProvider time)
 {
-    /// <summary>Further outstanding times of one task send at most one message in this time.</summary>
+    /// <summary>Further outstanding times of one task send at most one message in this time, unless they grow tenfold.
+    /// </summary>
     public static readonly TimeSpan FurtherAfter = TimeSpan.FromHours(1);
+
+    // By the latest news of each incident: how many runs were outstanding when this node first saw it told.
+    private Dictionary<long, long> _toldCounts = [];
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     public async Task TurnAsync()
@@ -26,7 +30,10 @@ internal sealed class Reminders(
 
         // What no address has received yet is still news.
         var told = state.Addresses.Select(static address => address.Told).DefaultIfEmpty().Max();
-        var due = state.Incidents.Where(incident => incident.LastNews() <= told && IsDue(incident, nowMs));
+        Incident[] known = [.. state.Incidents.Where(incident => incident.Closed == 0 && incident.LastNews() <= told)];
+        _toldCounts = known.ToDictionary(
+            Incidents.LastNews, incident => _toldCounts.GetValueOrDefault(incident.LastNews(), incident.Outstanding));
+        var due = known.Where(incident => IsDue(incident, nowMs));
         var command = new RemindIncidents { NowMs = nowMs, News = { due.Select(Incidents.LastNews) } };
         if (command.News.Count > 0)
             await replica.ProposeAsync(TaskCommands.EncodeRemind(command));
@@ -35,8 +42,9 @@ internal sealed class Reminders(
     private bool IsDue(Incident incident, long nowMs)
     {
         var silence = TimeSpan.FromMilliseconds(nowMs - Math.Max(incident.BeganMs, incident.RenewedMs));
-        return incident.Closed == 0 && ((incident.HasNews && silence >= FurtherAfter)
-            || (options.RemindAfter != TimeSpan.Zero && silence >= options.RemindAfter && CanEnd(incident)));
+        var isMuchWorse = Findings.IsMuchWorse(incident.Outstanding, _toldCounts[incident.LastNews()]);
+        return (incident.HasNews && (silence >= FurtherAfter || isMuchWorse))
+            || (options.RemindAfter != TimeSpan.Zero && silence >= options.RemindAfter && CanEnd(incident));
     }
 
     private bool CanEnd(Incident incident) => incident.Kind != IncidentKind.TaskFailing

@@ -47,12 +47,10 @@ internal static class WebhookFormat
             json.WriteString("command"u8, command);
         if (details is not null)
             WriteTask(json, incident, details);
-        if (found.Kind == FindingKinds.RunsRetrying)
-        {
+        if (found.IsOfUndoneRuns() || found.Kind == FindingKinds.QueuePaused)
             json.WriteNumber("count"u8, found.Count);
+        if (found.Kind == FindingKinds.RunsRetrying)
             json.WriteString("endpoint"u8, found.Endpoint ?? "");
-        }
-
         if (incident.Outstanding > 0)
             json.WriteNumber("outstanding"u8, incident.Outstanding);
         if (incident.Count > 0)

@@ -212,6 +212,10 @@ internal static partial class DaemonTrace
     [LoggerMessage(521, LogLevel.Warning, "The file {Name} of the history is set aside: {Reason}")]
     public static partial void HistoryFileSetAside(this ILogger logger, string name, string reason);
 
+    [LoggerMessage(525, LogLevel.Warning,
+        "{Setting} is only {Seconds} seconds. A number means seconds, and m means minutes, so write days as \"30d\"")]
+    public static partial void RetentionIsShort(this ILogger logger, string setting, double seconds);
+
     [LoggerMessage(505, LogLevel.Warning, "The journal may lack the recovery that {Path} describes: {Reason}")]
     public static partial void RecoveryNotRecorded(this ILogger logger, string path, string reason);
 

@@ -30,6 +30,9 @@ internal sealed record HistoryQuery : RunSelector
 
     public long Run { get; init; }
 
+    /// <summary>Not included.</summary>
+    public long EndedUntilMs { get; init; } = long.MaxValue;
+
     public HistoryStatus Status { get; init; }
 
     /// <summary>The prefix of the key.</summary>
@@ -50,5 +53,5 @@ internal sealed record HistoryQuery : RunSelector
         && row.Name.StartsWith(Team, StringComparison.Ordinal)
         && MatchesTask((TaskType)row.Type, row.Name, row.Url, QueueOf(row))
         && Covers(TimeOf(row.ScheduledMs, row.EndedMs), TimeOf(Math.Max(row.ScheduledMs, row.UntilMs), row.EndedMs))
-        && row.EndedMs >= EndedSinceMs;
+        && row.EndedMs >= EndedSinceMs && row.EndedMs < EndedUntilMs;
 }

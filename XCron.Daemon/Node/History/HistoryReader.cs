@@ -93,12 +93,12 @@ internal sealed class HistoryReader(HistoryStation station, TimeSpan timeLimit, 
             query = query with { Until = Position.Min(query.Until, span.Until) };
             if (query.Until <= span.After)
                 continue;
-            if (span.UntilMs >= query.BeginMs && span.OldestMs < query.UntilMs)
+            if (span.UntilMs >= query.BeginMs && span.OldestMs < Math.Min(query.UntilMs, query.EndedUntilMs))
                 page.Error = Read(file, query, Take) ?? page.Error;
 
             query = query with { Until = span.After };
             if (page.Next is null && IsLate() && file != coverage.Files[^1])
-                page.Next = span.After;
+                (page.Next, page.IsOutOfTime) = (span.After, true);
             if (page.Next is not null)
                 break;
         }
@@ -115,7 +115,7 @@ internal sealed class HistoryReader(HistoryStation station, TimeSpan timeLimit, 
             else if (matches)
                 page.Rows.Add(row);
             else if (IsLate() && Position.Of(row) <= query.Until)
-                page.Next = Position.Of(row).Before;
+                (page.Next, page.IsOutOfTime) = (Position.Of(row).Before, true);
             return page.Next is null;
         }
     }
@@ -128,6 +128,9 @@ internal sealed class HistoryPage
 
     /// <summary>The <see cref="HistoryQuery.Until"/> of the next page, or null.</summary>
     public Position? Next { get; set; }
+
+    /// <summary>Whether the time limit has ended the page, and not the number of its rows.</summary>
+    public bool IsOutOfTime { get; set; }
 
     /// <summary>The span without a gap that reaches to the present. Null if the newest rows are not written.</summary>
     public HistorySpan? Newest { get; init; }

@@ -14,6 +14,9 @@ internal sealed class HistoryShelf(
     /// <summary>A file has at most this part of the time and of the space, because only whole files expire.</summary>
     private const int MinFiles = 8;
 
+    /// <summary>The indexes make a file up to this part larger when it is sealed.</summary>
+    private const int IndexShare = 3;
+
     /// <summary>Age removes at most a day per hour of uptime, so a wrong clock does not erase the history.</summary>
     private const int MaxExpiryPace = 24;
 
@@ -32,6 +35,9 @@ internal sealed class HistoryShelf(
     private long _expiryCreditMs;
     private long _tidied = time.GetTimestamp();
     private bool _isLoaded;
+
+    // Whether rows were deleted for lack of space, and the history has been nearly full ever since.
+    private bool _hasMadeRoom;
 
     // Volatile: written by the one thread, read by queries and status.
     private volatile Coverage _coverage = Coverage.None;
@@ -77,6 +83,9 @@ internal sealed class HistoryShelf(
             if (piece.Within(gap) is { } part)
                 Put(part);
         }
+
+        // The next piece is wanted only if it fits.
+        Expire(store.List());
     }
 
     /// <summary>The gaps that end after this time, and whose rows would fit. The newest comes first.</summary>
@@ -181,16 +190,25 @@ internal sealed class HistoryShelf(
 
         foreach (var (name, untilMs, lengthMs) in OldestFirst())
         {
+            // A file that is being copied shrinks when it is closed, so it may use the room of the newest until then.
             var isOld = untilMs < KeptSinceMs && lengthMs <= _expiryCreditMs;
-            if (bytes <= limitBytes && !isOld)
+            if (bytes <= (_open.Contains(name) ? _allowedBytes : limitBytes) && !isOld)
                 break;
+            _hasMadeRoom |= !isOld;
             _expiryCreditMs -= isOld ? lengthMs : 0;
             Delete(name);
             bytes -= listed.First(one => one.Name == name).Bytes;
         }
 
-        var hasRoom = bytes < limitBytes - (2 * _allowedBytes / MinFiles);
-        _condition = _condition with { HasRoom = hasRoom, IsDiskShort = !hasRoom && _allowedBytes < options.MaxBytes };
+        // A full history goes up and down by a file or two.
+        var isFull = bytes >= limitBytes - (2 * _allowedBytes / MinFiles);
+        _hasMadeRoom &= isFull;
+        _condition = _condition with
+        {
+            HasRoom = !_hasMadeRoom && bytes < limitBytes - (_allowedBytes / MinFiles / IndexShare),
+            IsFull = isFull,
+            IsDiskShort = isFull && _allowedBytes < options.MaxBytes,
+        };
     }
 
     private Stack<(string Name, long UntilMs, long LengthMs)> OldestFirst()
@@ -256,6 +274,9 @@ internal sealed record ShelfCondition
 
     /// <summary>Whether older rows would fit, without being deleted again at once.</summary>
     public bool HasRoom { get; init; }
+
+    /// <summary>Whether the files take so much of their space that it may have cost rows.</summary>
+    public bool IsFull { get; init; }
 
     /// <summary>Whether the free space of the disk limits the history, and not its settings.</summary>
     public bool IsDiskShort { get; init; }

@@ -51,6 +51,13 @@ internal sealed class HistoryStation(
     /// <inheritdoc cref="HistoryShelf.KeptSinceMs"/>
     public long KeptSinceMs => _shelf?.KeptSinceMs ?? 0;
 
+    /// <summary>How far back the oldest row can be, up to keep. Null until the files are read.</summary>
+    public TimeSpan? Reach => Coverage.Spans is not [.., var oldest] ? null
+        : oldest.After == default ? options.Keep
+        : TimeSpan.FromMilliseconds(Math.Clamp(NowMs - oldest.SinceMs, 0, options.Keep.TotalMilliseconds));
+
+    private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
+
     private TimeSpan Patience => PatientIntervals * interval;
 
     public async Task RunAsync(CancellationToken stopping)
@@ -117,7 +124,7 @@ internal sealed class HistoryStation(
             .Where(one => isDamaged
                 || (one.UntilMs > sinceMs && (one.Gap.After != default || one.Gap.Until == Recorder.DroppedUntil)))
             .Select(static one => new Finding { Kind = FindingKinds.HistoryGap, Until = new Moment(one.UntilMs) })
-            .FirstOrDefault();
+            .FirstOrDefault() ?? FindShortness(condition);
     }
 
     /// <summary>Leaves files that are whole for other programs, unless that takes long.</summary>
@@ -132,6 +139,15 @@ internal sealed class HistoryStation(
             Guard(() => Write(_shelf));
             Guard(store.Dispose);
         }
+    }
+
+    private Finding? FindShortness(ShelfCondition condition)
+    {
+        var cause = condition.IsFull && Reach < options.Keep ? Findings.OfMaxBytes
+            : options.Keep < HistoryOptions.ShortestMeant ? Findings.OfKeep
+            : null;
+        var oldestMs = NowMs - (long)(Reach ?? options.Keep).TotalMilliseconds;
+        return cause is null ? null : new() { Kind = FindingKinds.HistoryShort, Detail = cause, Until = new(oldestMs) };
     }
 
     private void Write(HistoryShelf shelf)

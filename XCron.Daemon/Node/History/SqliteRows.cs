@@ -99,7 +99,7 @@ internal static class SqliteRows
             yield return RowOf(database, select, buffer ??= new byte[RowBuffer.MaxRowBytes]);
     }
 
-    /// <summary>Users' text is only ever compared, and never a pattern.</summary>
+    /// <summary>Users' text is never a pattern.</summary>
     private static IEnumerable<(string Sql, object[] Values)> ConditionsOf(HistoryQuery query)
     {
         object hash = (long)RowBuffer.HashOf(Encoding.UTF8.GetBytes(query.Name));
@@ -129,6 +129,10 @@ internal static class SqliteRows
             yield return ("ended_ms >= ?", [query.BeginMs]);
         if (query.UntilMs != long.MaxValue)
             yield return ("min(coalesce(scheduled_ms, 0), coalesce(ended_ms, 0)) < ?", [query.UntilMs]);
+        if (query.EndedUntilMs != long.MaxValue)
+            yield return ("coalesce(ended_ms, 0) < ?", [query.EndedUntilMs]);
+        if (query.Part.Length > 0)
+            yield return (@"coalesce(name, url) LIKE ? ESCAPE '\'", [$"%{Literal(query.Part)}%"]);
         (string Column, string Prefix)[] prefixes =
         [
             ("name", query.NamePrefix), ("name", query.Team), ("url", query.UrlPrefix),
@@ -137,6 +141,9 @@ internal static class SqliteRows
         foreach (var (column, prefix) in prefixes.Where(static one => one.Prefix.Length > 0))
             yield return ($"{column} BETWEEN ? AND ?", [prefix, prefix + "\U0010FFFF"]);
     }
+
+    private static string Literal(string text) =>
+        string.Concat(text.Select(static sign => sign is '%' or '_' or '\\' ? $@"\{sign}" : $"{sign}"));
 
     /// <summary>A binary search for the last row that is not behind the position.</summary>
     private static long NumberUpTo(SqliteDatabase database, Position position, long first, long last)

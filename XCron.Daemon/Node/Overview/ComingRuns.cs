@@ -1,6 +1,7 @@
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -42,7 +43,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
             var task = new TaskFrame(scan.Frame);
             if (task.NextDueMs == 0 || task.NextDueMs >= query.UntilMs ||
                 (task.Phase == TaskPhase.Paused && !query.MissesNothing) ||
-                (query.Type is { } type && task.Definition.Type != type) ||
+                (query.Tasks.Type is { } type && task.Definition.Type != type) ||
                 !Offer(found, query, task, task.NextDueMs) ||
                 ScheduleKey.Of(task, terms, tasks.Calendars) is not { } key)
             {
@@ -80,9 +81,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         if (dueMs >= query.UntilMs || !found.Wants(place))
             return false;
         var run = TaskRun.Due(task, dueMs);
-        if (!run.Url.StartsWith(query.UrlPrefix, StringComparison.Ordinal) || (query.Queue ?? run.Queue) != run.Queue
-            || !run.Name.StartsWith(query.NamePrefix, StringComparison.Ordinal)
-            || (query.Family is not null && run.FamilyName != query.Family)
+        if (!run.IsOfTaskIn(query.Tasks)
             || (query.OnlyWaiting && run.Queue == TaskQueue.Default && !task.Definition.IsInOrder))
             return false;
         found.Add(run, place);
@@ -105,16 +104,8 @@ internal sealed record DueQuery
     /// <summary>The last run of the previous page.</summary>
     public RunPlace? After { get; init; }
 
-    public required string UrlPrefix { get; init; }
-
-    public string NamePrefix { get; init; } = "";
-
-    public TaskType? Type { get; init; }
-
-    public string? Family { get; init; }
-
-    /// <summary>Only runs of this queue; null for all queues.</summary>
-    public string? Queue { get; init; }
+    /// <summary>Its times do not count.</summary>
+    public required RunSelector Tasks { get; init; }
 
     /// <summary>Only runs that wait for their queue, or for their turn in order.</summary>
     public bool OnlyWaiting { get; init; }

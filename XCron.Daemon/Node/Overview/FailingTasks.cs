@@ -10,7 +10,7 @@ namespace XCron.Daemon.Node.Overview;
 /// </summary>
 internal sealed class FailingTasks
 {
-    private readonly Dictionary<TaskId, (long SinceMs, FailingTask Last)> _failures = [];
+    private readonly Dictionary<TaskId, FailingTask> _failures = [];
 
     // The task that has been failing longest, and since when. The default value means that it must be determined again.
     private (TaskId Task, long SinceMs) _first;
@@ -33,13 +33,14 @@ internal sealed class FailingTasks
     }
 
     /// <summary>In any order.</summary>
-    public FailingTask[] ToArray() => [.. _failures.Values.Select(static one => one.Last)];
+    public FailingTask[] ToArray(TaskType? type) =>
+        [.. _failures.Values.Where(one => (type ?? one.Type) == one.Type)];
 
     /// <summary>The task failed at these times. They are the same for a run that has just ended.</summary>
     public void Add(TaskRecord task, long sinceMs, long lastMs)
     {
         ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_failures, task.Id, out var isKnown);
-        known = (isKnown ? Math.Min(known.SinceMs, sinceMs) : sinceMs, new(task.Id, task.Definition.Type, lastMs));
+        known = new(task.Id, task.Definition.Type, isKnown ? Math.Min(known.SinceMs, sinceMs) : sinceMs, lastMs);
         if (sinceMs < _first.SinceMs)
             _first = default;
     }
@@ -57,5 +58,5 @@ internal sealed class FailingTasks
     }
 }
 
-/// <summary>A failing task with the time of its last failure.</summary>
-internal readonly record struct FailingTask(TaskId Task, TaskType Type, long LastMs);
+/// <summary>A failing task with the times of its first and its last failure.</summary>
+internal readonly record struct FailingTask(TaskId Task, TaskType Type, long SinceMs, long LastMs);

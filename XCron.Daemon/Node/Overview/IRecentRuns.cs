@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
@@ -13,13 +13,11 @@ internal interface IRecentRuns
 
     (int Tasks, long SinceMs) ReadFailing();
 
-    FailingTask[]? ReadFailingTasks();
+    FailingTask[]? ReadFailingTasks(TaskType? type = null);
 
     TaskId[] FindAheadOfClock();
 
-    Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting);
-
-    Retrying[] FindWaitingByEndpoint();
+    UndoneFamily[] FindUndone(UndoneQuery query);
 
     long ForgottenUntilMs(bool onlyFailed);
 

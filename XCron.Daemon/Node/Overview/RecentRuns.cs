@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -35,11 +35,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private readonly HashSet<TaskId> _open = [];
     private readonly Queue<(TaskId Task, FinishedRun Attempt)> _attempts = new();
     private readonly FailingTasks _failing = new();
+    private readonly ExpiredTasks _expired = new();
     private readonly OutcomeCounts _outcomes = new();
     private int _replaced;
     private long _latestScheduledMs;
     private EarlyTasks? _early;
-    private RetryingRuns? _retrying;
+    private UndoneRuns? _undone;
 
     // The latest end of a run that is not in _latest, and of a failed one that is not in _failed.
     private long _forgottenUntilMs;
@@ -68,6 +69,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             Keep(_latest, ended, ref _forgottenUntilMs);
             _outcomes.Add(run.ScheduledMs, run.Status, isLate);
             _latestScheduledMs = Math.Max(_latestScheduledMs, run.LastScheduledMs);
+            if (RunEnding.IsExpiry(run))
+                _expired.Add(before, run.EndMs);
             if (!run.IsFailure)
                 return;
             Keep(_failed, ended, ref _failedForgottenUntilMs);
@@ -101,6 +104,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             NoteOpen(id, record);
             if (record is { Runs.IsEmpty: false })
                 NoteScheduled(record);
+            if (record is null)
+                _expired.Remove(id);
             if (record is not { HasFailed: true })
                 _failing.Remove(id);
             else if (record.Runs.HasFailure)
@@ -121,6 +126,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             _open.Clear();
             _outcomes.Clear();
             _failing.Clear();
+            _expired.Clear();
             (_forgottenUntilMs, _failedForgottenUntilMs) = (0, tasks.Failures.ForgottenUntilMs);
         }
 
@@ -149,10 +155,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>
     /// Returns the tasks whose last run failed; null while the histories of a loaded state are being read.
     /// </summary>
-    public FailingTask[]? ReadFailingTasks()
+    public FailingTask[]? ReadFailingTasks(TaskType? type = null)
     {
         lock (_lock)
-            return Seeded.IsCompletedSuccessfully ? _failing.ToArray() : null;
+            return Seeded.IsCompletedSuccessfully ? _failing.ToArray(type) : null;
     }
 
     /// <summary>Returns the tasks that have sent runs early, and now wait beyond their next run.</summary>
@@ -164,13 +170,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         return _early.Find(latestMs);
     }
 
-    /// <summary>Returns the problems runs_retrying. <see cref="RetryingRuns.Query"/> has the parameters.</summary>
-    public Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting) =>
-        Array.ConvertAll(Find(new(lateAfter, team, onlyAlerting, IsByEndpoint: false)), static one => one.Finding);
-
-    /// <summary>Counts such runs from their first moment on, and by their endpoint.</summary>
-    public Retrying[] FindWaitingByEndpoint() =>
-        Find(new(TimeSpan.Zero, null, OnlyAlerting: false, IsByEndpoint: true));
+    /// <inheritdoc cref="UndoneRuns.Find"/>
+    public UndoneFamily[] FindUndone(UndoneQuery query)
+    {
+        lock (_lock)
+            _undone ??= new(tasks, CandidatesFor, Time);
+        return _undone.Find(query);
+    }
 
     /// <summary>Whether all open runs are kept.</summary>
     public bool HasAllOpen
@@ -273,11 +279,19 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private static (TaskId, long)? IdOf(TaskRun run) =>
         run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
 
-    private Retrying[] Find(RetryingRuns.Query query)
+    private TaskId[] CandidatesFor(Undone what)
     {
+        TaskId[] ids;
         lock (_lock)
-            _retrying ??= new(tasks, Time);
-        return _retrying.Find(query);
+        {
+            ids = what == Undone.Expired
+                ? _expired.ShownAt(Time.GetUtcNow().ToUnixTimeMilliseconds())
+                : Array.ConvertAll(_failing.ToArray(TaskType.OneShot), static one => one.Task);
+        }
+
+        // So all nodes name the same tasks.
+        Array.Sort(ids);
+        return ids;
     }
 
     private void NoteScheduled(TaskRecord record)
@@ -309,6 +323,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             var account = new RecordAccount(record);
             var history = account.Rows;
             seenSkips += record.MissedCount;
+            if (record.MissedCount > 0 && history.Find(RunEnding.IsExpiry) is { } expiry)
+                NoteExpiry(record, expiry);
             forgottenUntilMs = Math.Max(forgottenUntilMs, account.ForgottenUntilMs);
             foreach (var run in history)
             {
@@ -378,6 +394,15 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
                 var sinceMs = Math.Min((firstFailure ?? open).EndMs, open.EndMs);
                 _failing.Add(record, sinceMs, new RecordAccount(record).LastFailureMs);
             }
+        }
+    }
+
+    private void NoteExpiry(TaskRecord seen, FinishedRun skip)
+    {
+        lock (_lock)
+        {
+            if (tasks.Find(seen.Id) is not null)
+                _expired.Add(seen, skip.EndMs);
         }
     }
 

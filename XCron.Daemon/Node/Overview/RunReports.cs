@@ -119,6 +119,13 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         };
     }
 
+    /// <summary>The failed run to begin with; null if none needs a success.</summary>
+    public TaskTime? OfFailure(TaskAccount account) =>
+        (account.NextRepair ?? (account.Task.OpenFailure is { } open ? account.At(open.ScheduledMs) : null))
+            is { IsUnsettled: true } time
+            ? Of(account.Task, time)
+            : null;
+
     /// <summary>The oldest outstanding run; null if there is none.</summary>
     public TaskTime? OfOutstanding(TaskAccount account) =>
         account.Outstanding.FirstOrDefault() is { ScheduledMs: not 0 } oldest
@@ -158,7 +165,31 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             GiveUpTime = Moment.OrNull(job?.ExpiryMs(outageEndMs: 0) ?? 0),
         };
         var (action, command) = Decide(check, time, cause, outcome);
-        return run with { Next = new() { Action = action, Command = command } };
+        var next = new NextStep { Action = action, Command = command };
+        return run with { Next = next, Actions = [.. ActionsOf(task, time, cause, next)] };
+    }
+
+    private IEnumerable<NextStep> ActionsOf(TaskRecord task, TimeAccount time, DebtCause cause, NextStep advised)
+    {
+        if (advised.Action is NextActions.Retry or NextActions.Resume or NextActions.ResumeQueue)
+            yield return advised;
+        if (advised.Action == NextActions.Verify)
+            yield return new() { Action = NextActions.Retry };
+        if (advised.Action == NextActions.FixService && (task.IsInOrder || task.RetriesForTime))
+            yield return new() { Action = OtherActions.TryNow, Command = CommandsOf(task, time).Retry };
+        if (cause != DebtCause.Running)
+            yield return new() { Action = NextActions.Dismiss, Command = CommandsOf(task, time).Dismiss };
+    }
+
+    /// <summary>A command names its run, so it means the same whenever it is typed.</summary>
+    private (string Retry, string Dismiss) CommandsOf(TaskRecord task, TimeAccount time)
+    {
+        var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
+        var isUntried = task.Ordering.DismissalStopsSending && time.Latest is null or { Attempt: 0 };
+        var retry = time.Latest is { } run
+            ? $"xcron retry {RunId.Format(task.Id, run.Sequence)}"
+            : CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task));
+        return (retry, CommandLines.Dismiss(target, time.ScheduledMs, ZoneOf(task), skips: isUntried));
     }
 
     /// <summary>
@@ -168,20 +199,14 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         !time.Result!.IsUrlChanged && time.Latest?.Open is not { IsUrlChanged: true } && !task.Definition.IsAsync
         && Uri.TryCreate(task.Definition.Url, UriKind.Absolute, out var url) ? url.Authority : null;
 
-    /// <summary>
-    /// The first line that fits decides. A command names its run, so it means the same whenever it is typed.
-    /// </summary>
+    /// <summary>The first line that fits decides.</summary>
     private (string Action, string Command) Decide(
         RepairCheck check, TimeAccount time, DebtCause cause, RepairOutcome? outcome)
     {
         var task = check.Account.Task;
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
         var look = $"xcron get {target}";
-        var isUntried = task.Ordering.DismissalStopsSending && time.Latest is null or { Attempt: 0 };
-        var dismiss = CommandLines.Dismiss(target, time.ScheduledMs, ZoneOf(task), skips: isUntried);
-        var retry = time.Latest is { } run
-            ? $"xcron retry {RunId.Format(task.Id, run.Sequence)}"
-            : CommandLines.MakeUp(target, time.ScheduledMs, ZoneOf(task));
+        var (retry, dismiss) = CommandsOf(task, time);
         var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
             && tasks.Version.Has(Rule.RetriesTakeNewBodies);
         return cause switch

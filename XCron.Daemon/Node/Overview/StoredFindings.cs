@@ -35,19 +35,27 @@ internal static class StoredFindings
     /// <summary>
     /// The subject of its incident. It is the same on every node, and for as long as the problem lasts.
     /// </summary>
-    public static ulong SubjectOf(Finding found)
+    /// <param name="found">The problem.</param>
+    /// <param name="share">Empty unless it is the share of an address with a prefix.</param>
+    public static ulong SubjectOf(Finding found, string share)
     {
         var subject = found.Kind switch
         {
             FindingKinds.Outage => $"{found.Kind} {found.Until?.UnixMs}",
             FindingKinds.CertificateExpiring => $"{found.Kind} {found.Name} {found.Detail}",
-            FindingKinds.DataLost or FindingKinds.NodeCloned or FindingKinds.RunsRetrying =>
-                $"{found.Kind} {found.Name}",
             FindingKinds.BackfillStopped => $"{found.Kind} {found.Backfill!.TaskId}",
-            _ => found.Kind,
+            FindingKinds.TimesWaiting => $"{found.Kind} {found.WaitsFor!.TaskId} {found.WaitsFor.Name}",
+            FindingKinds.LinkBroken => $"{found.Kind} {found.Name} {found.Peer}",
+            FindingKinds.RunsExpired => $"{found.Kind} {found.FamilyKey}",
+            FindingKinds.WritesRefused or FindingKinds.WritesFailing or FindingKinds.RestoreUnfinished
+                or FindingKinds.AheadOfClock => found.Kind,
+            _ => $"{found.Kind} {found.Name}",
         };
-        return BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(subject)));
+        return BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(share + subject)));
     }
+
+    /// <summary>The name of the incidents that are only for the address with this hash.</summary>
+    public static string ShareOf(ulong address) => $"{address:x16}";
 
     public static string DetailOf(Finding found) =>
         JsonSerializer.Serialize(
@@ -58,17 +66,28 @@ internal static class StoredFindings
             .Where(found => found.Kind == kind);
 
     /// <summary>Null unless the incident holds a finding of which the team may know.</summary>
-    public static Incident? ForTeam(this Incident incident, NamePrefix team) =>
-        incident.Kind == IncidentKind.Finding && incident.ToFinding().ForTeam(team) is { } found
-            ? new(incident) { Detail = DetailOf(found) }
-            : null;
+    public static Incident? ForTeam(this Incident incident, NamePrefix team, ClusterVersion version)
+    {
+        if (incident.Kind != IncidentKind.Finding || incident.IsShare())
+            return null;
 
-    /// <summary>What a key or an address with a prefix may know of it; null for nothing.</summary>
-    public static Finding? ForTeam(this Finding found, NamePrefix team) => found.Kind switch
+        var found = incident.ToFinding();
+        var seen = found.ForTeams() ?? (version.Has(Rule.AllProblemsAlert) ? null : ShareIn07(found, team));
+        return seen is null ? null : new(incident) { Detail = DetailOf(seen) };
+    }
+
+    /// <summary>What any key or address with a prefix may know of a matter of the cluster; null for nothing.</summary>
+    public static Finding? ForTeams(this Finding found) => found.Kind switch
     {
         FindingKinds.DataLost => new() { Kind = found.Kind },
         FindingKinds.WritesRefused or FindingKinds.WritesFailing => found with { Name = null },
         FindingKinds.Outage => found with { Count = 0 },
+        _ => null,
+    };
+
+    /// <summary>Until every member has 0.8, a team gets its part of the incident that is for everybody.</summary>
+    private static Finding? ShareIn07(Finding found, NamePrefix team) => found.Kind switch
+    {
         FindingKinds.BackfillStopped when found.Backfill is { Step: { } step } backfill && !team.Covers(step) =>
             team.Covers(backfill.Name ?? "")
                 ? found with { Backfill = backfill with { Step = null, Run = null } }
@@ -76,7 +95,7 @@ internal static class StoredFindings
         FindingKinds.RunsRetrying when found.Name is { } family && team.Covers(family)
             && found.Tasks!.All(task => team.Covers(task.Name ?? "")) => found,
         _ when found.Tasks?.Where(task => team.Covers(task.Name ?? "")).ToArray() is [_, ..] own =>
-            found with { Tasks = own, Count = own.Length, Detail = null, Endpoint = null },
+            found with { Tasks = own, Count = own.Length, Detail = null, Error = null, Endpoint = null },
         _ => null,
     };
 }

@@ -14,6 +14,8 @@ internal static class RunEnding
 
     public const int MostAnswerCharacters = 1024;
 
+    private static readonly string Expiry = RunErrors.Deadline.English;
+
     /// <summary>A run has ended.</summary>
     public static TaskRecord Finish(TaskRecord record, FinishedRun run)
     {
@@ -212,6 +214,10 @@ internal static class RunEnding
             ? string.Create(System.Globalization.CultureInfo.InvariantCulture, $"{why}; {count} due times up to now")
             : why;
     }
+
+    /// <summary>Whether it is a skip at the deadline. The history stores the reason only as this fixed text.</summary>
+    public static bool IsExpiry(FinishedRun run) =>
+        run.Status == RunStatus.Skipped && run.Error.StartsWith(Expiry, StringComparison.Ordinal);
 
     public static string Cut(string text, int mostCharacters)
     {

@@ -126,6 +126,9 @@ internal sealed record OpenRun
     /// <summary>Whether a due time opened the run, and neither a user nor the run of another task.</summary>
     public bool IsFromSchedule => !IsByHand && AfterRun.Length == 0;
 
+    /// <summary>Whether one of its attempts has failed.</summary>
+    public bool IsFailing => Failures > 0 || FailingSinceMs != 0;
+
     /// <summary>Whether an attempt has no outcome yet. Other runs of the task then overlap this one.</summary>
     public bool IsUnderWay => State switch
     {

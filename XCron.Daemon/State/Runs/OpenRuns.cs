@@ -120,7 +120,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     public OpenRun? FindAtWork() => Array.Find(All, static run => run.MayBeAtWork);
 
     /// <summary>A run of which an attempt has failed, or null.</summary>
-    public OpenRun? FindFailing() => Array.Find(All, static run => run.Failures > 0 || run.FailingSinceMs != 0);
+    public OpenRun? FindFailing() => Array.Find(All, static run => run.IsFailing);
 
     public int CountNotBegun() => All.Count(static run => run.State == RunState.NotBegun);
 

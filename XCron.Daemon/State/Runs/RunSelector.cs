@@ -15,6 +15,9 @@ internal record RunSelector
 
     public string UrlPrefix { get; init; } = "";
 
+    /// <summary>A part of the name, or of the URL if the task has no name. The case does not matter.</summary>
+    public string Part { get; init; } = "";
+
     public long SinceMs { get; init; }
 
     /// <summary>Not included.</summary>
@@ -30,6 +33,7 @@ internal record RunSelector
         && (Queue ?? queue) == queue
         && name.StartsWith(NamePrefix, StringComparison.Ordinal)
         && HasUrlPrefix(url)
+        && (name.Length > 0 ? name : url).Contains(Part, StringComparison.OrdinalIgnoreCase)
         && (Family is null || (type == TaskType.OneShot && Basics.Contract.Family.Of(name, url) == Family));
 
     /// <summary>Whether one of the scheduled times from the first to the last is within since and until.</summary>

@@ -138,12 +138,15 @@ internal readonly ref struct TaskFrame
         && SizeOfNew(Id, CreateTimeMs, Definition.Bytes.Length, Revision, Phase, NextDueMs, NextDelayMs)
         == _message.Length;
 
-    /// <summary>The task has no run before this time. 0 if a run is open or waits; the maximum if none comes.</summary>
-    public long EarliestRunMs => EarliestRunOf(IsRunning || QueuedDueMs != 0, Phase, NextDueMs);
+    /// <summary>
+    /// No run of the task is due before this time, paused or not. 0 if a run is open or waits; the maximum if none
+    /// comes.
+    /// </summary>
+    public long EarliestRunMs => EarliestRunOf(IsRunning || QueuedDueMs != 0, NextDueMs);
 
     /// <inheritdoc cref="EarliestRunMs"/>
     public static long EarliestRunOf(TaskRecord record) =>
-        EarliestRunOf(!record.Runs.IsEmpty || record.QueuedDueMs != 0, record.Phase, record.NextDueMs);
+        EarliestRunOf(!record.Runs.IsEmpty || record.QueuedDueMs != 0, record.NextDueMs);
 
     /// <summary>The length of the first frame, including its prefix.</summary>
     public static int LengthOf(ReadOnlySpan<byte> frames)
@@ -181,8 +184,8 @@ internal readonly ref struct TaskFrame
         return frame;
     }
 
-    private static long EarliestRunOf(bool hasRun, TaskPhase phase, long nextDueMs) =>
-        hasRun ? 0 : phase == TaskPhase.Paused || nextDueMs == 0 ? long.MaxValue : nextDueMs;
+    private static long EarliestRunOf(bool hasRun, long nextDueMs) =>
+        hasRun ? 0 : nextDueMs == 0 ? long.MaxValue : nextDueMs;
 
     private static int SizeOfNew(
         TaskId id, long createTimeMs, int definition, long revision, TaskPhase phase, long nextDueMs,

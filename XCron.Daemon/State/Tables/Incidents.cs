@@ -14,6 +14,9 @@ internal static class Incidents
     public static bool IsOfTask(this Incident incident) =>
         incident.Kind is IncidentKind.TaskFailing or IncidentKind.RunsOutstanding;
 
+    /// <summary>Whether it is a team's share of a problem. Its name then says which address it is for.</summary>
+    public static bool IsShare(this Incident incident) => incident is { Kind: IncidentKind.Finding, Name: not "" };
+
     /// <summary>Whether its subject is the id of a node.</summary>
     public static bool IsOfNode(this Incident incident) => !incident.IsOfTask()
         && incident.Kind is not (IncidentKind.MoreFailing or IncidentKind.CalendarEnding)

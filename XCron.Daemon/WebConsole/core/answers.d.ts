@@ -10,7 +10,7 @@ interface TaskTime {
   needs_person?: boolean; blocks?: boolean; outstanding?: boolean; run_id?: string; timezone?: string;
   failures?: number; error?: string; error_text?: string; host?: string; work?: string; work_detail?: string;
   answer?: string; own_body?: boolean; former_body?: boolean; caution?: string; queue?: string; retry_time?: string;
-  heard_time?: string; give_up_time?: string; message?: string; next?: NextStep;
+  heard_time?: string; give_up_time?: string; message?: string; next?: NextStep; actions?: NextStep[];
 }
 
 interface Backfill {
@@ -71,7 +71,8 @@ interface UpcomingRowSteps {
 
 interface UpcomingRow {
   task_id?: string; name?: string; title?: string; family?: string; description?: string; predecessor?: string;
-  paused?: boolean; paused_until?: string; frequent?: boolean; steps: UpcomingRowSteps[];
+  paused?: boolean; paused_until?: string; waits_for?: TaskTime; queue_paused?: boolean; frequent?: boolean;
+  steps: UpcomingRowSteps[];
 }
 
 interface Run {
@@ -111,13 +112,14 @@ interface Member {
 }
 
 interface FindingTasks {
-  task_id: string; name?: string; detail?: string; since?: string;
+  task_id: string; name?: string; title?: string; detail?: string; since?: string;
 }
 
 interface Finding {
-  kind: string; message?: string; next?: NextStep; caused_by?: string; name?: string; peer?: string; endpoint?: string;
-  detail?: string; since?: string; until?: string; expired?: boolean; count?: number; more?: boolean;
-  tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
+  kind: string; message?: string; next?: NextStep; actions?: NextStep[]; caused_by?: string; name?: string;
+  family?: string; rest?: boolean; error?: string; error_text?: string; sparing?: boolean; running_out?: boolean;
+  peer?: string; endpoint?: string; detail?: string; since?: string; until?: string; expired?: boolean; count?: number;
+  more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
 }
 
 interface CreateTaskAnswerChangesEffectTasksChanges {
@@ -257,7 +259,8 @@ interface ListRunsAnswer {
 }
 
 interface ListHistoryAnswer {
-  runs: PastRun[]; complete: boolean; complete_since: string | null; next_cursor: string | null; warnings?: string[];
+  runs: PastRun[]; complete: boolean; complete_since: string | null; unfinished?: boolean; next_cursor: string | null;
+  warnings?: string[];
 }
 
 interface ListChangesAnswerChanges {

@@ -44,10 +44,9 @@ internal sealed class ClusterFindingsTests
     public void A_team_learns_of_lost_data_but_not_where_the_backups_are()
     {
         var cluster = ClusterOf(static member => member with { Lost = [new("5f2c81d0", "/backups/x", new(1))] });
-        Assert.That(NamePrefix.TryParse("pay/", out var team));
 
         Assert.That(
-            ClusterFindings.OfData(cluster).Single().ForTeam(team!),
+            ClusterFindings.OfData(cluster).Single().ForTeams(),
             Is.EqualTo(new Finding { Kind = FindingKinds.DataLost }));
     }
 
@@ -55,14 +54,13 @@ internal sealed class ClusterFindingsTests
     public void Each_clone_has_its_own_alert_and_no_team_learns_of_it()
     {
         var cluster = ClusterOf(static member => member with { ClaimedFrom = member.Host == "1" ? null : "10.0.0.9" });
-        Assert.That(NamePrefix.TryParse("pay/", out var team));
 
         Finding[] found = [.. ClusterFindings.OfClones(cluster)];
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(found.Select(static one => $"{one.Name} {one.Detail}"), Is.EqualTo(["2 10.0.0.9", "3 10.0.0.9"]));
-        Assert.That(found.Select(StoredFindings.SubjectOf), Is.Unique);
-        Assert.That(found.Select(one => one.ForTeam(team!)), Is.All.Null);
+        Assert.That(found.Select(static one => StoredFindings.SubjectOf(one, share: "")), Is.Unique);
+        Assert.That(found.Select(one => one.ForTeams()), Is.All.Null);
     }
 
     private static ClusterFigures ClusterOf(Func<MemberFigures, MemberFigures> change) => new()

@@ -36,7 +36,7 @@ internal sealed class ListAlertsOperation(
 
     private AlertListResponse ResponseOf(AlertState alerts, Language language)
     {
-        var open = alerts.Incidents.Where(static incident => incident.Closed == 0).Reverse().ToArray();
+        var open = alerts.Incidents.Where(static one => one.Closed == 0 && !one.IsShare()).Reverse().ToArray();
         var targets = sender.AlertTargets();
         return new AlertListResponse
         {

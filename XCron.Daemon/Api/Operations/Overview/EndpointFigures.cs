@@ -20,9 +20,6 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     /// <summary>An endpoint that catches up refuses a request now and then. It is down if this many fail.</summary>
     private const int FailuresInARow = 10;
 
-    /// <summary>A retry that is later than this waits for its budget.</summary>
-    private const long OnTimeMs = 2000;
-
     private readonly long _nowMs = state.NowMs;
 
     /// <summary>Those in trouble come first, and then the busiest.</summary>
@@ -30,8 +27,9 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     {
         var (retried, forgottenUntilMs) = recentRuns.ReadAllAttempts();
         var attempts = AttemptsOf(runs, retried);
-        var waiting = recentRuns.FindWaitingByEndpoint().Where(static one => one.Finding.Name is not null)
-            .ToDictionary(static one => one.Finding.Name!, StringComparer.Ordinal);
+        var waiting = recentRuns.FindUndone(new(Undone.Retrying) { IsByEndpoint = true })
+            .Where(static one => one is { IsProblem: true, Name: not null })
+            .ToDictionary(static one => one.Name!, StringComparer.Ordinal);
 
         // Failures are kept for longer than successes, so only the time for which both are known is counted.
         forgottenUntilMs = Math.Max(forgottenUntilMs, recentRuns.ForgottenUntilMs(onlyFailed: false));
@@ -60,9 +58,9 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
 
     private static bool HasFailed(FinishedRun attempt) => attempt.Status == RunStatus.Failed;
 
-    private string StateOf(List<FinishedRun> latestFirst, Retrying? retrying)
+    private string StateOf(List<FinishedRun> latestFirst, UndoneFamily? waiting)
     {
-        var areRetriesHeldBack = retrying?.RetryDueMs < _nowMs - OnTimeMs;
+        var areRetriesHeldBack = waiting?.AreRetriesHeldBack(_nowMs) == true;
         if (areRetriesHeldBack && latestFirst.Take(FailuresInARow).All(HasFailed))
             return EndpointStates.BackingOff;
 
@@ -75,9 +73,8 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     }
 
     private EndpointResponse ResponseOf(
-        string endpoint, IEnumerable<FinishedRun> attempts, Retrying? retrying, long spanMs)
+        string endpoint, IEnumerable<FinishedRun> attempts, UndoneFamily? waiting, long spanMs)
     {
-        var waiting = retrying?.Finding;
         var latestFirst = attempts.OrderByDescending(static one => one.EndMs).ToList();
         var counted = latestFirst.FindAll(one => one.EndMs > _nowMs - spanMs);
         long[] durationsMs = [.. counted.Select(static one => Math.Max(0, one.EndMs - one.StartMs)).Order()];
@@ -85,16 +82,17 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
         return new EndpointResponse
         {
             Endpoint = endpoint,
-            State = StateOf(latestFirst, retrying),
+            State = StateOf(latestFirst, waiting),
             Rate = Math.Round(1000.0 * counted.Count(one => one.EndMs > _nowMs - rateSpanMs) / rateSpanMs, 3),
             Requests = counted.Count,
             Failed = counted.Count(HasFailed),
             P50 = Percentile(50),
             P99 = Percentile(99),
             LastTime = Moment.OrNull(latestFirst.FirstOrDefault()?.EndMs ?? 0),
-            Error = latestFirst.Take(Math.Max(1, counted.Count)).FirstOrDefault(HasFailed)?.Error ?? waiting?.Detail,
+            Error = (latestFirst.Take(Math.Max(1, counted.Count)).FirstOrDefault(HasFailed) ?? waiting?.Example.Last)
+                ?.Error,
             Waiting = waiting?.Count ?? 0,
-            WaitingSince = waiting?.Since,
+            WaitingSince = Moment.OrNull(waiting?.SinceMs ?? 0),
         };
 
         double? Percentile(int percent) => durationsMs is []

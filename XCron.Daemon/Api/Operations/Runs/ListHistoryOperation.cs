@@ -20,6 +20,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
 {
     private const string Status = "status";
     private const string Cursor = "cursor";
+    private const string EndedUntil = "ended_until";
 
     /// <summary>In the order of <see cref="HistoryStatus"/>.</summary>
     private static readonly string[] Statuses = ["ok", "failed", "skipped", "cancelled", "deleted", "dismissed"];
@@ -39,7 +40,9 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
                 "since", "Only rows with this scheduled_time or a later one. If end_time is earlier, that counts."),
             Field.OfTime("until", "Only rows from before this time, by the same rule."),
             Field.OfTime("ended_since", "Only rows with this end_time or a later one."),
+            Field.OfTime(EndedUntil, "Only rows with an earlier end_time."),
             new("name_prefix", FieldType.Text, "the beginning of the task's name"),
+            SelectorQuery.PartField,
             new("queue", FieldType.Text, Names.Expected) { Doc = "Only rows of tasks in this queue." },
             KindFilter.TypeField,
             KindFilter.FamilyField,
@@ -59,6 +62,9 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             return badTask;
         if (SelectorQuery.Read(query, state.NowMs, out var selector) is { } badFilter)
             return badFilter;
+        var endedUntilMs = long.MaxValue;
+        if (query.ReadTime(EndedUntil, state.NowMs, ref endedUntilMs) is { } badEnd)
+            return badEnd;
         var status = query[Status] is TaskWords.Succeeded ? "ok" : query[Status];
         if (status is not null && !Statuses.Contains(status))
             return query.Refuse(Status, status);
@@ -71,6 +77,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         var rows = new HistoryQuery(selector)
         {
             Until = from,
+            EndedUntilMs = endedUntilMs,
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
             Run = run,
@@ -100,6 +107,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             Complete = page is { Error: null, Newest: { } newest } && IsComplete(query, newest),
             CompleteSince = Moment.OrNull(page.Newest?.CompleteSinceMs ?? 0),
             NextCursor = page.Next is var (term, entry, ordinal) ? $"{term:x}-{entry:x}-{ordinal:x}" : null,
+            Unfinished = page.IsOutOfTime,
             Warnings = page.Error is null ? null : [$"Rows may be missing: {page.Error}."],
         };
     }

@@ -23,6 +23,7 @@ internal sealed class ListRunsOperation(
 {
     private const string Due = RunPresenter.Due;
     private const string Failed = "failed";
+    private const string Dismissed = "dismissed";
     private const string Retrying = TaskWords.Retrying;
     private const string Outstanding = UnsettledRuns.Outstanding;
     private const string Unsettled = UnsettledRuns.Unsettled;
@@ -36,7 +37,7 @@ internal sealed class ListRunsOperation(
     private const string OneRun = "run_id";
     private const string Cursor = "cursor";
     private const string Statuses =
-        "ok, failed, skipped, cancelled, running, retrying, waiting, due, outstanding, unsettled";
+        "ok, failed, skipped, cancelled, dismissed, running, retrying, waiting, due, outstanding, unsettled";
 
     public static readonly FieldTable Parameters = new(
         "",
@@ -49,13 +50,14 @@ internal sealed class ListRunsOperation(
                     + "retrying: runs that wait for another attempt; their own status is running or waiting. "
                     + "outstanding: due times that have not succeeded within done_within, the oldest first. "
                     + "unsettled: all times of one task that have neither succeeded nor been dismissed. "
-                    + "succeeded means ok.",
+                    + "dismissed: runs of any status whose time was dismissed. succeeded means ok.",
             },
             new(UrlPrefix, FieldType.Text, "the beginning of callback.url, as it was given"),
             Field.OfTime(Since, "Only runs with this scheduled_time or a later one."),
             Field.OfTime(Until, "Only runs with an earlier scheduled_time."),
             Field.OfTime(EndedSince, "Only runs that ended at this time or later."),
             new(NamePrefix, FieldType.Text, "the beginning of the task's name"),
+            SelectorQuery.PartField,
             new(Queue, FieldType.Text, Names.Expected) { Doc = "Only runs of tasks in this queue." },
             KindFilter.TypeField,
             KindFilter.FamilyField,
@@ -86,7 +88,8 @@ internal sealed class ListRunsOperation(
         if (SelectorQuery.Read(query, state.NowMs, out var selector) is { } badFilter)
             return badFilter;
         if (query[Status] is { } status and not ("ok" or TaskWords.Succeeded or "failed" or "skipped" or "cancelled"
-            or RunPresenter.Running or Retrying or RunPresenter.Waiting or Due or Outstanding or Unsettled))
+            or Dismissed or RunPresenter.Running or Retrying or RunPresenter.Waiting or Due or Outstanding
+            or Unsettled))
             return query.Refuse(Status, status);
         if (query[Status] == Unsettled && !isOfOneTask)
             return ApiError.BadRequest("status is unsettled, so task_id or name is required");
@@ -164,11 +167,24 @@ internal sealed class ListRunsOperation(
         var found = new FirstFew<TaskRun, RunPlace>(most);
         foreach (var run in account is null ? OfAllTasks(request) : RowsOf(account, request))
         {
-            if (request.Matches(run))
+            if (request.Matches(run) && (request.Status != Dismissed || IsDismissed(run, account)))
                 found.Add(run, run.Place);
         }
 
         return found.Take();
+    }
+
+    /// <summary>The recent runs of all tasks are as they have ended, so only the task knows of a later dismissal.
+    /// </summary>
+    private bool IsDismissed(TaskRun run, TaskAccount? only)
+    {
+        if (run.Ended is { Status: RunStatus.Ok })
+            return false;
+
+        var account = only ?? (state.Tasks.Find(run.Task) is { } task ? state.AccountOf(task) : null);
+        return account is null
+            ? run.Ended is { IsDismissed: true }
+            : account.At(run.ScheduledMs).Standing == Standing.Dismissed;
     }
 
     /// <summary>Failed orders can push a settlement out of the recent runs, but its task still has it.</summary>
@@ -274,12 +290,13 @@ internal sealed class ListRunsOperation(
 
         public required ReadConsistency Consistency { get; init; }
 
-        public bool WantsOlderFailures => Status == Failed || Run is not null;
+        public bool WantsOlderFailures => Status is Failed or Dismissed || Run is not null;
 
         public bool Matches(TaskRun run) =>
             run.IsIn(this) && IsAfterCursor(run.Place)
             && (Run is null || Run == (run.Task, run.Place.Sequence))
-            && (Status is null || Status == StatusOf(run) || (Status == Failed && run.Ended is { IsFailure: true })
+            && (Status is null or Dismissed || Status == StatusOf(run)
+                || (Status == Failed && run.Ended is { IsFailure: true })
                 || (Status == Retrying && run.Open is { IsRetrying: true }));
 
         /// <summary>Whether a row for these scheduled times is within since and until, and after the cursor.</summary>
@@ -293,11 +310,7 @@ internal sealed class ListRunsOperation(
             SinceMs = SinceMs,
             UntilMs = Status == RunPresenter.Waiting ? Math.Min(UntilMs, nowMs) : UntilMs,
             After = After,
-            UrlPrefix = UrlPrefix,
-            NamePrefix = NamePrefix,
-            Type = Type,
-            Family = Family,
-            Queue = Queue,
+            Tasks = this,
             OnlyWaiting = Status == RunPresenter.Waiting,
             Most = Limit + 1,
         };

@@ -7,11 +7,20 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// <summary>Reads a <see cref="RunSelector"/> from the parameters of a list.</summary>
 internal static class SelectorQuery
 {
+    private const int MaxPartChars = 256;
+
+    public static readonly Field PartField = new("q", FieldType.Text, $"1 to {MaxPartChars} characters")
+    {
+        Doc = "A part of the task's name, or of its URL if it has no name. The case of A to Z does not matter.",
+    };
+
     /// <summary>Returns the error, or null.</summary>
     public static ApiError? Read(QueryValues query, long nowMs, out RunSelector selector)
     {
         var (sinceMs, untilMs, endedSinceMs) = (0L, long.MaxValue, 0L);
+        var part = query[PartField.Name];
         var error = KindFilter.Read(query, out var type, out var family)
+            ?? (part is { Length: 0 or > MaxPartChars } ? query.Refuse(PartField.Name, part) : null)
             ?? query.ReadTime("since", nowMs, ref sinceMs)
             ?? query.ReadTime("until", nowMs, ref untilMs)
             ?? query.ReadTime("ended_since", nowMs, ref endedSinceMs);
@@ -22,6 +31,7 @@ internal static class SelectorQuery
             Queue = query["queue"],
             NamePrefix = query["name_prefix"] ?? "",
             UrlPrefix = query["url_prefix"] ?? "",
+            Part = part ?? "",
             SinceMs = sinceMs,
             UntilMs = untilMs,
             EndedSinceMs = endedSinceMs,

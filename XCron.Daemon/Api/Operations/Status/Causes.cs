@@ -5,6 +5,8 @@ namespace XCron.Daemon.Api.Operations.Status;
 /// <summary>Makes one cause one problem: each consequence names its cause, and follows it in the list.</summary>
 internal static class Causes
 {
+    private const int MaxOfKind = Findings.MaxOfKind;
+
     /// <param name="problems">Those that need the tasks to know their cause have its kind already.</param>
     public static Finding[] Link(Finding[] problems)
     {
@@ -21,6 +23,28 @@ internal static class Causes
             let own = problems[place] with { CausedBy = cause < 0 ? null : problems[cause].Kind }
             from found in Below(place).Prepend(own)
             select found;
+    }
+
+    /// <summary>Keeps the first causes of each kind with their consequences, and counts the other causes.</summary>
+    /// <param name="linked">A consequence follows its cause.</param>
+    public static Finding[] Shorten(IEnumerable<Finding> linked)
+    {
+        var (shown, counts, isShown) = (new List<Finding>(), new OrderedDictionary<string, int>(), true);
+        foreach (var found in linked)
+        {
+            if (found.CausedBy is null)
+                isShown = found.Rest || (counts[found.Kind] = counts.GetValueOrDefault(found.Kind) + 1) <= MaxOfKind;
+            if (isShown)
+                shown.Add(found);
+        }
+
+        return
+        [
+            .. shown,
+            .. from kind in counts
+               where kind.Value > MaxOfKind
+               select new Finding { Kind = FindingKinds.More, Detail = kind.Key, Count = kind.Value - MaxOfKind },
+        ];
     }
 
     /// <summary>No kind may be the cause of a kind that causes it, or both would leave the list.</summary>
@@ -44,6 +68,14 @@ internal static class Causes
         (FindingKinds.LinkBroken, FindingKinds.LinkBroken) => cause.Name == found.Peer && cause.Peer == found.Name,
         (FindingKinds.QueuePaused, FindingKinds.TimesWaiting) =>
             cause.Kind == found.CausedBy && cause.Name == found.WaitsFor!.Queue,
-        _ => cause.Kind == found.CausedBy,
+        (FindingKinds.QueuePaused, FindingKinds.RunsOutstanding) =>
+            cause.Kind == found.CausedBy && (found.Rest || cause.Name == found.Run!.Queue),
+        _ => cause.Kind == found.CausedBy && (found.CauseTaskId is null || IsAbout(cause, found.CauseTaskId)),
     };
+
+    /// <summary>A blocker of another team has no id, and an item for the rest names only some tasks.</summary>
+    private static bool IsAbout(Finding found, string taskId) =>
+        found.Rest || found.WaitsFor is { TaskId: null }
+        || (found.WaitsFor ?? found.Backfill?.Run)?.TaskId == taskId
+        || (found.WaitsFor is null && found.Tasks?.Any(task => task.TaskId == taskId) == true);
 }

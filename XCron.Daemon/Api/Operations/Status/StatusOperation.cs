@@ -20,6 +20,8 @@ internal sealed class StatusOperation(
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
     private readonly TaskFindings _tasks = new(state, recentRuns, settings.DefaultZone);
+    private readonly FamilyFindings _families = new(state, recentRuns, settings);
+    private readonly FamilyFindings _alerting = new(state, recentRuns, settings) { OnlyAlerting = true };
 
     public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
 
@@ -31,43 +33,56 @@ internal sealed class StatusOperation(
             return ResponseOf(FindWithoutState(cluster), [], caller.Audience.Language);
 
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
-        var holdups = _tasks.FindHoldups();
-        var problems = FindProblems(cluster, holdups[true]);
-        return ResponseOf(
-            problems,
-            [
-                .. NoticesOf(cluster).Where(one => !problems.Any(any => (any.Kind, any.Name) == (one.Kind, one.Name))),
-                .. ClusterFindings.OfCertificates(state.Guard is null ? cluster : null, state.NowMs)[false],
-                .. FindOutages(),
-                .. holdups[false],
-                .. _tasks.FindPaused(),
-                .. _tasks.FindDropped(),
-                .. Findings.OfHeld(ListAlertsOperation.FindHeldBack(state, settings, recentRuns)),
-            ],
-            caller.Audience.Language);
+        var (holdups, undone) = (_tasks.FindHoldups(), _families.FindUndone());
+        var problems = FindProblems(cluster, holdups[true], undone[true]);
+        var notices = Causes.Shorten(
+        [
+            .. NoticesOf(cluster).Where(one => !problems.Any(any => (any.Kind, any.Name) == (one.Kind, one.Name))),
+            .. ClusterFindings.OfCertificates(state.Guard is null ? cluster : null, state.NowMs)[false],
+            .. FindOutages(),
+            .. holdups[false],
+            .. undone[false],
+            .. _tasks.FindPaused(),
+            .. _tasks.FindDropped(),
+            .. Findings.OfHeld(ListAlertsOperation.FindHeldBack(state, settings, recentRuns)),
+        ]);
+        return ResponseOf(problems, notices, caller.Audience.Language);
     }
 
-    /// <summary>Waits for no other node.</summary>
-    public int CountProblems()
-    {
-        var cluster = clusterView.Read();
-        return (cluster.IsUpToDate ? FindProblems(cluster, _tasks.FindHoldups()[true]) : FindWithoutState(cluster))
-            .Count(static found => found.CausedBy is null);
-    }
+    /// <summary>Waits for no other node, and has no words.</summary>
+    public Finding[] FindProblems() => clusterView.Read() is var cluster && cluster.IsUpToDate
+        ? FindProblems(cluster, _tasks.FindHoldups()[true], _families.FindUndone()[true])
+        : FindWithoutState(cluster);
 
-    public long CountRetrying() => FindRetrying(onlyAlerting: true).Sum(static found => found.Count);
+    public int CountProblems() => FindProblems().Count(static found => found.CausedBy is null);
 
-    /// <summary>The problems that send an alert although they are no incident by themselves.</summary>
-    public IEnumerable<Finding> FindUnwatched()
+    public long CountRetrying() => _alerting.CountLateRetries();
+
+    /// <summary>
+    /// The problems that are no incident by themselves. One with a cause needs no alert, because that has one. A team
+    /// learns of the cluster from the incidents that are for everybody.
+    /// </summary>
+    public Finding[] FindForAlerts() =>
+    [
+        .. state.Guard is null ? FindOfClusterForAlerts(clusterView.Read()) : [],
+        .. _tasks.FindForAlerts(),
+        .. _alerting.FindUndone()[true],
+    ];
+
+    /// <summary>A silent node has an alert already, which explains the rest of its trouble.</summary>
+    private IEnumerable<Finding> FindOfClusterForAlerts(ClusterFigures cluster)
     {
-        // A silent node has an alert already, which explains why its writes fail.
-        var cluster = clusterView.Read();
-        var silent = state.Tasks.OpenIncidents.Where(static one => one.Kind == IncidentKind.MemberGone)
-            .Select(static one => one.Subject).ToHashSet();
-        var writers = cluster.Members.Where(member => !silent.Contains(member.Id.Value));
-        var retrying = FindRetrying(onlyAlerting: true);
-        return Causes.Link([.. FindOfCluster(cluster, writers), .. _tasks.FindUnwatched(), .. retrying])
-            .Where(static found => found.CausedBy is null);
+        Finding[] incidents = [.. state.Tasks.OpenIncidents.Where(Incidents.IsOfNode).Select(ProblemOf)];
+        var silent = incidents.Where(static one => one.Kind == FindingKinds.MemberGone)
+            .Select(static one => one.Name).ToHashSet();
+        var ofNodes =
+            from found in Causes.Link([.. OfNodes(cluster), .. incidents])
+            where found.Kind != FindingKinds.NodeDown && !Array.Exists(incidents, one => one.Kind == found.Kind)
+            let isExplained = found.Kind is FindingKinds.NodeNotReady or FindingKinds.LinkBroken
+                && (silent.Contains(found.Name) || silent.Contains(found.Peer))
+            select isExplained ? found with { CausedBy = FindingKinds.MemberGone } : found;
+        var writers = cluster.Members.Where(member => !silent.Contains(member.Host));
+        return [.. Causes.Link([.. FindOfCluster(cluster, writers)]), .. ofNodes, .. FindUndeliverable()];
     }
 
     private StatusResponse ResponseOf(Finding[] problems, Finding[] notices, Language language) => new()
@@ -97,13 +112,15 @@ internal sealed class StatusOperation(
         return Causes.Link(isOwnFault ? nodes : [new() { Kind = FindingKinds.NoLeader }, .. nodes]);
     }
 
-    private Finding[] FindProblems(ClusterFigures cluster, IEnumerable<Finding> holdups) => Causes.Link(Findings.Join(
-        [.. FindOfCluster(cluster, cluster.Members), .. OfNodes(cluster), .. FindUndeliverable()],
-        state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding).Select(ProblemOf),
-        [.. _tasks.FindProblems([.. holdups]), .. FindRetrying(onlyAlerting: false)]));
-
-    private Finding[] FindRetrying(bool onlyAlerting) =>
-        recentRuns.FindRetrying(settings.LateAfter, state.Guard?.Prefix, onlyAlerting);
+    private Finding[] FindProblems(ClusterFigures cluster, IEnumerable<Finding> holdups, IEnumerable<Finding> undone)
+    {
+        var causes = _tasks.FindProblems(holdups);
+        var failures = new FailureFindings(state, recentRuns, settings.DefaultZone, causes);
+        return Causes.Shorten(Causes.Link(Findings.Join(
+            [.. FindOfCluster(cluster, cluster.Members), .. OfNodes(cluster), .. FindUndeliverable()],
+            state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding).Select(ProblemOf),
+            [.. causes, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()), .. undone])));
+    }
 
     /// <summary>node_down stands for the incident of a silent node, unless somebody reaches that node.</summary>
     private static Finding ProblemOf(Incident incident) => incident is { Kind: IncidentKind.MemberGone, Detail: "" }
@@ -115,7 +132,7 @@ internal sealed class StatusOperation(
         var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfWrites(writers))
             .Concat(ClusterFindings.OfClones(cluster))
             .Concat(ClusterFindings.OfCertificates(cluster, state.NowMs)[true]);
-        return state.Guard is { Prefix: var team } ? all.Select(found => found.ForTeam(team)).OfType<Finding>() : all;
+        return state.Guard is null ? all : all.Select(StoredFindings.ForTeams).OfType<Finding>();
     }
 
     private IEnumerable<Finding> FindOutages() => state.Tasks.OpenIncidents.FindingsOf(FindingKinds.Outage);

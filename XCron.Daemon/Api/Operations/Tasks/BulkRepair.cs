@@ -30,6 +30,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
 
     private bool AsksForRetrying => request.Filter.State == TaskWords.Retrying;
 
+    private bool AsksForExpired => request.Filter.State == TaskWords.Expired;
+
     /// <param name="audit">Gets the tasks that change, or null.</param>
     public async Task<ApiResult<ChangeTasksResponse>> RunAsync(AuditNotes? audit)
     {
@@ -72,7 +74,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
                 continue;
 
             _matched++;
-            if (frame.MayHaveFailed || frame.IsRunning || frame.Definition.Type == TaskType.Periodic)
+            if (frame is { MayHaveFailed: true } or { Phase: TaskPhase.Expired }
+                or { Definition.Type: TaskType.Periodic })
                 return frame.ToRecord(queue: null);
         }
 
@@ -116,7 +119,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         if (account.IsOneTime && account.Task.LastRun is { IsDismissed: true } && account.Task.Runs.IsEmpty)
             _tally.LeaveOut(LeftOutRuns.Dismissed, 1);
 
-        var reachesAll = !AsksForRetrying && (NeedsRepair(account) || request.Only is not null);
+        var isNamed = request.Only is not null && account.Task.Phase != TaskPhase.Expired;
+        var reachesAll = !AsksForRetrying && (NeedsRepair(account) || isNamed);
         if (!reachesAll && account.Task.Runs.IsEmpty)
             return [];
 
@@ -125,8 +129,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         return times;
     }
 
-    /// <summary>A dismissal cannot be undone. So it needs until for periodic tasks, and a filter for retrying orders.
-    /// </summary>
+    /// <summary>A dismissal cannot be undone. So it needs until for periodic tasks, and a filter for orders that are
+    /// retrying or have expired.</summary>
     private List<TimeAccount> FindDismissals(TaskAccount account)
     {
         var task = account.Task;
@@ -137,7 +141,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
             return isMeant ? [.. account.Unsettled.Where(time => time.ScheduledMs <= _untilMs)] : [];
         }
 
-        var order = account.Unsettled.FirstOrDefault(time => task.HasFailed || IsRetrying(time));
+        var isMeantExpiry = task.Phase == TaskPhase.Expired && (AsksForExpired || request.Only is not null);
+        var order = account.Unsettled.FirstOrDefault(time => task.HasFailed || IsRetrying(time) || isMeantExpiry);
         if (order is null || (_untilMs != 0 && order.ScheduledMs > _untilMs))
             return [];
 
@@ -154,7 +159,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
 
     private RepairVerdict JudgeDismissal(TaskAccount account, RepairItem item)
     {
-        var isAsSeen = account.At(item.TimeMs) is { IsUnsettled: true, Latest: { } run } && item.Means(run);
+        var isAsSeen = account.At(item.TimeMs) is { IsUnsettled: true } time
+            && (time.Latest is { } run ? item.Means(run) : item.Seen is null);
         if (account.IsOneTime && !isAsSeen)
             return new(RepairOutcome.Known);
 

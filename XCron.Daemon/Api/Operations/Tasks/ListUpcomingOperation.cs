@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
@@ -16,7 +17,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// GET /xcron/listUpcoming: one row for each periodic task and each family, with its runs in each step of time. Runs
 /// are counted and not listed, so a task that runs each second costs no more than one that runs once in each step.
 /// </summary>
-internal sealed class ListUpcomingOperation(StateAccess state)
+internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings settings)
     : IQueryOperation<ListUpcomingOperation.Query, UpcomingResponse>
 {
     private const int MaxStepsOfAllRows = 100_000;
@@ -44,9 +45,7 @@ internal sealed class ListUpcomingOperation(StateAccess state)
         var sinceMs = Math.Max(request.Steps.FromMs, state.NowMs);
         var (periodic, families) = (new PeriodicRows(state, request, sinceMs), new FamilyRows(request, sinceMs));
 
-        // A scan by due time would pass over paused tasks.
-        var mayHavePaused = state.Guard is not null || state.Tasks.Counters.Paused > 0;
-        using var scan = new TaskScan(state.Tasks) { DueByMs = mayHavePaused ? long.MaxValue : request.Steps.ToMs };
+        using var scan = new TaskScan(state.Tasks) { DueByMs = request.Steps.ToMs };
         while (scan.MoveNext())
         {
             caller.Aborted.ThrowIfCancellationRequested();
@@ -59,7 +58,8 @@ internal sealed class ListUpcomingOperation(StateAccess state)
                 families.Add(task);
         }
 
-        UpcomingRow[] tasks = [.. periodic.ToRows(caller.Audience.Language).Take(request.Limit + 1)];
+        var language = caller.Audience.Language;
+        UpcomingRow[] tasks = [.. periodic.ToRows(language, settings.DefaultZone).Take(request.Limit + 1)];
         return new(new UpcomingResponse
         {
             Tasks = tasks.Take(request.Limit),
@@ -105,8 +105,9 @@ internal sealed class ListUpcomingOperation(StateAccess state)
                 _first.Add((task.Id, key.ToKept(), task.NextDueMs), place);
         }
 
-        public IEnumerable<UpcomingRow> ToRows(Language language)
+        public IEnumerable<UpcomingRow> ToRows(Language language, Zone defaultZone)
         {
+            var reports = new RunReports(state.Tasks, state.Guard?.Prefix, defaultZone, state.NowMs);
             foreach (var (head, key, nextMs) in _first.Take())
             {
                 var steps = StepsOf(key, nextMs, query.Steps);
@@ -116,12 +117,17 @@ internal sealed class ListUpcomingOperation(StateAccess state)
                     if (state.Tasks.Find(next.Id) is not { Definition.After: not { When: AfterWhen.Fails } } task)
                         continue;
                     var isPaused = task.Phase == TaskPhase.Paused;
+                    var blocker = Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog
+                        ? reports.Of(backlog, task).WithWords(language)
+                        : next.Before?.WaitsFor;
                     var row = RowOf(task.Id, task.Definition) with
                     {
                         Description = ScheduleWords.Of(task, EncodedDefinition.Decode(task.DefinitionBytes), language),
                         Predecessor = next.Before?.TaskId,
                         Paused = isPaused || next.Before is { Paused: true },
                         PausedUntil = isPaused ? Moment.OrNull(task.Pause?.UntilMs ?? 0) : next.Before?.PausedUntil,
+                        WaitsFor = blocker?.Next?.Action == NextActions.Wait ? null : blocker,
+                        QueuePaused = task.Queue is { Limits.IsPaused: true } || next.Before is { QueuePaused: true },
                         Frequent = IsFrequent(steps.Sum(static step => step.Runs)),
                         Steps = steps,
                     };

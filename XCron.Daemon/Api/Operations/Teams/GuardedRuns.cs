@@ -1,7 +1,7 @@
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Teams;
 
@@ -18,13 +18,12 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
     /// <summary>The caller finds each task through its guard.</summary>
     public TaskId[] FindAheadOfClock() => all.FindAheadOfClock();
 
-    public Finding[] FindRetrying(TimeSpan lateAfter, NamePrefix? team, bool onlyAlerting) =>
-        all.FindRetrying(lateAfter, guard.Prefix, onlyAlerting);
+    public UndoneFamily[] FindUndone(UndoneQuery query) => all.FindUndone(query with { Team = guard.Prefix });
 
     public long ForgottenUntilMs(bool onlyFailed) => all.ForgottenUntilMs(onlyFailed);
 
-    public FailingTask[]? ReadFailingTasks() =>
-        all.ReadFailingTasks()?.Where(failing => tasks.Find(failing.Task) is not null).ToArray();
+    public FailingTask[]? ReadFailingTasks(TaskType? type = null) =>
+        all.ReadFailingTasks(type)?.Where(failing => tasks.Find(failing.Task) is not null).ToArray();
 
     public List<TaskRun> Read() => all.Read().FindAll(IsVisible);
 
@@ -34,8 +33,6 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
         all.ReadAttempts(tasks.Find(task) is null ? default : task);
 
     public (int Tasks, long SinceMs) ReadFailing() => throw new OutsidePrefixException(guard.WholeCluster);
-
-    public Retrying[] FindWaitingByEndpoint() => throw new OutsidePrefixException(guard.WholeCluster);
 
     public ((TaskId Task, FinishedRun Attempt)[] Kept, long ForgottenUntilMs) ReadAllAttempts() =>
         throw new OutsidePrefixException(guard.WholeCluster);

@@ -22,11 +22,11 @@ internal static class ChangeWarnings
     public static readonly Wording HeartbeatTooLong =
         new("async.heartbeat is longer than async.timeout", "心跳间隔比长任务的时限还长");
 
-    public static Wording SilentJob(object? cause, object? seconds) => new(
-        "{0}, so a worker that dies is noticed only after async.timeout, {1} s. Set a shorter async.heartbeat, and "
+    public static Wording SilentJob(object? cause, decimal seconds) => new(
+        "{0}, so a worker that dies is noticed only after async.timeout, {1}. Set a shorter async.heartbeat, and "
         + "let the worker report more often than that.",
-        "{0}，执行器崩溃后要过 {1} 秒才会被发现。请设置更短的心跳间隔，并让执行器更频繁地报告。",
-        cause, seconds);
+        "{0}，执行器崩溃后要过 {1}才会被发现。请设置更短的心跳间隔，并让执行器更频繁地报告。",
+        cause, Lengths.Of(seconds));
 
     public static Wording NotShown(object? count) =>
         new("Warnings that are not shown: {0}.", "另有 {0} 条警告未显示。", count);

@@ -104,20 +104,12 @@ internal static class FieldRefusals
     public static readonly Wording Timezone =
         new("⟦a string, ⟧an IANA time zone such as \"Europe/Berlin\"", "时区名称，如 Asia/Shanghai");
 
-    public static readonly Wording AYear = new(" (a year)", "（一年）");
-
     public static readonly Wording CalendarName = new("the name of a calendar", "日历的名称");
-
-    public static readonly Wording AMonth = new(" (31 days)", "（31 天）");
 
     public static readonly Wording QueueName = new("the name of a queue", "队列的名称");
 
     public static readonly Wording NotBelowMinBackoff =
         new(" and not less than «min_backoff»", "，且不小于 «min_backoff»");
-
-    public static readonly Wording ThirtyDays = new(" (30 days)", "（30 天）");
-
-    public static readonly Wording AWeek = new(" (a week)", "（一周）");
 
     public static Wording OneOf(object? others, object? last) =>
         new("\"{0}\" or \"{1}\"", "\"{0}\" 或 \"{1}\"", others, last);
@@ -127,8 +119,9 @@ internal static class FieldRefusals
     public static Wording WholeNumber(object? min, object? max) =>
         new("an integer, {0} to {1}", "{0} 到 {1} 的整数", min, max);
 
-    public static Wording Seconds(object? min, object? max, object? remark) =>
-        new("a number of seconds, {0} to {1}{2}", "{0} 到 {1} 秒{2}", min, max, remark);
+    public static Wording Seconds(decimal min, decimal max, Wording? remark) => new(
+        "⟦a number of seconds, {0} to {1} (⟧{2} to {3}⟦)⟧{4}", "{2}到 {3}⟦（{0} 到 {1} 秒）⟧{4}",
+        min, max, Lengths.Of(min), Lengths.Of(max), remark);
 
     public static readonly Wording TaskType = new("1 (periodic) or 2 (once)", "1（周期任务）或 2（一次性任务）");
 

@@ -12,19 +12,19 @@ internal static class ScheduleRefusals
     public static readonly Wording TooFarAway =
         new("is too far away; must be by the unix time 9999999999, in the year 2286", "太遥远，不能晚于 2286 年");
 
-    public static Wording WithinRetention(object? seconds) => new(
-        "even with if_past it must be within completed_retention, {0} seconds, because its task may have run and "
+    public static Wording WithinRetention(long seconds) => new(
+        "even with if_past it must be within completed_retention, {0}, because its task may have run and "
         + "been removed",
-        "即使设置了 if_past，也不能超过 completed_retention（{0} 秒），因为该任务可能已执行并被清除",
-        seconds);
+        "即使设置了 if_past，也不能超过 completed_retention（{0}），因为该任务可能已执行并被清除",
+        Lengths.Of(seconds));
 
     public static Wording NotInThePast(object? seconds) =>
         new("must not be more than {0} seconds in the past", "最多只能比现在早 {0} 秒", seconds);
 
-    public static Wording Past(object? time, object? secondsAgo, object? rule, object? now) => new(
-        "«format» ⟦is {0}, which ⟧was {1} seconds ago; {2}⟦ (now is {3})⟧",
-        "«format»⟦（{0}）⟧已经过去 {1} 秒，{2}⟦（现在是 {3}）⟧",
-        time, secondsAgo, rule, now);
+    public static Wording Past(object? time, long secondsAgo, object? rule, object? now) => new(
+        "«format» ⟦is {0}, which ⟧was {1} ago; {2}⟦ (now is {3})⟧",
+        "«format»⟦（{0}）⟧已经过去 {1}，{2}⟦（现在是 {3}）⟧",
+        time, Lengths.Of(secondsAgo), rule, now);
 
     public static Wording OfExpression(object? what) => new("expression {0}.", "表达式{0}。", what);
 

@@ -1,0 +1,70 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Cli.Output;
+
+namespace XCron.Daemon.Cli.Commands;
+
+/// <summary>A server before 0.8 only counts the tasks that are failing or outstanding. This names the first.</summary>
+internal static class OlderStatus
+{
+    private const int MaxShownTasks = 3;
+
+    public static async Task ShowAsync(Invocation cli, Health health, List<Finding> problems)
+    {
+        if (IsOnlyCounted(FindingKinds.RunsOutstanding))
+            ShowOutstanding(cli, [.. health.Outstanding?.Runs.Where(run => !IsBlocked(run)) ?? []]);
+        if (IsOnlyCounted(FindingKinds.TasksFailing) && health.Failing is { } failing && failing.Tasks.Any())
+            await ShowFailingAsync(cli, failing);
+
+        bool IsOnlyCounted(string kind) => problems.Exists(found => found.Kind == kind && found.Tasks is null);
+
+        bool IsBlocked(TaskRunResponse run) => run.WaitsFor is not null
+            && problems.Any(found => found.WaitsFor is not null && found.Tasks!.Any(task => task.TaskId == run.TaskId));
+    }
+
+    private static void ShowOutstanding(Invocation cli, TaskRunResponse[] runs)
+    {
+        var table = new Table(new("OUTSTANDING", MinCells: Words.NameCells), "SCHEDULED", "CAUSE", "WORK");
+        foreach (var run in runs.Take(MaxShownTasks))
+            table.Add(run.Name ?? run.TaskId, cli.Cell(run.ScheduledTime), run.Cause, run.Work ?? Words.Nothing);
+        if (!table.IsEmpty)
+            cli.Terminal.Line();
+        table.WriteTo(cli.Terminal);
+        if (runs.Length > MaxShownTasks)
+            cli.Terminal.Line(Styled.Dim("\"xcron runs --status outstanding\" shows all."));
+    }
+
+    /// <summary>Periodic tasks come first, however many orders have failed since.</summary>
+    private static async Task ShowFailingAsync(Invocation cli, TaskListResponse latest)
+    {
+        var periodic = await cli.Api.ListTasks(
+            [("last_run", "failed"), ("type", "1"), ("order", "last_failure")], MaxShownTasks + 1)
+            .ReadAsync().Select(static task => task.Data).ToArrayAsync(cli.Interrupt);
+        if (await FamilyTable.ReadAsync(cli.Api, ("last_run", "failed")) is not { } families)
+        {
+            ShowFailing(cli, [.. periodic, .. latest.Tasks.Where(static task => task.Type != 1)]);
+            return;
+        }
+
+        ShowFailing(cli, periodic);
+        cli.Terminal.Line();
+        FamilyTable.Show(cli, families, MaxShownTasks);
+    }
+
+    private static void ShowFailing(Invocation cli, TaskResponse[] failing)
+    {
+        var table = new Table(new("FAILING TASK", MinCells: Words.NameCells), "FAILED", new("ERROR", MinCells: 20));
+        foreach (var task in failing.Take(MaxShownTasks))
+        {
+            // A server of 0.3 has no open_failure.
+            var failure = task.OpenFailure ?? task.LastRun;
+            var ago = failure?.EndTime is { } end ? cli.Times.Relative(end) : Words.Nothing;
+            table.Add(task.Label, ago, failure?.Error);
+        }
+
+        if (!table.IsEmpty)
+            cli.Terminal.Line();
+        table.WriteTo(cli.Terminal);
+        if (failing.Length > MaxShownTasks)
+            cli.Terminal.Line(Styled.Dim("\"xcron list --failing\" shows all."));
+    }
+}

@@ -1,0 +1,22 @@
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>The tasks that have skipped a run at its deadline, while status may show that. Not thread-safe.</summary>
+internal sealed class ExpiredTasks
+{
+    private readonly Dictionary<TaskId, long> _shownUntilMs = [];
+
+    public void Add(TaskRecord task, long skippedMs)
+    {
+        var untilMs = task.RetriesForTime ? long.MaxValue : skippedMs + UndoneRuns.ExpiryIsShownMs;
+        _shownUntilMs[task.Id] = Math.Max(untilMs, _shownUntilMs.GetValueOrDefault(task.Id));
+    }
+
+    public void Remove(TaskId task) => _shownUntilMs.Remove(task);
+
+    public void Clear() => _shownUntilMs.Clear();
+
+    public TaskId[] ShownAt(long nowMs) => [.. from one in _shownUntilMs where one.Value > nowMs select one.Key];
+}

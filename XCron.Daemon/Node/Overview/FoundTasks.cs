@@ -1,0 +1,15 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Encodings;
+
+namespace XCron.Daemon.Node.Overview;
+
+internal static class FoundTasks
+{
+    public static FoundTask Of(TaskId id, EncodedDefinition task) => new()
+    {
+        TaskId = id.ToString(),
+        Name = ResponseValue.OrNull(task.Name),
+        Title = ResponseValue.OrNull(task.Title),
+    };
+}

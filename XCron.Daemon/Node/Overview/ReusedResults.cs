@@ -1,0 +1,34 @@
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>
+/// Uses the result of a slow search again for a while, so that each search takes at most 5 % of a core. Callers wait
+/// for each other, so that many requests cost one search. Thread-safe.
+/// </summary>
+internal sealed class ReusedResults<TQuery, TResult>(Func<TQuery, TResult> search, TimeProvider time)
+    where TQuery : notnull
+{
+    private const int MaxResults = 256;
+    private const int ReuseFactor = 20;
+
+    private static readonly TimeSpan Quick = TimeSpan.FromMilliseconds(20);
+
+    private readonly Lock _lock = new();
+    private readonly Dictionary<TQuery, (TResult Result, long Began, TimeSpan Took)> _results = [];
+
+    public TResult Find(TQuery query)
+    {
+        lock (_lock)
+        {
+            if (_results.Remove(query, out var last) && time.GetElapsedTime(last.Began) < ReuseFactor * last.Took)
+                return (_results[query] = last).Result;
+
+            var began = time.GetTimestamp();
+            var result = search(query);
+            if (_results.Count == MaxResults)
+                _results.Clear();
+            if (time.GetElapsedTime(began) is var took && took > Quick)
+                _results[query] = (result, began, took);
+            return result;
+        }
+    }
+}

@@ -1,0 +1,197 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>
+/// Finds the runs that are not done, by family. It reads only the tasks that are due or have a known trouble, and only
+/// while there are any. Thread-safe.
+/// </summary>
+internal sealed class UndoneRuns
+{
+    /// <summary>For how long a run that has missed its deadline is a notice.</summary>
+    public const long ExpiryIsShownMs = 86_400_000;
+
+    private readonly ITaskReader _tasks;
+    private readonly Func<Undone, TaskId[]> _candidates;
+    private readonly TimeProvider _time;
+    private readonly ReusedResults<UndoneQuery, UndoneFamily[]> _results;
+
+    /// <param name="tasks">The state.</param>
+    /// <param name="candidates">The tasks that may have a failed run, or an expired one.</param>
+    /// <param name="time">The clock.</param>
+    public UndoneRuns(ITaskReader tasks, Func<Undone, TaskId[]> candidates, TimeProvider time) =>
+        (_tasks, _candidates, _time, _results) = (tasks, candidates, time, new(Search, time));
+
+    private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>The problems come first.</summary>
+    public UndoneFamily[] Find(UndoneQuery query)
+    {
+        var mayHaveAny = query.What switch
+        {
+            Undone.Retrying => _tasks.Counters.Retrying > 0 || _tasks.TargetWaits.EndpointsHeldBy07(NowMs).Count > 0,
+            Undone.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
+                || _tasks.Queues.All.Any(queue => IsPausedOutside(queue, query.Team)),
+            Undone.Failed or Undone.Expired => true,
+        };
+        return mayHaveAny ? _results.Find(query) : [];
+    }
+
+    private static bool IsPausedOutside(TaskQueue? queue, NamePrefix? team) =>
+        queue is { Limits.IsPaused: true } && team?.Covers(queue.Name) == false;
+
+    private static bool WaitsForEndpoint(EncodedDefinition definition, HashSet<uint> endpoints) =>
+        endpoints.Count > 0 && definition.RetryForMs != 0
+        && (endpoints.Contains(EndpointUrl.HashOf(definition.Utf8Url))
+            || endpoints.Contains(EndpointUrl.HashOfOrigin(definition.Utf8Url)));
+
+    /// <summary>A run that began before the cluster had 0.7 has not stored when it failed.</summary>
+    private static long FailingSinceMs(OpenRun run) => run.FailingSinceMs != 0 ? run.FailingSinceMs : run.ScheduledMs;
+
+    /// <summary>The run that a one-time task waits to send, and since when. The maximum if there is none.</summary>
+    private static (OpenRun? Run, long SinceMs) FindWaiting(in TaskFrame task)
+    {
+        if (!task.IsRunning)
+            return (null, task.NextDueMs == 0 ? long.MaxValue : Math.Max(task.NextRunMs, task.CreateTimeMs));
+
+        var runs = task.ToRecord(queue: null).Runs;
+        var run = runs.FindFailing() ?? runs[0];
+        var sinceMs = run.Marks.HasFlag(RunMarks.Dismissed) ? long.MaxValue
+            : run.IsFailing ? FailingSinceMs(run)
+            : run.IsWithWorker ? long.MaxValue
+            : run.ScheduledMs + run.DelayMs;
+        return (run, sinceMs);
+    }
+
+    private static UndoneRun? JudgeFailed(in TaskFrame task) =>
+        task.ToRecord(queue: null).OpenFailure is not { } failure ? null : new(failure.EndMs, IsProblem: true)
+        {
+            Last = failure,
+            Traits = task.Definition.DeadlineMs != 0 ? UndoneTraits.HasDeadline : UndoneTraits.None,
+        };
+
+    private UndoneFamily[] Search(UndoneQuery query)
+    {
+        var nowMs = NowMs;
+        var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
+        var heldBy07 = _tasks.TargetWaits.EndpointsHeldBy07(nowMs);
+        var problems = new UndoneFamilies(isProblem: true, query.IsByEndpoint);
+        var notices = new UndoneFamilies(isProblem: false, query.IsByEndpoint);
+        using var scan = query.What is Undone.Failed or Undone.Expired
+            ? new TaskScan(_tasks, _candidates(query.What))
+            : new TaskScan(_tasks) { DueByMs = lateByMs };
+        while (scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            var isWanted = (task.Definition.Type == TaskType.OneShot || query.What == Undone.Expired)
+                && query.Team?.Covers(task.Definition.Utf8Name) != false
+                && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
+            var found = !isWanted ? null : query.What switch
+            {
+                Undone.Retrying => JudgeRetrying(task, lateByMs, heldBy07),
+                Undone.Paused => JudgePaused(task, nowMs, query.Team),
+                Undone.Failed => JudgeFailed(task),
+                Undone.Expired => JudgeExpired(task, nowMs),
+            };
+            if (found is { } run)
+                (run.IsProblem ? problems : notices).Add(task, run);
+        }
+
+        return [.. problems.Take(), .. notices.Take()];
+    }
+
+    /// <summary>
+    /// During an upgrade, this also counts the first attempts that members with 0.7 hold back, because those do not
+    /// report them as late.
+    /// </summary>
+    private UndoneRun? JudgeRetrying(in TaskFrame task, long lateByMs, HashSet<uint> heldBy07)
+    {
+        if (task.Phase != TaskPhase.Scheduled || _tasks.Queues.Of(task.Definition) is { Limits.IsPaused: true })
+            return null;
+
+        var (run, sinceMs) = FindWaiting(task);
+        var isLate = sinceMs <= lateByMs;
+        if (run is not { IsFailing: true } || sinceMs == long.MaxValue)
+            return isLate && WaitsForEndpoint(task.Definition, heldBy07) ? new(sinceMs, IsProblem: true) : null;
+
+        var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetryForMs != 0;
+        var retryDueMs = usesBudget ? run.NextAttemptMs : long.MaxValue;
+        return new(sinceMs, isLate) { Last = run.LastAttempt, RetryDueMs = retryDueMs };
+    }
+
+    /// <summary>A paused queue is a problem by itself, for whoever sees it.</summary>
+    private UndoneRun? JudgePaused(in TaskFrame task, long nowMs, NamePrefix? team)
+    {
+        var isInForeignQueue = team is not null && IsPausedOutside(_tasks.Queues.Of(task.Definition), team);
+        if (task.Phase != TaskPhase.Paused && !isInForeignQueue)
+            return null;
+
+        var (run, sinceMs) = FindWaiting(task);
+        if (sinceMs > nowMs || run is { IsUnderWay: true, IsFailing: false, IsHeld: false })
+            return null;
+
+        var (forMs, deadlineMs) = (task.Definition.RetryForMs, task.Definition.DeadlineMs);
+        var isHalfOver = nowMs - (run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs) >= forMs / 2;
+        var isPastDeadline = deadlineMs != 0 && nowMs - (run?.ScheduledMs ?? task.NextRunMs) > deadlineMs;
+        var isByRestore = task.ToRecord(queue: null).Pause?.By == TaskWords.PausedByRestore;
+        return new(sinceMs, IsProblem: isInForeignQueue || (forMs != 0 && (isHalfOver || isPastDeadline)))
+        {
+            Last = run?.LastAttempt,
+            Traits = (isByRestore ? UndoneTraits.PausedByRestore : UndoneTraits.None)
+                | (isInForeignQueue ? UndoneTraits.InForeignQueue : UndoneTraits.None),
+        };
+    }
+
+    /// <summary>A task with done_within owes such a run, so runs_outstanding has it.</summary>
+    private UndoneRun? JudgeExpired(in TaskFrame task, long nowMs)
+    {
+        var account = _tasks.AccountOf(task.ToRecord(queue: null));
+        var isProblem = account.Task.RetriesForTime;
+        var expired = account.Skips.FindAll(skip => RunEnding.IsExpiry(skip)
+            && (isProblem || nowMs - skip.EndMs < ExpiryIsShownMs)
+            && account.At(skip.ScheduledMs) is { Standing: Standing.Skipped, Debt: null });
+        return expired is [] ? null : new(expired[^1].EndMs, isProblem)
+        {
+            Count = expired.Sum(static skip => Math.Max(1, skip.Missed)),
+            Last = expired[0],
+        };
+    }
+}
+
+internal enum Undone
+{
+    /// <summary>Runs of one-time tasks whose attempts fail. They are a problem once they are late.</summary>
+    Retrying,
+
+    /// <summary>Runs of one-time tasks that are overdue or retrying while their task is paused.</summary>
+    Paused,
+
+    /// <summary>One-time tasks that have failed.</summary>
+    Failed,
+
+    /// <summary>Runs of any task that were skipped at their deadline.</summary>
+    Expired,
+}
+
+internal sealed record UndoneQuery(Undone What)
+{
+    /// <summary>For how long a run must have been retrying to be late.</summary>
+    public TimeSpan LateAfter { get; init; }
+
+    /// <summary>Null for all tasks.</summary>
+    public NamePrefix? Team { get; init; }
+
+    /// <summary>Whether to leave out the tasks with "alert": false.</summary>
+    public bool OnlyAlerting { get; init; }
+
+    /// <summary>Whether the endpoint of a task takes the place of its family.</summary>
+    public bool IsByEndpoint { get; init; }
+}
