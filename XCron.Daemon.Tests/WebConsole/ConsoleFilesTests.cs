@@ -30,7 +30,9 @@ internal sealed partial class ConsoleFilesTests
         ["parts/form.js", "texts/fields.js"],
         ["parts/chain.js", "parts/grid.js", "parts/grid.css", "parts/steps.js", "texts/chain.js", "texts/grid.js"],
         ["parts/backfill.js", "texts/backfill.js"],
-        ["parts/problems.js", "parts/outages.js", "texts/problems.js"],
+        ["parts/problems.js", "texts/problems.js"],
+        ["parts/family-actions.js", "texts/family-actions.js"],
+        ["pages/runs.js", "pages/failures.js", "parts/run-views.js"],
         ["pages/calendar.js", "pages/calendar.css", "texts/upcoming.js"],
         ["pages/services.js", "texts/services.js"],
         ["pages/manual.js", "pages/manual.css", "parts/markdown.js"],
@@ -122,7 +124,7 @@ internal sealed partial class ConsoleFilesTests
 
     [Test]
     public async Task Other_pages_import_nothing_that_is_loaded_on_demand(
-        [Values("/", "/tasks", "/tasks/1", "/failures", "/alerts", "/cluster")] string path)
+        [Values("/", "/tasks", "/tasks/1", "/alerts", "/cluster")] string path)
     {
         var index = BodyOf(await GetAsync(path));
 

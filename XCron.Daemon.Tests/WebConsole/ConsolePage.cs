@@ -34,7 +34,16 @@ internal sealed class ConsolePage : IAsyncDisposable
 
     public Task GoToAsync(string path) => Page.GotoAsync(path);
 
-    public Task ClickAsync(string button) => Button(button).ClickAsync();
+    /// <summary>Opens the menu first if that has the button.</summary>
+    public async Task ClickAsync(string button)
+    {
+        var item = Page.Locator("div").GetByText(button, new() { Exact = true });
+        var menu = Page.Locator(".menu:not([open])", new() { Has = item });
+        await Button(button).Or(menu).First.WaitForAsync();
+        if (await menu.CountAsync() > 0 && !await Button(button).IsVisibleAsync())
+            await menu.Last.Locator("summary").ClickAsync();
+        await Button(button).ClickAsync();
+    }
 
     /// <summary>Clicks, reads this in the question that follows, and agrees.</summary>
     public async Task ClickAndConfirmAsync(string button, string question)

@@ -133,7 +133,7 @@ internal sealed class ConsoleStoryTests(int nodes)
         await CreateAsync("invoices", $"{_receiver.Url}/broken");
 
         await _page.GoToAsync("/");
-        await _page.SeesAsync("failing, since");
+        await _page.SeesAsync("xcron has stopped retrying.");
         await _page.ClickAsync("invoices");
         await _page.SeesAsync("HTTP 503");
         await _page.SeesAsync("the ledger is locked");
@@ -183,11 +183,12 @@ internal sealed class ConsoleStoryTests(int nodes)
         await _page.ConfirmAsync("1 January 2025 at 08:00");
         await Expect(_page.Page.Locator("#attention li.failed", new() { HasText = "1 Jan 2025" })).ToBeVisibleAsync();
         target.Answer = static _ => HttpStatusCode.OK;
+        await _page.ClickAsync("Runs");
         await _page.ClickAsync("Failures");
         await _page.Page.Locator(".group", new() { HasText = "HTTP 504" }).GetByText("Retry all").ClickAsync();
         await _page.ConfirmAsync("Retry 2 runs?");
 
-        await _page.SeesAsync("2 started, 0 already retried");
+        await _page.SeesAsync("Retrying 2 runs");
         await Expect(_page.Page.Locator(".group", new() { HasText = "HTTP 504" })).ToHaveCountAsync(0);
     }
 
@@ -338,7 +339,7 @@ internal sealed class ConsoleStoryTests(int nodes)
             foreach (var path in (string[])
                 [
                     "/", "/tasks", $"/tasks/{id}", $"/tasks/{id}/edit", "/new", "/queues", "/failures", "/calendar",
-                    "/services", "/calendars", "/alerts", "/cluster",
+                    "/runs", "/services", "/calendars", "/alerts", "/cluster",
                 ])
             {
                 await page.GoToAsync(path);

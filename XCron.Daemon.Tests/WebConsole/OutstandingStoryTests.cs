@@ -23,13 +23,13 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.GoToAsync("/alerts");
         await Tab.SeesAsync("outstanding");
         await Tab.GoToAsync("/");
-        await Expect(Tab.Page.Locator(".headline")).ToContainTextAsync("2 runs are outstanding");
+        await Expect(Tab.Page.Locator("#problems")).ToContainTextAsync("2 runs of settle are outstanding");
         await Expect(Tab.Page.Locator("#problems li")).ToContainTextAsync("failed: HTTP 504");
         Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
 
         Receiver.Answer = static _ => HttpStatusCode.OK;
         await Tab.ClickAndConfirmAsync("Retry", "The service may have done the work");
-        await Expect(Tab.Page.Locator(".headline")).ToContainTextAsync("1 run is outstanding");
+        await Expect(Tab.Page.Locator("#problems")).ToContainTextAsync("1 run of settle is outstanding");
         Assert.That(Receiver.Callbacks.Last().RunId, Is.EqualTo(first.RunId));
 
         await Tab.GoToAsync($"/tasks/{id}");
@@ -163,7 +163,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
     }
 
     [Test]
-    public async Task Tasks_that_are_paused_or_stuck_are_named_and_are_not_upcoming()
+    public async Task A_paused_task_is_named_and_neither_it_nor_a_stuck_one_is_upcoming()
     {
         Receiver.Answer = static _ => HttpStatusCode.Accepted;
         var id = await CreateAsync("stuck", EverySecond, ""","async":{"timeout":600}""");
@@ -172,7 +172,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await CreateAsync("coming", "@yearly");
 
         await Tab.GoToAsync("/");
-        await Expect(Tab.Page.Locator("#held .name")).ToHaveTextAsync(["stuck", "forgotten"]);
+        await Expect(Tab.Page.Locator("#problems .name")).ToHaveTextAsync(["forgotten"]);
         await Expect(Tab.Page.Locator("#next .name")).ToHaveTextAsync(["coming"]);
         await Tab.GoToAsync($"/tasks/{id}");
 
@@ -195,7 +195,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.ClickAsync("Save");
 
         await Expect(Tab.Page.Locator("dl")).ToContainTextAsync("Done within5 h");
-        await Expect(Tab.Page.Locator(".code pre")).ToContainTextAsync("\"done_within\": 18000");
+        await Expect(Tab.Page.Locator(".code pre")).ToContainTextAsync("\"done_within\": \"5h\"");
         await Expect(Tab.Page.Locator(".code pre")).ToContainTextAsync("\"only_latest\": true");
 
         await Tab.ClickAsync("Edit");

@@ -68,7 +68,7 @@ internal sealed class PeopleStoryTests
         await Expect(page.Page.Locator(".title .warning")).ToHaveTextAsync(pause);
         Assert.That(await page.FindBarriersAsync(), Is.Empty);
         await page.ClickAsync("Now");
-        await Expect(page.Page.Locator("#held")).ToContainTextAsync(pause);
+        await Expect(page.Page.Locator("#problems")).ToContainTextAsync("<u>the bank is down</u>");
     }
 
     [Test]

@@ -10,7 +10,7 @@ namespace XCron.Daemon.Tests.WebConsole;
 internal sealed class RepairStoryTests() : StoryFixture(HttpStatusCode.InternalServerError)
 {
     [Test]
-    public async Task An_outage_is_one_line_and_then_the_progress_of_catching_up()
+    public async Task An_outage_is_one_line_until_xcron_has_caught_up()
     {
         // The queue keeps the backlog until the test has seen it.
         await Server.PostAsync("/xcron/setQueue", """{"name":"shop","max_per_second":1000}""");
@@ -20,14 +20,13 @@ internal sealed class RepairStoryTests() : StoryFixture(HttpStatusCode.InternalS
         var lines = Tab.Page.Locator("#problems li");
 
         await Tab.GoToAsync("/");
-        await Expect(lines).ToContainTextAsync("/cancel/* is down HTTP 500900 runs are waiting");
-        await Tab.ClickAsync("Show the services");
+        await Expect(lines).ToContainTextAsync("runs of order/* are retrying");
+        await Tab.ClickAsync("Services");
         await Expect(Tab.Page.Locator("#services tbody tr")).ToContainTextAsync("backing off900");
         await Tab.ClickAsync("Now");
         Receiver.Answer = static _ => HttpStatusCode.OK;
 
-        await Expect(lines).ToContainTextAsync("xcron is catching up");
-        await Expect(lines.Locator("progress")).ToBeVisibleAsync();
+        await Expect(lines).ToContainTextAsync("xcron is sparing the service");
         await Server.PostAsync("/xcron/setQueue", """{"name":"shop","max_per_second":null}""");
         await Expect(lines).ToHaveCountAsync(0);
     }
@@ -97,6 +96,27 @@ internal sealed class RepairStoryTests() : StoryFixture(HttpStatusCode.InternalS
         await Tab.ClickAsync("Resume the queue");
 
         Assert.That((await Receiver.WaitForAsync(1)).First().Path, Is.EqualTo("/cancel/1"));
+    }
+
+    [Test]
+    public async Task Now_stays_live_while_a_button_has_the_focus_and_the_focus_stays_in_the_list()
+    {
+        const string Once = """ "retry":{"max_attempts":1} """;
+        await Server.PostAsync("/xcron/setQueue", """{"name":"shop","paused":true}""");
+        await Tab.GoToAsync("/");
+        await CreateOrdersAsync(1, 1, Once);
+        await Tab.Button("Retry").WaitForAsync();
+        await Tab.Page.Keyboard.PressAsync("Tab");
+        await Tab.Button("Resume the queue").FocusAsync();
+
+        await Server.PostAsync("/xcron/setQueue", """{"name":"shop","paused":false}""");
+        await CreateOrdersAsync(2, 1, Once);
+
+        await Expect(Tab.Page.Locator("#problems h2")).ToContainTextAsync(["2 tasks of order/* failed"]);
+        await Expect(Tab.Page.Locator("#problems li")).ToHaveCountAsync(1);
+        await Expect(Tab.Page.Locator("#problems")).ToBeFocusedAsync();
+        await Tab.ClickAndConfirmAsync("Dismiss all", "Dismiss 2 runs?");
+        await Expect(Tab.Page.Locator("#problems li")).ToHaveCountAsync(0);
     }
 
     private Task<JsonElement> CreateOrdersAsync(int first, int count, string options)

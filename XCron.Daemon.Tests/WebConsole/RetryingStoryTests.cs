@@ -18,9 +18,9 @@ internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.Service
         await Expect(Tab.Page.GetByLabel(Question)).ToHaveValueAsync("24h");
         await Tab.FillAsync("URL to call", Receiver.Url);
         await Tab.Page.Locator("#name").FillAsync("order/1");
-        await Tab.FillAsync(Question, "2h");
+        await Tab.FillAsync(Question, "\u30002小时");
         await Tab.ClickAsync("Create task");
-        await Tab.SeesAsync("Keeps trying for");
+        await Expect(Tab.Page.Locator("dl")).ToContainTextAsync("Keeps trying for2 h");
 
         await Server.PostAsync("/xcron/updateTask", """{"name": "order/1", "format": "+0s"}""");
         await Tab.SeesAsync("next attempt");
@@ -30,7 +30,7 @@ internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.Service
 
         await Tab.ClickAsync("Pause");
         await Tab.Button("Resume").WaitForAsync();
-        await Tab.ClickAndConfirmAsync("Try now", "order/1");
+        await Tab.ClickAndConfirmAsync("Try now", "Try order/1 now?");
         await Tab.ClickAndConfirmAsync("Dismiss", "order/1");
         await Tab.Page.Locator(".status.dismissed").First.WaitForAsync();
     }

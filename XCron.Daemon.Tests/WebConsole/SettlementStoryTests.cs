@@ -106,7 +106,7 @@ internal sealed class SettlementStoryTests
         await _page.SeesAsync("no template");
         await _page.ClickAndConfirmAsync("Retry all", "Retry 2 runs?");
 
-        await _page.SeesAsync("2 started, 0 already retried");
+        await _page.SeesAsync("Retrying 2 runs");
     }
 
     [Test]

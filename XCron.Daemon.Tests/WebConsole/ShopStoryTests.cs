@@ -69,7 +69,7 @@ internal sealed partial class ShopStoryTests
         }
 
         await Expect(Find("h1")).ToContainTextAsync("problems need attention");
-        await Expect(Find("#problems code")).ToHaveCountAsync(0);
+        await Expect(Find("#problems code:visible")).ToHaveCountAsync(0);
         await _tab.ClickAsync("reports/revenue-by-hour");
         await Expect(Find("#attention")).ToContainTextAsync("sales_by_hour");
         await Expect(Find("#runs .failed")).ToHaveCountAsync(0);
@@ -102,16 +102,21 @@ internal sealed partial class ShopStoryTests
     public async Task What_became_of_an_order_is_found_although_it_is_gone()
     {
         await _tab.ClickAsync("Tasks");
-        await Find("#search").FillAsync("order/1001");
+        await Find("#search").FillAsync("1001");
 
         await Expect(Find("#history")).ToContainTextAsync("deleted");
         await Expect(Find("#history")).ToContainTextAsync("paid");
+
+        await _tab.ClickAsync("Runs");
+        await Find("#search").FillAsync("1001");
+        await Expect(Find("#all-runs li")).ToContainTextAsync("deleted");
     }
 
     [Test]
     [Order(1)]
     public async Task Sixty_failed_orders_are_one_group_and_one_alert()
     {
+        await _tab.ClickAsync("Runs");
         await _tab.ClickAsync("Failures");
         await Expect(Find(".group", Orders)).ToContainTextAsync("60 runs of 60 tasks");
         await Expect(Find(".group", "order/").Locator("button")).ToHaveTextAsync(["Retry all", "Dismiss all"]);
@@ -121,6 +126,7 @@ internal sealed partial class ShopStoryTests
     }
 
     [TestCase("/", "#problems")]
+    [TestCase("/runs", "#all-runs li")]
     [TestCase("/calendar", "#upcoming")]
     [TestCase("/services", "#services")]
     [TestCase("/tasks/settlement/paypal", "#attention")]
@@ -142,7 +148,7 @@ internal sealed partial class ShopStoryTests
         await Find("#problems li", Orders).GetByText("Retry all").ClickAsync();
         await _tab.ConfirmAsync("Retry 60 runs?");
 
-        await _tab.SeesAsync("60 started");
+        await _tab.SeesAsync("Retrying 60 runs");
         await _tab.GoToAsync("/tasks/order/1600/cancel");
         await Expect(Find("main .status")).ToHaveTextAsync(["succeeded", "succeeded"]);
         await Eventually.HoldsAsync(

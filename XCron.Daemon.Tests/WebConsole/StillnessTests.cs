@@ -76,6 +76,9 @@ internal sealed class StillnessTests
         do
             await button.HoverAsync();
         while (!await button.EvaluateAsync<bool>("button => button.matches(':hover')"));
+
+        // A pointer that has rested for ten seconds holds nothing, and a busy machine may need longer.
+        await _page.Page.EvaluateAsync("setInterval(() => dispatchEvent(new PointerEvent('pointermove')), 3000)");
         var before = await PlaceOfAsync(button);
         var newest = await runs.First.InnerTextAsync();
 

@@ -38,7 +38,7 @@ internal sealed class TeamConsoleTests
         await page.GoToAsync("/");
         await page.SeesAsync("每日结算");
         await Expect(page.Page.Locator(".headline")).ToContainTextAsync("1 run is outstanding");
-        await Expect(page.Page.Locator("#problems .name")).ToHaveTextAsync(["每日结算 pay/settle"]);
+        await Expect(page.Page.Locator("#problems h2")).ToContainTextAsync("每日结算 (pay/settle) failed");
         await Expect(page.Page.Locator("nav .links a"))
             .ToHaveTextAsync(["Now", "Tasks", "Failures", "Upcoming", "Changes", "Queues", "Calendars", "Manual"]);
         (string, string)[] pages = [("Failures", "HTTP 503"), ("Queues", "pay/bank"), ("Tasks", "pay/settle")];

@@ -102,7 +102,7 @@ internal sealed partial class ConsoleFiles
         ["", "tasks", _, ..] when !path.Contains("/xcron/", StringComparison.Ordinal) => "task",
         ["", "runs", _] => "run",
         ["", var page and ("tasks" or "queues" or "failures" or "changes" or "calendar" or "calendars" or "alerts"
-            or "services" or "cluster")] => page,
+            or "services" or "cluster" or "runs")] => page,
         ["", "manual", ..] when !path.Contains("/xcron/", StringComparison.Ordinal) => "manual",
         _ => null,
     };

@@ -4,6 +4,7 @@ import { key, may, NodeGone, person, signIn } from './core/api.js';
 import { h } from './core/elements.js';
 import { language, otherLanguage, switchLanguage, text, time, zone } from './core/language.js';
 import { connection, follow, pause } from './core/live.js';
+import { drawMenu } from './core/menu.js';
 import { drawNotices } from './core/notices.js';
 import { ownPath, prefix } from './core/paths.js';
 import { navigate, start } from './core/router.js';
@@ -13,11 +14,12 @@ const Routes = [
   { path: /^\/tasks\/(\d+)$/, load: () => import('./pages/task.js') },
   { path: /^\/tasks\/(\d+)\/edit$/, load: () => import('./pages/edit.js'), isOnDemand: true },
   { path: /^\/tasks\/(.+)$/, load: () => import('./pages/named.js'), isOnDemand: true },
+  { path: /^\/runs$/, load: () => import('./pages/runs.js'), isOnDemand: true },
   { path: /^\/runs\/([^/]+)$/, load: () => import('./pages/run.js'), isOnDemand: true },
   { path: /^\/changes$/, load: () => import('./pages/changes.js'), isOnDemand: true },
   { path: /^\/new$/, load: () => import('./pages/edit.js'), isOnDemand: true },
   { path: /^\/queues$/, load: () => import('./pages/queues.js'), isOnDemand: true },
-  { path: /^\/failures$/, load: () => import('./pages/failures.js') },
+  { path: /^\/failures$/, load: () => import('./pages/failures.js'), isOnDemand: true },
   { path: /^\/calendar$/, load: () => import('./pages/calendar.js'), isOnDemand: true },
   { path: /^\/services$/, load: () => import('./pages/services.js'), isOnDemand: true, isOfCluster: true },
   { path: /^\/manual\b\/?(.*)$/, load: () => import('./pages/manual.js'), isOnDemand: true },
@@ -27,9 +29,8 @@ const Routes = [
   { path: /^/, load: () => import('./pages/now.js') },
 ];
 
-const Links = /** @type {const} */ ([
-  'now', 'tasks', 'failures', 'calendar', 'services', 'changes', 'queues', 'calendars', 'alerts', 'cluster', 'manual',
-]);
+const Front = /** @type {const} */ (['now', 'tasks', 'runs', 'calendar']);
+const Others = /** @type {const} */ (['services', 'changes', 'queues', 'calendars', 'alerts', 'cluster', 'manual']);
 
 /** @param {string} path */
 const routeOf = path => Routes.find(route => route.path.test(path));
@@ -46,17 +47,27 @@ function signOut() {
   location.reload();
 }
 
+/** The link that the open page belongs to. */
+function currentLink() {
+  const first = ownPath().split('/')[1] || 'now';
+  return first === 'failures' ? 'runs' : first;
+}
+
+/** @param {typeof Front[number] | typeof Others[number]} name */
+function drawLink(name) {
+  const href = name === 'now' ? '/' : `/${name}`;
+  return mayOpen(href) && h('a', { href, 'aria-current': name === currentLink() && 'page' }, text[name].title);
+}
+
 /** @param {import('./core/router.js').Page} page */
 function drawFrame(page) {
+  const inMenu = Others.find(name => name === currentLink());
   return [
     h('a', { class: 'skip', href: '#main' }, text.skip),
     h('nav', { 'aria-label': text.pages },
       h('a', { class: 'brand', href: '/' }, Mark, 'xcron'),
-      h('div', { class: 'links' }, Links.map(name => {
-        const href = name === 'now' ? '/' : `/${name}`;
-        const isOpen = name === 'now' ? ownPath() === '/' : ownPath().split('/')[1] === name;
-        return mayOpen(href) && h('a', { href, 'aria-current': isOpen && 'page' }, text[name].title);
-      })),
+      h('div', { class: 'links' },
+        Front.map(drawLink), drawMenu(inMenu ? text[inMenu].title : text.menu, Others.map(drawLink), Boolean(inMenu))),
       h('span', { class: 'end' },
         may.names && h('code', { class: 'quiet', title: text.limited(may.names) }, `${may.names}…`),
         h('button', { class: 'plain', lang: otherLanguage, onclick: switchLanguage }, text.otherLanguage),
@@ -74,7 +85,8 @@ function drawFrame(page) {
 async function followKey(event) {
   const isTyping = event.target instanceof Element && event.target.matches('input, textarea, select');
   if (isTyping || event.ctrlKey || event.metaKey || event.altKey || document.querySelector('dialog')) return;
-  const path = event.key === '/' ? '/tasks' : event.key === 'n' && may.write && '/new';
+  const searchPath = ownPath() === '/runs' ? '/runs' : '/tasks';
+  const path = event.key === '/' ? searchPath : event.key === 'n' && may.write && '/new';
   if (!path) return;
   event.preventDefault();
   if (ownPath() !== path) await navigate(path);

@@ -116,11 +116,21 @@ function draw() {
   nextTick = setTimeout(redraw, busyPause() + 1100);
   const title = `${reveal(page.title())} · xcron`;
   if (document.title !== title) document.title = title;
-  const focused = document.activeElement;
+  const around = [];
+  for (let one = document.activeElement; one instanceof HTMLElement; one = one.parentElement) around.push(one);
   render(document.body, frame(page));
+  if (around[0] !== document.activeElement) keepFocus(around);
+}
 
-  // An element that got another place among its siblings has lost the focus.
-  if (focused !== document.activeElement && focused instanceof HTMLElement) focused.focus({ preventScroll: true });
+/**
+ * An element that has moved has lost the focus, and gets it back. If it is gone, its list or section gets the focus.
+ * The button of the next row does not, because a second Enter would press it.
+ * @param {HTMLElement[]} around The element that had the focus, and those around it.
+ */
+function keepFocus(around) {
+  const nearest = around.find(one => one.isConnected);
+  if (nearest && nearest !== around[0]) nearest.tabIndex = -1;
+  nearest?.focus({ preventScroll: true });
 }
 
 async function open() {
@@ -147,10 +157,11 @@ function followLink(event) {
 }
 
 // Live data must not move what the reader is about to press. Nothing is drawn during a click, and a list keeps its
-// rows in place while the reader works in it.
+// rows in place while the reader works in it. A pointer or a focus that is only left there holds nothing.
 
-/** Milliseconds. A pointer that rests for longer counts only if it is on a control. */
+/** Milliseconds after the last key or move. A pointer on a control counts for longer, because it is about to click. */
 const RestsAfter = 2000;
+const RestsOnControlAfter = 10_000;
 
 /** Milliseconds. A press on a menu of the browser has no end event. */
 const LongestPress = 10_000;
@@ -162,6 +173,7 @@ const Pressable = ':is(a, button, input, select, textarea)';
 
 const canHover = matchMedia('(hover: hover)');
 let movedAt = -Infinity;
+let typedAt = -Infinity;
 let pressedUntil = -Infinity;
 
 /** @param {number} milliseconds */
@@ -171,6 +183,7 @@ const holdFor = milliseconds => { pressedUntil = performance.now() + millisecond
 const isPressed = () => performance.now() < pressedUntil;
 
 addEventListener('pointermove', () => { movedAt = performance.now(); });
+addEventListener('keydown', () => { typedAt = performance.now(); });
 addEventListener('pointerdown', event => {
   if (event.button === 0 && !(event.target instanceof HTMLSelectElement)) holdFor(LongestPress);
 }, true);
@@ -204,7 +217,8 @@ export const release = name => shownLists.delete(name);
 function isBusyIn(id) {
   const area = document.getElementById(id);
   if (!area) return false;
-  const isPointedAt = canHover.matches && area.matches(':hover')
-    && (performance.now() - movedAt < RestsAfter || area.querySelector(`${Pressable}:hover`));
-  return Boolean(isPointedAt || area.querySelector(':focus-visible'));
+  const restsAfter = area.querySelector(`${Pressable}:hover`) ? RestsOnControlAfter : RestsAfter;
+  const isPointedAt = canHover.matches && area.matches(':hover') && performance.now() - movedAt < restsAfter;
+  const isTypedIn = area.querySelector(':focus-visible') !== null && performance.now() - typedAt < RestsAfter;
+  return isPointedAt || isTypedIn;
 }

@@ -4,7 +4,6 @@
 type OwnRun = NonNullable<Task['last_run']>;
 type Slot = Answers['timeline']['steps'][number];
 type Endpoint = Answers['targets']['endpoints'][number];
-type Family = Answers['listFamilies']['families'][number];
 type Machine = NonNullable<Member['machine']>;
 type Calendar = Answers['listCalendars']['calendars'][number];
 type CalendarEffect = NonNullable<Answers['setCalendar']['effect']>;
@@ -16,7 +15,6 @@ type Cluster = Answers['cluster'];
 type FoundTask = NonNullable<Finding['tasks']>[number];
 type Stats = Answers['stats'];
 type Incident = Answers['listAlerts']['incidents'][number];
-type HeldTask = NonNullable<Answers['listAlerts']['held_back']>[number];
 type Message = Answers['listAlerts']['messages'][number];
 
 /** A task of a chain with its last run for one scheduled time. */
@@ -25,13 +23,6 @@ interface Step {
   run: Run | undefined;
   isForgotten: boolean;
   followers: Step[];
-}
-
-/** A periodic task that needs a person. */
-interface Trouble {
-  task: Task;
-  /** Its oldest outstanding run. */
-  late: Run | undefined;
 }
 
 /** A row of the grid. */
@@ -50,6 +41,5 @@ interface GridRow {
 interface Answers {
   chain: { first: Step, time: string | undefined, times: string[], isCut: boolean };
   runAt: { unix: string, run: Run | undefined, isForgotten: boolean };
-  troubles: { tasks: Trouble[], families: Answers['listFamilies'] | null, hasMore: boolean };
   grid: { rows: GridRow[], unknown: string[], isCut: boolean };
 }

@@ -105,13 +105,15 @@ const placeOf = (unix, { from, to }) => `${(100 * (unix - from) / (to - from)).t
 
 /** @param {UpcomingRow} row @param {Span} span @param {number[]} ticks */
 function drawRow(row, span, ticks) {
-  const { family = '', steps, predecessor, paused, paused_until: until } = row;
+  const { family = '', steps, predecessor, paused, paused_until: until, waits_for: blocker, queue_paused } = row;
   const runs = steps.reduce((sum, step) => sum + step.runs, 0);
   return h('li', { key: keyOf(row), class: predecessor && 'follower' },
     row.task_id ? linkTo({ ...row, url: family })
       : h('a', { class: 'name', href: `/tasks?family=${encodeURIComponent(family)}&order=next_run` }, family),
-    h('span', { class: paused ? 'status late' : 'when', title: row.description },
+    h('span', { class: isHeldAt(row, 0) ? 'status late' : 'when', title: blocker?.message ?? row.description },
       paused ? [text.state.paused, until && [words.until, time(until)]]
+        : blocker ? [words.blocked, time(blocker.scheduled_time)]
+        : queue_paused ? words.queuePaused
         : predecessor ? words.afterwards
         : row.frequent ? row.description?.replace(/\.$/, '')
         : runs === steps.length && runs <= TimesNamed ? steps.map((step, place) => [place > 0 && ', ', time(step.time)])
@@ -121,8 +123,9 @@ function drawRow(row, span, ticks) {
       row.frequent ? drawBands(row, span) : drawMarks(row, span)));
 }
 
-/** @param {UpcomingRow} row @param {number} unix */
-const isPausedAt = ({ paused, paused_until: until }, unix) => paused && !(Number(until) <= unix);
+/** Whether a run of this time is sent only if something changes. @param {UpcomingRow} row @param {number} unix */
+const isHeldAt = ({ paused, paused_until: until, waits_for, queue_paused }, unix) =>
+  Boolean(waits_for || queue_paused || paused && !(Number(until) <= unix));
 
 /** @param {number} unix @param {number} runs */
 const drawHint = (unix, runs) => h('title', {}, dateAndClock(unix), ' · ', words.runs(number(runs)));
@@ -133,7 +136,7 @@ function drawMarks(row, span) {
   return row.steps.map(({ time: unix, runs }) => {
     const [x, height] = [placeOf(+unix, span), Math.max(3, (Height - 8) * runs / most)];
     return row.task_id
-      ? h('circle', { cx: x, cy: Height / 2, r: 5, class: isPausedAt(row, +unix) && 'paused' }, drawHint(+unix, runs))
+      ? h('circle', { cx: x, cy: Height / 2, r: 5, class: isHeldAt(row, +unix) && 'paused' }, drawHint(+unix, runs))
       : h('rect', { x, y: Height - 4 - height, width: 5, height, rx: 1 }, drawHint(+unix, runs));
   });
 }
@@ -148,7 +151,7 @@ function drawBands(row, span) {
     else bands.push({ from: +unix, to, runs });
   }
   return bands.map(({ from, to, runs }) => h('rect', {
-    class: isPausedAt(row, from) ? 'paused' : 'band', x: placeOf(from, span), y: Height / 2 - 4, height: 8, rx: 2,
+    class: isHeldAt(row, from) ? 'paused' : 'band', x: placeOf(from, span), y: Height / 2 - 4, height: 8, rx: 2,
     width: placeOf(span.from + Math.max(to - from, span.step / 2), span),
   }, drawHint(from, runs)));
 }

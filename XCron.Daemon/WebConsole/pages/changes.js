@@ -5,6 +5,7 @@ import { h } from '../core/elements.js';
 import { dateAndClock, number, text } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { drawChange } from '../parts/changes.js';
+import { PastRuns } from '../parts/history.js';
 import { words } from '../texts/changes.js';
 
 const PageSize = 50;
@@ -16,7 +17,15 @@ export function open() {
   let wanted = Object.fromEntries(new URLSearchParams(location.search));
   let limit = PageSize;
   const filter = () => ({ task_id: wanted.task_id, name: wanted.name, name_prefix: wanted.prefix, limit });
-  const ask = () => journal.ask(filter(), () => release('journal'));
+
+  // The journal has no one-time tasks. The history says who has deleted or dismissed those.
+  const past = new PastRuns();
+  const isOfTasks = () => Boolean(wanted.task_id || wanted.name || wanted.prefix);
+  const pastFilter = () => ({ ...filter(), type: 2, limit: undefined });
+  const ask = () => {
+    journal.ask(filter(), () => release('journal'));
+    if (isOfTasks()) past.ask(pastFilter());
+  };
   release('journal');
 
   /** @param {any} event */
@@ -34,7 +43,7 @@ export function open() {
 
   return {
     title: () => text.changes.title,
-    refresh: () => journal.refresh(filter()),
+    refresh: () => Promise.all([journal.refresh(filter()), isOfTasks() && past.refresh(pastFilter())]),
     draw() {
       const changes = holdStill('journal', journal.data?.changes ?? [], change => JSON.stringify(change));
       return [
@@ -46,7 +55,8 @@ export function open() {
           value: wanted.prefix ?? wanted.name ?? wanted.task_id ?? '', oninput: search,
         })),
         journal.error ? h('p', { class: 'error', role: 'alert' }, journal.error) : [
-          journal.data?.changes.length === 0 && h('p', { class: 'nothing' }, words.nothing),
+          journal.data?.changes.length === 0 && (!isOfTasks() || past.isEmpty)
+            && h('p', { class: 'nothing' }, words.nothing),
           h('ol', { id: 'journal', class: 'runs' },
             changes.map(change => drawChange(change, dateAndClock, drawSubject(change)))),
           journal.data?.next_cursor && limit < MaxInOneCall
@@ -54,6 +64,7 @@ export function open() {
             : (journal.data?.next_cursor || journal.data?.complete === false)
               && h('p', { class: 'quiet forgotten' }, words.older),
         ],
+        isOfTasks() && past.drawFound(),
       ];
     },
   };

@@ -183,8 +183,6 @@ const drawTest = tried => [
   tried.answer && h('pre', { tabindex: 0 }, tried.answer),
 ];
 
-const Seconds = { type: 'number', min: 0, step: 'any' };
-
 /** One question in place of some options. The answer follows from the options, and sets them. @param {Form} form */
 function drawPromise(form) {
   const { done_within, only_latest, in_order } = form.values;
@@ -225,8 +223,8 @@ const drawOrder = (form, isInUse) => h('details', { key: 'order', open: isInUse 
 const drawSuccess = (form, isInUse) => h('details', { key: 'success', open: isInUse },
   h('summary', {}, words.success),
   h('div', { class: 'options' },
-    input(form, 'job_timeout', Seconds),
-    input(form, 'heartbeat', Seconds),
+    input(form, 'job_timeout'),
+    input(form, 'heartbeat'),
     select(form, 'must_report', ['false', 'true'], words.reports),
     input(form, 'ok_status', { placeholder: '302, 409' }),
     textArea(form, 'expect', { class: 'code-input', rows: 2 })));
@@ -240,18 +238,18 @@ function drawOptions(form, queues, isNew) {
     h('summary', {}, words.more),
     h('div', { class: 'options' },
       select(form, 'method', ['POST', 'PUT', 'PATCH', 'DELETE', 'GET']),
-      input(form, 'timeout', Seconds),
+      input(form, 'timeout'),
       [
         input(form, 'max_attempts', whole),
-        input(form, 'deadline', Seconds),
-        input(form, 'min_backoff', Seconds),
-        input(form, 'max_backoff', Seconds),
+        input(form, 'deadline'),
+        input(form, 'min_backoff'),
+        input(form, 'max_backoff'),
         select(form, 'misfire', ['fire_once', 'skip', 'fire_all'], words.misfires),
         select(form, 'overlap', ['queue', 'skip', 'allow'], words.overlaps),
         input(form, 'start_at', clock),
         input(form, 'end_at', clock),
         input(form, 'max_runs', whole),
-        input(form, 'jitter', Seconds),
+        input(form, 'jitter'),
       ].filter(({ key = '' }) => applies(key, values)),
       input(form, 'keep_runs', whole),
       select(form, 'alert', ['true', 'false'], words.alerts),

@@ -1,12 +1,15 @@
-// Failures: the runs that failed in a chosen time, and older ones that still need a repair. One cause is one entry.
+// Failures, a view of Runs: the runs that failed in a chosen time, and older ones that still need a repair. One cause
+// is one entry.
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { now, number, text, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { dismissEach, repair } from '../parts/on-demand.js';
-import { drawProblems, holdupsOf } from '../parts/findings.js';
-import { drawAction, familyProblemOf, holdupOf } from '../parts/remedies.js';
+import { drawProblems } from '../parts/findings.js';
+import { lineOf } from '../parts/problems.js';
+import { drawAction } from '../parts/remedies.js';
+import { drawViews } from '../parts/run-views.js';
 import { errorOf, failureOf, linkTo, needsRepair } from '../parts/runs.js';
 
 /**
@@ -24,6 +27,7 @@ const MostPeriodic = 1000;
 const MostRuns = 10_000;
 const NamesShown = 6;
 const GroupsShown = 100;
+const NeedRepairs = ['times_waiting', 'tasks_failing', 'runs_outstanding', 'runs_expired'];
 
 /** Milliseconds. A retry takes a run out of the list, which only reading all pages shows. */
 const ReadAllAfter = 30_000;
@@ -63,7 +67,6 @@ export function open() {
   // Periodic tasks are asked for apart, so that no number of failed orders hides them.
   const recent = new Question('listRuns', 2000);
   const older = new Question('listRuns', 5000);
-  const families = new Question('listFamilies', 5000);
 
   /** @param {'ask' | 'refresh'} how */
   const loadOthers = how => {
@@ -71,7 +74,6 @@ export function open() {
     return Promise.all([
       question.data?.complete === false && recent[how]({ ...filter(), ...periodic }),
       older[how]({ ...periodic, until: filter().ended_since }),
-      families[how]({ last_run: 'failed' }),
     ]);
   };
 
@@ -105,21 +107,21 @@ export function open() {
         .flatMap(some => some ?? []);
       const found = groupsOf([...Map.groupBy(all, run => run.run_id).values()].map(([run]) => run));
 
-      // A family with failures that are in no group gets a line for all of them.
-      const grouped = Map.groupBy(all.filter(run => !run.dismissed), run => run.family);
-      const problems = holdStill('problems', [
-        ...holdupsOf(status.data).flatMap(({ waits_for: root }) => root ? holdupOf(root, after) : []),
-        ...(families.data?.families ?? []).filter(one => one.failing > (grouped.get(one.family)?.length ?? 0))
-          .map(family => familyProblemOf(family, after)),
-      ].slice(0, GroupsShown), ({ key }) => key, 'main');
+      // A problem of status stands above the groups, unless they have all its runs.
+      const open = all.filter(run => !run.dismissed);
+      const isGrouped = (/** @type {Finding} */ { kind, family, run, count = 0 }) => kind !== 'times_waiting'
+        && count <= open.filter(one => family ? one.family === family : one.task_id === run?.task_id).length;
+      const problems = holdStill('problems', (status.data?.problems ?? [])
+        .filter(found => NeedRepairs.includes(found.kind) && !found.caused_by && !found.rest && !isGrouped(found))
+        .map(found => lineOf(status.data, found, after)), ({ key }) => key, 'main');
       const groups = holdStill('failures', found.slice(0, GroupsShown), ({ key, runs }) => `${key} ${runs.length}`);
       return [
-        h('header', { class: 'title' }, h('div', {},
-          h('h1', {}, words.title),
-          question.data && h('p', { class: 'quiet' }, groups.length === 0 ? problems.length === 0 && words.none
+        h('header', { class: 'title' }, h('h1', {}, text.runs.title), drawViews('/failures')),
+        h('div', { class: 'toolbar' },
+          h('p', { class: 'quiet' }, question.data && (groups.length === 0 ? problems.length === 0 && words.none
             : question.data.runs.length === MostRuns ? words.latest(number(MostRuns)) : words.scope)),
-        h('select', { class: 'span', 'aria-label': words.span, onchange: chooseSpan },
-          Spans.map(span => h('option', { value: span, selected: span === days }, text.time.days(span))))),
+          h('select', { 'aria-label': words.span, onchange: chooseSpan },
+            Spans.map(span => h('option', { value: span, selected: span === days }, text.time.days(span))))),
         question.error && h('p', { class: 'error', role: 'alert' }, question.error),
         drawProblems(problems),
         h('div', { id: 'failures' }, groups.map(group => drawGroup(group, after))),

@@ -5,11 +5,10 @@ import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, duration, now, number, setClock, text, textOf, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
-import { resume } from '../parts/actions.js';
 import { drawFirstTask } from '../parts/curl.js';
 import { areMany, drawFamilies } from '../parts/families.js';
-import { describe, findingsOf, isTotal } from '../parts/findings.js';
-import { addressOf, drawRunList, holderOf, isBehind, isHeld, isWaitedFor, linkTo } from '../parts/runs.js';
+import { findingsOf } from '../parts/findings.js';
+import { addressOf, drawRunList, isHeld, linkTo } from '../parts/runs.js';
 import { axisSpan, drawTimeAxis, showsDay, switchZoom, zoom } from '../parts/time-axis.js';
 
 const Rows = 6;
@@ -17,9 +16,6 @@ const Hour = 3600;
 const Repeating = 1;
 const Once = 2;
 const TimelineStep = 10;
-
-/** A list of which only a part is shown, or which is counted, has up to this many rows. */
-const RowsRead = 50;
 
 /** @typedef {import('../core/elements.js').Content} Content */
 /** @typedef {[string, Content]} Line A kind of news, and its words. */
@@ -37,14 +33,8 @@ export function open() {
   const periodic = new Question('listTasks', 800);
   const next = new Question('listTasks', 800);
   const scheduled = new Question('listTasks', 800);
-  const paused = new Question('listTasks', 5000);
-  const alerts = new Question('listAlerts', 5000);
   const running = new Question('listRuns', 2000);
   const targets = new Question('targets', 2000);
-  let areProblemsKnown = false;
-
-  /** @type {typeof import('../parts/changes.js') | undefined} Loaded when a task is paused. */
-  let changesPart;
 
   /** @type {import('../parts/problems.js').Problems | undefined} Loaded with the first problem. */
   let problems;
@@ -68,30 +58,17 @@ export function open() {
   };
 
   /** @param {'ask' | 'refresh'} how */
-  const loadStatus = async how => {
-    await status[how]();
-    if (findingsOf(status.data).length > 0 || targets.data?.endpoints.some(isWaitedFor)) {
-      problems ??= await import('../parts/problems.js').then(part => new part.Problems(), () => undefined);
-    }
-    await problems?.[how]({ totals: findingsOf(status.data).filter(isTotal), incidents: alerts.data?.incidents ?? [] });
-  };
-
-  /** Searching costs time, so a list is read only if stats says that it has rows. @param {'ask' | 'refresh'} how */
   const loadProblems = async how => {
     const before = stats.data;
     if (!may.names) await stats.refresh();
-    const counts = stats.data;
 
-    // A slow status is asked seldom, but the headline must agree with the lists.
-    const isSame = counts?.failing.tasks === before?.failing.tasks
-      && counts?.outstanding?.runs === before?.outstanding?.runs;
-    await Promise.all([
-      loadStatus(isSame ? how : 'ask'),
-      (may.names || counts?.tasks.paused || paused.data?.tasks.length)
-        && paused[how]({ state: 'paused', type: Repeating, limit: RowsRead }),
-    ]);
-    if (paused.data?.tasks.length) changesPart ??= await import('../parts/changes.js').catch(() => undefined);
-    areProblemsKnown = Boolean(counts ?? paused.isAnswered);
+    // A slow status is asked seldom, unless the counts say that it has changed.
+    const isSame = stats.data?.failing.tasks === before?.failing.tasks
+      && stats.data?.outstanding?.runs === before?.outstanding?.runs;
+    await status[isSame ? how : 'ask']();
+    if (findingsOf(status.data).length > 0) {
+      problems ??= await import('../parts/problems.js').then(part => new part.Problems(), () => undefined);
+    }
     redraw();
   };
 
@@ -124,7 +101,6 @@ export function open() {
       lastHour.refresh({ from: hourAgo, to: hourAgo + Hour, step: Hour }),
       targets.refresh(),
       cluster.refresh(),
-      alerts.refresh(),
     ]);
     if (axis.data) setClock(axis.data.now);
   };
@@ -133,7 +109,7 @@ export function open() {
   const after = async action => {
     await action;
     await loadProblems('ask');
-    ['problems', 'held'].forEach(release);
+    release('problems');
   };
 
   return {
@@ -145,12 +121,7 @@ export function open() {
 
     draw() {
       const counts = stats.data;
-      const all = problems?.list(status.data, targets.data?.endpoints ?? [], after) ?? [];
-      const count = all.filter(problem => !problem.isNotice).length;
-      const top = [
-        drawHeadline(newsOf(status, count, Boolean(problems?.data?.hasMore), counts, lastHour.data?.steps[0])),
-        problems?.draw(all),
-      ];
+      const top = [drawHeadline(newsOf(status, counts, lastHour.data?.steps[0])), problems?.draw(status.data, after)];
       const alarm = Boolean(status.data?.problems.length) && top;
       if (may.names ? !next.data : !counts) return [alarm, h('p', { class: 'error' }, stats.error || next.error)];
       if (counts ? !Object.values(counts.tasks).some(Boolean) : next.data?.tasks.length === 0) {
@@ -165,8 +136,7 @@ export function open() {
             showsDay() ? text.axis.minutes : text.axis.day),
           axis.error && h('p', { class: 'error' }, axis.error),
           view.chosen !== null && drawChosen(view.chosen, chosenRuns)),
-        areProblemsKnown && h('div', { id: 'columns', class: 'columns' },
-          drawHeld(paused.data, alerts.data?.held_back ?? [], next.data?.tasks ?? [], after, changesPart?.drawPause),
+        status.isAnswered && h('div', { id: 'columns', class: 'columns' },
           drawJobs(running.data?.runs.filter(run => run.accept_time) ?? []),
           drawNext(coming ? periodic : isCrowded() ? scheduled : next, coming),
           counts && [drawTargets(targets), drawNodes(cluster.data?.members ?? [])]),
@@ -177,27 +147,23 @@ export function open() {
 
 /**
  * The number of problems. Without problems, the numbers of tasks.
- * @param {Question<'status'>} status @param {number} problems @param {boolean} hasMore
+ * @param {Question<'status'>} status
  * @param {Stats | null} stats A team has none.
  * @param {Slot | undefined} hour
  * @returns {Line[]}
  */
-function newsOf({ data, error }, problems, hasMore, stats, hour) {
+function newsOf({ data, error }, stats, hour) {
   if (error || !data) return [[error ? 'late' : 'quiet', error || text.now.title]];
   const words = text.now;
   const ran = (hour?.ok ?? 0) + (hour?.failed ?? 0) + (hour?.overdue ?? 0);
 
   /** @type {Line[]} */
   const lines = [];
-  if (problems > 0) lines.push(['failed', words.problems(number(problems) + (hasMore ? '+' : ''))]);
-
-  // Until the list is there, these speak for it.
-  for (const found of data.problems.filter(one => problems === 0 && !one.endpoint || isTotal(one)).slice(0, Rows)) {
-    lines.push(['failed', describe(found)]);
-  }
-  if (lines.length === 0 && !data.ok) lines.push(['late', words.behind]);
+  if (!data.ok) lines.push(['failed', words.problems(number(data.problems.filter(one => !one.caused_by).length))]);
   if (hour?.late) lines.push(['late', words.late(number(hour.late), number(ran))]);
-  if (lines.length === 0) {
+  if (lines.length === 0 && data.notices.some(found => found.kind.startsWith('runs_'))) {
+    lines.push(['late', words.notices]);
+  } else if (lines.length === 0) {
     lines.push(['ok', !stats ? words.teamIsWell : ran > 0 ? words.allOnTime(number(ran)) : words.nothingRan]);
   }
   if (lines.length === 1 && stats) {
@@ -223,33 +189,6 @@ function drawChosen(from, runs) {
     drawRunList(runs.data?.runs ?? []),
     runs.data?.complete === false ? h('p', { class: 'quiet' }, text.runs.forgotten)
       : runs.data?.runs.length === 0 && h('p', { class: 'quiet' }, text.axis.nothing));
-}
-
-/**
- * Tasks that do not run, although nothing has failed. No alert tells of them.
- * @param {Answers['listTasks'] | null} paused @param {HeldTask[]} heldBack @param {Task[]} next @param {After} after
- * @param {(task: Task) => Content} [drawPause]
- */
-function drawHeld(paused, heldBack, next, after, drawPause = () => text.state.paused) {
-  /** @type {{ task: Task | HeldTask, why: Content, since?: string | null, isPaused?: true }[]} */
-  const all = [
-    ...heldBack.map(task => ({ task, why: text.cause.earlier_run, since: task.since })),
-    ...next.filter(task => isHeld(task) && !isBehind(task) && !task.outstanding && (!task.retry.for || task.queue)
-      && !heldBack.some(held => held.task_id === task.task_id))
-      .map(task => ({ task, why: holderOf(task), since: task.next_run_time })),
-  ].slice(0, Rows);
-  const unwatched = paused?.tasks.filter(task => !task.watched && !all.some(row => row.task.task_id === task.task_id));
-  for (const task of unwatched?.slice(0, Rows) ?? []) all.push({ task, why: drawPause(task), isPaused: true });
-  const rows = holdStill('held', all, row => row.task.task_id, 'columns');
-  const hasMore = paused?.next_cursor || Number(unwatched?.length) > Rows;
-  return rows.length > 0 && h('section', { key: 'held', id: 'held' },
-    h('h2', {}, text.now.held, hasMore && h('a', { href: '/tasks?state=paused&type=1' }, text.now.allPaused)),
-    h('ul', { class: 'lines' }, rows.map(({ task, why, since, isPaused }) => h('li', { key: task.task_id },
-      linkTo(task),
-      h('span', { class: 'quiet' }, why),
-      h('span', { class: 'end' },
-        since && h('small', {}, text.alerts.since, time(since)),
-        may.operate && isPaused && h('button', { onclick: () => after(resume([task])) }, text.action.resume))))));
 }
 
 /** @param {Run[]} runs The long jobs that workers have now. */

@@ -3,13 +3,14 @@
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
 import { ahead, dateAndClock, duration, now, number, text, time, zone } from '../core/language.js';
+import { drawMenu } from '../core/menu.js';
 import { navigate, redraw, release } from '../core/router.js';
 import { cancel, isPausedByRestore, pause, remove, resume, zoneOf } from '../parts/actions.js';
 import { drawRetryAll, openAttention } from '../parts/attention.js';
 import { backfill, openHistory, pauseWithNote, retry, runAgain, runNow } from '../parts/on-demand.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawAdvice } from '../parts/findings.js';
-import { drawAction } from '../parts/remedies.js';
+import { drawAction, drawLink } from '../parts/remedies.js';
 import { drawDurations, drawJobs, drawRunButton, drawRuns, Runs } from '../parts/run-list.js';
 import {
   drawNextAttempt, drawSchedule, drawState, drawStatus, holderOf, isHeld, isManual, nameOf, needsRepair, statusOf,
@@ -113,26 +114,30 @@ export function open(id) {
 
   const isRetrying = () => Boolean(runs.data?.runs.some(run => statusOf(run) === 'retrying'));
 
-  /** @param {Task} task */
+  /** The one or two that fit the state of the task stand in front. @param {Task} task */
   const drawActions = task => {
     const timeZone = zoneOf(task);
-    return h('div', { class: 'buttons' },
-      may.write && !(task.retry.for && isRetrying()) && drawAction(view.after, text.action.run, () => runNow([task])),
-      may.write && timeZone && canBackfill(task) && drawAction(view.after, text.action.runRange,
+    const words = text.action;
+    const isAlive = mayRunAgain(task) || isManual(task);
+    const all = {
+      resume: task.paused && drawAction(view.after, words.resume, () => resume([task])),
+      pause: !task.paused && mayRunAgain(task) && drawAction(view.after, words.pause, () => pause([task])),
+      run: may.write && !(task.retry.for && isRetrying()) && drawAction(view.after, words.run, () => runNow([task])),
+      edit: may.write && drawLink(`/tasks/${id}/edit`, words.edit),
+      range: may.write && timeZone && canBackfill(task) && drawAction(view.after, words.runRange,
         () => backfill(part => part.askAndBackfill(task, timeZone, view.chosen ?? task.last_run?.scheduled_time))),
-      task.paused
-        ? h('button', { class: 'switch', onclick: act(() => resume([task])) }, text.action.resume)
-        : h('button', { class: 'switch', disabled: !mayRunAgain(task), onclick: act(() => pause([task])) },
-          text.action.pause),
-      h('button', {
-        disabled: task.paused ? !isPausedByRestore(task) : !mayRunAgain(task),
-        onclick: act(() => pauseWithNote([task])),
-      }, isPausedByRestore(task) ? text.action.keepPaused : text.action.pauseWithNote),
-      may.write && [
-        h('a', { class: 'button', href: `/tasks/${id}/edit` }, text.action.edit),
-        h('a', { class: 'button', href: `/new?from=${id}` }, text.action.duplicate),
-        h('button', { onclick: async () => await remove([task]) && navigate('/tasks') }, text.action.remove),
-      ]);
+      note: (task.paused ? isPausedByRestore(task) : mayRunAgain(task))
+        && drawAction(view.after, task.paused ? words.keepPaused : words.pauseWithNote, () => pauseWithNote([task])),
+      duplicate: may.write && drawLink(`/new?from=${id}`, words.duplicate),
+      remove: may.write
+        && h('button', { onclick: async () => await remove([task]) && navigate('/tasks') }, words.remove),
+    };
+    const front = task.paused ? [all.resume, all.edit]
+      : isManual(task) ? [all.run, all.edit]
+      : isAlive ? [all.pause, all.edit]
+      : [all.duplicate];
+    const others = Object.values(all).filter(one => one && !front.includes(one));
+    return h('div', { class: 'buttons' }, front, others.length > 0 && drawMenu(text.menu, others));
   };
 
   return {

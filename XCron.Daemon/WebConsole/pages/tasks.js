@@ -23,8 +23,6 @@ const Repeating = 1;
 /** The id of a task, or of one of its runs. */
 const Id = /^\s*(\d{15,19})(-\d+)?\s*$/;
 
-const Name = /^[\w.:/-]{1,128}$/;
-
 /** Milliseconds without a key, after which the history is searched. */
 const TypingPause = 250;
 
@@ -120,17 +118,17 @@ export function open() {
     else if (found) await navigate(`/tasks/${found.task_id}`);
   };
 
-  /** @type {import('../parts/on-demand.js').PastRuns} What became of a task that the search names. */
+  /** @type {import('../parts/on-demand.js').PastRuns | null} What became of the tasks that the search names. */
   let past;
   let pastTimer = 0;
 
   const searchPast = async () => {
     const [typed, tasks] = [wanted.q?.trim() ?? '', list.data?.tasks ?? []];
     const id = typed.match(Id)?.[1];
-    if (!Name.test(typed) || tasks.some(task => task.name === typed || task.task_id === id)) return;
+    if (!typed || tasks.some(task => task.name === typed || task.task_id === id)) return;
     const found = await openHistory();
-    await found?.ask(id ? { task_id: id } : { name: typed, orPrefix: tasks.length === 0 });
-    if (typed === wanted.q?.trim()) past = found;
+    await found?.ask(id ? { task_id: id } : { q: typed });
+    if (typed === wanted.q?.trim()) past = found ?? null;
     redraw();
   };
 
@@ -220,6 +218,13 @@ export function open() {
       ? [time(task.next_run_time), ' ', h('small', { class: 'wide-only' }, ahead(task.next_run_time))]
       : drawProgress(task.current_run) || drawState(task)));
 
+  /** A task that is gone can still be in the history. */
+  const drawNothing = () => {
+    const isSearching = list.data?.complete === false || wanted.q?.trim() && past === undefined;
+    const isOnlyPast = past?.data?.runs.length;
+    return h('p', { class: 'nothing' }, isSearching ? words.searching : isOnlyPast ? words.onlyPast : words.noneFits);
+  };
+
   return {
     title: () => words.title,
     refresh: () => Promise.all([
@@ -251,7 +256,7 @@ export function open() {
             && drawChoice('queue', { '': words.anyQueue, ...Object.fromEntries(known) }),
           drawChoice('order', words.orders)),
         list.error && h('p', { class: 'error', role: 'alert' }, list.error),
-        isEmpty && h('p', { class: 'nothing' }, list.data?.complete === false ? words.searching : words.noneFits),
+        isEmpty && drawNothing(),
         tasks.length > 0 && h('table', { id: 'tasks' },
           h('thead', {}, h('tr', {},
             may.operate && h('td', {}, h('input', {

@@ -16,9 +16,9 @@ const LinesShown = 8;
 /** @param {Known[]} tasks */
 export const named = tasks => tasks.length === 1 ? nameOf(tasks[0]) : text.tasks.count(number(tasks.length));
 
-/** As many lines as fit into a question. @param {string[]} lines */
-export const firstOf = lines => lines.length <= LinesShown ? lines
-  : [...lines.slice(0, LinesShown), text.others(number(lines.length - LinesShown))];
+/** As many lines as fit into a question. @param {string[]} lines @param {number} [count] If they are only a part. */
+export const firstOf = (lines, count = lines.length) => count <= LinesShown ? lines
+  : [...lines.slice(0, LinesShown), text.others(number(count - LinesShown))];
 
 /** A follower gets its times from the first task of its chain, so its own zone means nothing. @param {Known} task */
 export const zoneOf = task => task.predecessor ? task.chainZone : task.timezone;

@@ -5,6 +5,7 @@ import { h } from '../core/elements.js';
 import { number, time } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { words } from '../texts/changes.js';
+import { isPeriod, period } from './task-request.js';
 
 const PageSize = 20;
 const MaxInOneCall = 1000;
@@ -80,6 +81,7 @@ const drawBody = ({ after = {} }) =>
 function drawField(field, { before, after }) {
   const [old, now] = [before, after].map(values => {
     const value = values?.[field];
+    if (typeof value === 'number' && isPeriod(field)) return period.show(value);
     return value === undefined ? words.none : typeof value === 'string' ? value : JSON.stringify(value);
   });
   return h('p', {}, h('code', {}, field, ': ', old === now ? words.hidden : [h('del', {}, old), ' → ', now]));

@@ -2,12 +2,14 @@
 
 import { get, may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { clock, clockWithSeconds, date, dateAndClock, now, number, text, time, zone } from '../core/language.js';
+import {
+  clock, clockWithSeconds, date, dateAndClock, now, number, text, textOf, time, zone,
+} from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
 import { words } from '../texts/outstanding.js';
 import { workOf } from './actions.js';
 import { dismiss, retry, runAgain } from './on-demand.js';
-import { causeOf, drawRemedies } from './remedies.js';
+import { drawRemedies } from './remedies.js';
 import { covers, drawLog, drawOwnBody, drawWorker, runAt } from './run-list.js';
 import {
   drawMissed, drawStatus, errorOf, isBodyForgotten, isManual, isRetriable, needsRepair, statusOf,
@@ -132,4 +134,11 @@ function drawChosen(task, { unix, run, isForgotten }, owed, timeZone, view) {
     run?.message && h('p', { class: 'quiet' }, run.message),
     run && [drawOwnBody(run), drawWorker(run), run.answer && h('pre', { tabindex: 0 }, run.answer), drawLog(run, true)],
     may.operate && buttons && h('div', { class: 'buttons' }, buttons));
+}
+
+/** Why a run is outstanding. @param {Run} run */
+function causeOf(run) {
+  if (run.missed) return text.runs.tooOld;
+  const detail = [run.work_detail, errorOf(run)].filter(Boolean).join(' · ');
+  return (run.cause ? textOf(text.cause, run.cause) : '') + (detail && text.colon + detail);
 }

@@ -5,24 +5,44 @@ import { text, time } from '../core/language.js';
 
 /** @typedef {import('../core/elements.js').Content} Content */
 
+/** The place after a sentence, in English or Chinese. */
+const SentenceEnd = /(?<=\.) |(?<=。)/;
+
 /** The problems first. @param {Answers['status'] | null} status */
 export const findingsOf = status => status ? [...status.problems, ...status.notices] : [];
 
-/** @param {Answers['status'] | null} status */
-export const holdupsOf = status => findingsOf(status).filter(finding => finding.kind === 'times_waiting');
+/**
+ * The first line of the message.
+ * @param {Pick<Finding, 'message' | 'name' | 'since'> & { kind?: string }} finding
+ * @param {string} [href] Where its name leads.
+ */
+export function describe({ kind, message = '', name, since }, href) {
+  const [title] = message.split('\n');
+  const place = href && name ? title.indexOf(name) : -1;
+  return [
+    place < 0 || !name ? title
+      : [title.slice(0, place), h('a', { class: 'name', href }, name), title.slice(place + name.length)],
+    since && kind !== 'outage' && h('small', {}, text.now.since, time(since)),
+  ];
+}
 
-/** These only count tasks and runs, which have lines of their own. @param {Finding} finding */
-export const isTotal = ({ kind }) => kind === 'tasks_failing' || kind === 'runs_outstanding';
+/** The other lines. @param {{ message?: string }} about */
+export const drawAdvice = ({ message = '' }) => h('p', {}, message.split('\n').slice(1).join(' '));
 
-/** The first line of the message. @param {Finding} finding */
-export const describe = ({ kind, message = '', since }) =>
-  [message.split('\n')[0], since && kind !== 'outage' && [text.now.since, time(since)]];
-
-/** The other lines, and the command. @param {{ message?: string, next?: NextStep }} about */
-export const drawAdvice = ({ message = '', next }) => [
-  h('p', {}, message.split('\n').slice(1).join(' ')),
-  next?.command && h('p', { class: 'quiet' }, h('code', {}, next.command)),
-];
+/**
+ * The first sentence of the advice says what happens next. The rest opens on a click.
+ * @param {{ message?: string, next?: NextStep }} about @param {Content[]} [more]
+ */
+export function drawDetails({ message = '', next }, more = []) {
+  const lines = message.split('\n').slice(1);
+  const advice = (next?.text ? lines.pop() : lines.shift()) ?? '';
+  const [first] = advice.split(SentenceEnd);
+  const rest = [...lines, advice.slice(first.length)].join(' ').trim();
+  const hidden = [
+    rest && h('p', {}, rest), ...more, next?.command && h('p', {}, h('code', {}, next.command)),
+  ].filter(Boolean);
+  return hidden.length === 0 ? h('p', {}, first) : h('details', {}, h('summary', {}, first || text.more), hidden);
+}
 
 /**
  * One line of a list of problems.
@@ -34,20 +54,25 @@ export const drawAdvice = ({ message = '', next }) => [
  * @property {boolean} [isNotice]
  */
 
-/** The consequences stand below their cause. @param {Answers['status'] | null} status @param {Finding} finding */
-export function problemOf(status, finding, hasCommand = true) {
+/**
+ * The consequences stand among the details of their cause.
+ * @param {Answers['status'] | null} status @param {Finding} finding
+ * @param {string} [href] Where its name leads. @param {Content} [list] Its tasks.
+ * @returns {Problem}
+ */
+export function problemOf(status, finding, href, list) {
+  const { kind, name, peer, tasks, waits_for: root, actions = [] } = finding;
   const all = findingsOf(status);
   const later = all.slice(all.indexOf(finding) + 1);
   const end = later.findIndex(other => !other.caused_by);
   const consequences = later.slice(0, end < 0 ? undefined : end);
+  const isNotice = !status?.problems.includes(finding);
   return {
-    key: `${finding.kind} ${finding.name ?? finding.tasks?.[0]?.task_id} ${finding.peer} ${consequences.length}`,
-    title: describe(finding),
-    details: [
-      drawAdvice(hasCommand ? finding : { message: finding.message }),
-      consequences.filter(other => !isTotal(other)).map(other => h('p', {}, '↳ ', describe(other))),
-    ],
-    isNotice: !status?.problems.includes(finding),
+    key: [kind, name ?? root?.task_id ?? root?.name ?? tasks?.[0]?.task_id, peer, isNotice,
+      ...actions.map(step => step.action)].join(' '),
+    title: describe({ ...finding, name: name ?? root?.name }, href),
+    details: drawDetails(finding, [...consequences.map(other => h('p', {}, '↳ ', describe(other))), list]),
+    isNotice,
   };
 }
 

@@ -6,13 +6,13 @@ import { dateAndClock, text, time } from '../core/language.js';
 import { words as changeWords } from '../texts/changes.js';
 import { words } from '../texts/history.js';
 import { drawNote, whoOf } from './changes.js';
-import { drawLength, drawMissed, drawStatus, errorOf, uniqueNameOf } from './runs.js';
+import { drawLength, drawMissed, drawStatus, errorOf, statusOf, uniqueNameOf } from './runs.js';
 
 const PageSize = 50;
 const MaxInOneCall = 1000;
 
-/** @param {Pick<PastRun, 'run_id' | 'scheduled_time' | 'status'> & { end_time?: string | null }} run */
-const keyOf = run => `${run.run_id} ${run.scheduled_time} ${run.end_time} ${run.status}`;
+/** @param {PastRun | Run} run */
+export const keyOf = run => `${run.task_id} ${run.run_id} ${run.scheduled_time} ${run.end_time} ${run.status}`;
 
 /** @extends {Question<'listHistory'>} */
 export class PastRuns extends Question {
@@ -21,19 +21,23 @@ export class PastRuns extends Question {
   /** @type {Record<string, any>} */
   #filter = {};
 
-  constructor() {
-    super('listHistory', 5000);
+  /** @param {number} [goodFor] Milliseconds. */
+  constructor(goodFor = 5000) {
+    super('listHistory', goodFor);
+  }
+
+  /** Whether the search has ended, and has found nothing. */
+  get isEmpty() {
+    return this.data?.runs.length === 0 && !this.data.next_cursor;
   }
 
   /**
-   * `known` is the number of rows that the page shows already. If `name` finds nothing, `orPrefix` searches for
-   * names that begin with it.
+   * `known` is the number of rows that the page shows already.
    * @override @param {Record<string, any>} parameters
    */
   async *answers(parameters) {
-    const { known = 0, orPrefix, ...filter } = this.#filter = parameters;
-    const page = await this.#read(filter, known + this.#size);
-    yield page.runs.length === 0 && orPrefix ? this.#read({ name_prefix: filter.name }, this.#size) : page;
+    const { known = 0, ...filter } = this.#filter = parameters;
+    yield this.#read(filter, known + this.#size);
   }
 
   /**
@@ -70,25 +74,40 @@ export class PastRuns extends Question {
    * @param {string} title @param {PastRun[]} runs @param {boolean} showsTask
    * @param {import('./run-list.js').Format} [format]
    */
-  #draw(title, runs, showsTask, format = dateAndClock) {
-    const { next_cursor: hasMore, complete, complete_since: since, warnings } = this.data ?? {};
-    const showMore = () => {
-      this.#size *= 2;
-      this.ask(this.#filter);
-    };
+  #draw(title, runs, showsTask, format) {
     return h('section', { key: 'history', id: 'history', class: 'chosen-runs' },
       h('h2', {}, title),
       this.error ? h('p', { class: 'error' }, this.error)
-        : runs.length === 0 && !hasMore && h('p', { class: 'quiet' }, words.none),
+        : runs.length === 0 && !this.data?.next_cursor && h('p', { class: 'quiet' }, words.none),
       h('ol', { class: 'runs' }, runs.map(run => drawRow(run, showsTask, format))),
-      hasMore ? h('button', { class: 'more', onclick: showMore }, text.more)
-        : complete === false && h('p', { class: 'quiet forgotten' },
-          warnings?.[0] ?? (since ? [words.completeSince, time(since, format)] : words.behind)));
+      this.drawEnd(undefined, format));
+  }
+
+  /**
+   * What stands below the rows: a button for more, or why some may be missing.
+   * @param {() => void} [onMore] @param {import('./run-list.js').Format} [format]
+   */
+  drawEnd(onMore, format = dateAndClock) {
+    const { next_cursor: hasMore, unfinished, complete, complete_since: since, warnings } = this.data ?? {};
+    const showMore = () => {
+      this.#size *= 2;
+      this.ask(this.#filter, onMore);
+    };
+    return hasMore
+      ? [
+        unfinished && h('p', { class: 'warning more' }, words.unfinished),
+        h('button', { class: 'more', onclick: showMore }, unfinished ? words.goOn : text.more),
+      ]
+      : complete === false && h('p', { class: 'quiet forgotten' },
+        warnings?.[0] ?? (since ? [words.completeSince, time(since, format)] : words.behind));
   }
 }
 
-/** @param {PastRun} run @param {boolean} showsTask @param {import('./run-list.js').Format} format */
-function drawRow(run, showsTask, format) {
+/**
+ * @param {PastRun | Run} row @param {boolean} showsTask @param {import('./run-list.js').Format} [format]
+ */
+export function drawRow(row, showsTask, format = dateAndClock) {
+  const run = /** @type {PastRun & Run} */ (row);
   const isAct = run.status === 'deleted' || run.status === 'dismissed';
   const facts = [
     isAct && [words.scheduled, time(run.scheduled_time, format), run.dismissed_until && ` ${words.earlierToo}`],
@@ -97,9 +116,10 @@ function drawRow(run, showsTask, format) {
       : run.message ?? run.http_status,
     (run.by || run.user) && [changeWords.by(whoOf(run.by, run.user)), drawNote(run.note)],
   ].filter(Boolean);
-  return h('li', { key: `${run.task_id} ${keyOf(run)}` },
-    time(isAct ? run.end_time : run.scheduled_time, format),
-    run.status === 'deleted' ? h('span', { class: 'status' }, words.deleted) : drawStatus(run.status),
+  const when = time(isAct ? run.end_time : run.scheduled_time, format);
+  return h('li', { key: keyOf(run) },
+    showsTask && run.run_id ? h('a', { class: 'link', href: `/runs/${run.run_id}` }, when) : when,
+    run.status === 'deleted' ? h('span', { class: 'status' }, words.statuses.deleted) : drawStatus(statusOf(run)),
     h('span', { class: 'result quiet' },
       showsTask && h('a', { class: 'name mark', href: `/tasks/${run.task_id}` }, uniqueNameOf(run)),
       facts.map((fact, place) => [place > 0 && ' · ', fact])),

@@ -46,14 +46,19 @@ export async function retry(task, wanted) {
   const { missed = 1 } = wanted;
   const wasSent = plan.repair === 'retry';
   const warning = plan.dismissed ? words.dismissed : plan.warnings?.join(' ');
+
+  // The question has the name of the button that leads to it.
+  const [title, action] = !wasSent ? [words.makeUpTitle, text.send.makeUp]
+    : run.status && !run.end_time ? [words.tryNowTitle, text.action.tryNow]
+    : [words.retryTitle, text.action.retry];
   const { choice } = await askFirst({
-    title: (wasSent ? words.retryTitle : words.makeUpTitle)(nameOf(task)),
+    title: title(nameOf(task)),
     loss: (wasSent ? words.retry : words.start)(timeOf(task, plan.scheduled_time))
       + (missed > 1 ? words.onlyFirst(number(missed)) : '') + (run.url_changed ? words.newUrl : '')
       + effectOf(task, run),
     lines: workOf(run),
     warning,
-    action: warning ? text.action.sendAnyway : wasSent ? text.action.retry : text.send.makeUp,
+    action: warning ? text.action.sendAnyway : action,
     isSafe: !warning,
     other: wasSent && may.write && words.withNewId,
   });
@@ -88,26 +93,20 @@ async function start(task, call, body) {
 /** @param {Known} task */
 export const retryTask = async task => retryAll(await listAll({ task_id: task.task_id, status: 'unsettled' }), task);
 
-/** The tasks of a family that have failed. @param {string} family @returns {Promise<Task[]>} */
-export const failedOf = family => readPages('listTasks', 'tasks', { family, last_run: 'failed' });
-
 /** The failed run of a one-time task, as listRuns would show it. @param {Task} task @returns {Run[]} */
-export function failureOf({ task_id, name, title, type, callback: { url }, open_failure: run, next_repair: next }) {
+function failureOf({ task_id, name, title, type, callback: { url }, open_failure: run, next_repair: next }) {
   const in_doubt = next?.next?.action === 'verify';
   const { repair, caution } = next ?? {};
   return run ? [{ ...run, task_id, name, title, type, url, repair, caution, in_doubt }] : [];
 }
 
-/**
- * Retries the failed and the outstanding runs of these tasks.
- * @param {Task[]} tasks @param {string} [family] If they are all of it that have failed.
- */
-export async function retryTasks(tasks, family) {
+/** Retries the failed and the outstanding runs of these tasks. @param {Task[]} tasks */
+export async function retryTasks(tasks) {
   const runs = tasks.filter(task => task.type === Once).flatMap(failureOf);
   for (const { task_id } of tasks.filter(task => task.type !== Once && task.next_repair)) {
     runs.push(...(await listAll({ task_id, status: 'unsettled' })).filter(run => run.status === 'failed' || run.cause));
   }
-  await (runs.length === 1 ? retryRuns(runs) : retryAll(runs, undefined, family));
+  await retryRuns(runs);
 }
 
 /** A single run can be sent although it is in doubt. @param {Run[]} runs */
@@ -116,9 +115,9 @@ export const retryRuns = async runs =>
 
 /**
  * @param {Run[]} rows Failed runs of any tasks, or the unsettled times of one.
- * @param {Known} [task] That one. @param {string} [family] If the rows are all its failures.
+ * @param {Known} [task] That one.
  */
-async function retryAll(rows, task, family) {
+async function retryAll(rows, task) {
   const shown = rows.filter(needsRepair).sort((one, other) => +one.scheduled_time - +other.scheduled_time);
   const runs = shown.filter(run => !run.in_doubt);
   const late = runs.filter(run => run.caution === 'past_deadline').length;
@@ -137,8 +136,13 @@ async function retryAll(rows, task, family) {
     title: words.againAllTitle(count), loss: words.againAll, lines, warning: words.twice, action: text.action.again,
   });
   if (!isWanted || task && (await unedited([task])).length === 0) return;
-  const { started, existing } = await (choice === 'yes' ? repairAll(runs, task, family) : repeatEach(runs));
-  say(words.repeated([started, existing, Math.max(0, runs.length - started - existing)].map(number)));
+  const { started, existing } = await (choice === 'yes' ? repairAll(runs, task) : repeatEach(runs));
+  const refused = runs.length - started - existing;
+  say([
+    (choice === 'yes' ? words.retrying : words.repeating)(number(started)),
+    existing > 0 && words.notNeeded(number(existing)),
+    refused > 0 && words.refused(number(refused)),
+  ].filter(Boolean).join(' · '));
 }
 
 /** The times, under what their service may have done. @param {Run[]} runs @param {Known} [task] */
@@ -157,18 +161,15 @@ function linesOf(runs, task) {
 
 /**
  * The node goes on if this tab is closed. A list can have only some failures of a periodic task, so those are named.
- * @param {Run[]} runs @param {Known} [task] @param {string} [family]
+ * @param {Run[]} runs @param {Known} [task]
  */
-async function repairAll(runs, task, family) {
+async function repairAll(runs, task) {
   const ids = task ? [task.task_id] : runs.filter(run => run.type === Once).map(run => run.task_id);
-  const filters = family && ids.length > RunsInOneCall
-    ? [{ family, last_run: 'failed' }]
-    : chunks(ids, RunsInOneCall).map(task_ids => ({ task_ids }));
   const named = task ? [] : runs.filter(run => run.type !== Once);
   const counts = { started: 0, existing: runs.length - named.length };
-  for (const filter of filters) {
+  for (const task_ids of chunks(ids, RunsInOneCall)) {
     /** @type {Answers['changeTasks']} */
-    const answer = await post('changeTasks', { action: 'retry', ...filter });
+    const answer = await post('changeTasks', { action: 'retry', task_ids });
     const leftOut = (answer.left_out ?? []).filter(left => !NotAskedFor.includes(left.reason));
     counts.started += answer.runs ?? 0;
     counts.existing -= (answer.runs ?? 0) + answer.refused + leftOut.reduce((sum, left) => sum + left.count, 0);
@@ -216,16 +217,15 @@ async function repeatEach(runs) {
   return counts;
 }
 
-/** @param {Record<string, string>} filter @returns {Promise<Run[]>} */
-const listAll = filter => readPages('listRuns', 'runs', filter);
-
-/** @param {string} call @param {string} field Has the rows. @param {Record<string, string>} filter */
-async function readPages(call, field, filter) {
-  const rows = [];
+/** @param {Record<string, string>} filter */
+async function listAll(filter) {
+  /** @type {Run[]} */
+  const runs = [];
   for (let cursor; cursor !== null;) {
-    const page = await get(call, { ...filter, cursor, limit: RunsInOneCall });
-    rows.push(...page[field]);
+    /** @type {Answers['listRuns']} */
+    const page = await get('listRuns', { ...filter, cursor, limit: RunsInOneCall });
+    runs.push(...page.runs);
     cursor = page.next_cursor;
   }
-  return rows;
+  return runs;
 }

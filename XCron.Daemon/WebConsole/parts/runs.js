@@ -131,8 +131,5 @@ export const drawRunList = runs => h('ul', { class: 'lines' }, runs.map(run =>
       ? time(run.scheduled_time)
       : [drawProgress(run) || h('small', {}, drawLength(run)), drawStatus(statusOf(run))]))));
 
-/** Whether xcron holds runs back for it. @param {Endpoint} endpoint */
-export const isWaitedFor = ({ state }) => state === 'backing_off' || state === 'catching_up';
-
 /** @param {Endpoint} endpoint */
 export const addressOf = ({ endpoint }) => endpoint.replace(/^https?:\/\//, '');

@@ -54,7 +54,8 @@ export class ScheduleForm {
     const { kind, format, timezone, calendar, day_off, working_days, after } = this.form.values;
     const rule = calendar && takesCalendar(withFormat(this.form.values))
       && { calendar, day_off: day_off === 'skip' ? '' : day_off, working_days: numbers.read(working_days).join() };
-    if (kind === 'repeating') await this.#preview.ask({ format, timezone, count: 5, ...rule });
+    const schedule = format.normalize('NFKC');
+    if (kind === 'repeating') await this.#preview.ask({ format: schedule, timezone, count: 5, ...rule });
     if (kind === 'after') await this.#predecessors.ask({ q: after.trim(), type: 1, limit: 20, partial: 'true' });
   }
 

@@ -1,5 +1,6 @@
 // A task as the fields of a form, and as the request that creates or changes it.
 
+import { text as texts } from '../core/language.js';
 import { isManual } from './runs.js';
 
 /** @typedef {Record<string, string>} Values What stands in the form, by field. */
@@ -14,11 +15,29 @@ const amount = { read: Number, show: String };
 
 const json = { read: (/** @type {string} */ text) => JSON.parse(text), show: JSON.stringify };
 
-/** Seconds, or a text such as "5h", which the API reads. */
-const period = {
-  read: (/** @type {string} */ text) => Number(text) || text.trim(),
-  show: (/** @type {number} */ value) => value % 3600 === 0 ? `${value / 3600}h` : String(value),
+/** How people write each unit of the API. */
+const Units = {
+  w: /weeks?|星期|周/g, d: /days?|天|日/g, h: /hours?|hrs?|小时|时/g, m: /minutes?|mins?|分钟|分/g,
+  s: /seconds?|secs?|秒钟|秒/g,
 };
+
+/** Seconds, or a text such as "5h", "1 day" or "5小时", also in full-width signs. The API names what is wrong. */
+export const period = {
+  read(/** @type {string} */ text) {
+    const typed = text.normalize('NFKC').replace(/(?<=\D)[\s个]+|[\s个]+(?=\D)/g, '').trim();
+    return Number(typed) || Object.entries(Units).reduce((read, [unit, words]) => read.replace(words, unit), typed);
+  },
+  show(/** @type {number} */ seconds) {
+    const { days, hour, minute, second } = texts.time;
+    return seconds > 86400 && seconds % 86400 === 0 ? days(seconds / 86400)
+      : seconds && seconds % 3600 === 0 ? `${seconds / 3600} ${hour}`
+      : seconds && seconds % 60 === 0 ? `${seconds / 60} ${minute}`
+      : `${seconds} ${second}`;
+  },
+};
+
+/** An input method for Chinese writes full-width spaces, digits and stars. */
+const schedule = { read: (/** @type {string} */ text) => text.normalize('NFKC').trim(), show: String };
 
 /** Checked, and kept as text. */
 const exactJson = { read: (/** @type {string} */ text) => (JSON.parse(text), text.trim()), show: String };
@@ -82,7 +101,7 @@ const countsAttempts = values => isRepeating(values) || values.retry_for.trim() 
  */
 const Fields = {
   type: { kind: amount },
-  format: { kind: words },
+  format: { kind: schedule },
   timezone: { kind: words },
   calendar: { kind: words, applies: takesCalendar },
   day_off: { kind: words, usual: 'skip', applies: hasCalendar },
@@ -94,24 +113,24 @@ const Fields = {
   body: { kind: exactJson, within: 'callback', usual: '{}', applies: values => values.sends === 'body' },
   text: { kind: exactText, within: 'callback', applies: values => values.sends === 'text' },
   headers: { kind: pairs, within: 'callback' },
-  timeout: { kind: amount, within: 'callback', usual: '30' },
+  timeout: { kind: period, within: 'callback', usual: period.show(30) },
   expect: { kind: expected, within: 'callback' },
   ok_status: { kind: numbers, within: 'callback' },
-  job_timeout: { kind: amount, within: 'async', as: 'timeout' },
-  heartbeat: { kind: amount, within: 'async' },
+  job_timeout: { kind: period, within: 'async', as: 'timeout' },
+  heartbeat: { kind: period, within: 'async' },
   must_report: { kind: json, within: 'async', usual: 'false' },
   retry_for: { kind: period, within: 'retry', as: 'for', applies: values => !isRepeating(values) },
   max_attempts: { kind: amount, within: 'retry', usual: '5', applies: countsAttempts },
-  min_backoff: { kind: amount, within: 'retry', usual: '1', applies: countsAttempts },
-  max_backoff: { kind: amount, within: 'retry', usual: '300', applies: countsAttempts },
+  min_backoff: { kind: period, within: 'retry', usual: period.show(1), applies: countsAttempts },
+  max_backoff: { kind: period, within: 'retry', usual: period.show(300), applies: countsAttempts },
   misfire: { kind: words, usual: 'fire_once', applies: values => isRepeating(values) && hasDueTimes(values) },
   overlap: { kind: words, usual: 'queue', applies: isRepeating },
   done_within: { kind: period, applies: takesCalendar },
   only_latest: { kind: json, usual: 'false', applies: values => takesCalendar(values) && values.done_within !== '' },
   in_order: { kind: json, usual: 'false', applies: isScheduled },
   needs: { kind: names, applies: isScheduled },
-  deadline: { kind: amount },
-  jitter: { kind: amount, applies: hasDueTimes },
+  deadline: { kind: period },
+  jitter: { kind: period, applies: hasDueTimes },
   start_at: { kind: moment, applies: isScheduled },
   end_at: { kind: moment, applies: isScheduled },
   max_runs: { kind: amount, applies: isScheduled },
@@ -124,6 +143,9 @@ const Fields = {
 
 /** Whether a task with these values can have the field. @param {string} name @param {Values} values */
 export const applies = (name, values) => Fields[name].applies?.(values) ?? true;
+
+/** Whether a field of the API, such as "retry.for", is a duration. @param {string} path */
+export const isPeriod = path => Fields[nameAt(path)]?.kind === period;
 
 /** The name in the form for a path in the request, such as "callback.url". @param {string} path */
 export const nameAt = path =>
@@ -173,7 +195,8 @@ export function requestOf(values, task = {}) {
     const isUsual = kind !== exactText && [usual, ''].includes(value.trim());
     if (isUsual || !applies(name, values)) continue;
     try {
-      put(request, name, stored !== undefined && value === kind.show(stored) ? stored : kind.read(value, stored));
+      const isAsStored = kind !== period && stored !== undefined && value === kind.show(stored);
+      put(request, name, isAsStored ? stored : kind.read(value, stored));
     } catch {
       throw new Unreadable(name);
     }

@@ -15,6 +15,7 @@ export const chinese = {
   cancel: '取消',
   copy: '复制',
   more: '显示更多',
+  menu: '更多',
   colon: '：',
   others: count => `另有 ${count} 个`,
 
@@ -24,13 +25,11 @@ export const chinese = {
     nothingRan: '一切平静：过去一小时没有到期的任务',
     tasks: (count, state) => `${state} ${count} 个`,
     teamIsWell: '没有任务失败，也没有逾期',
-    since: '，始于 ',
+    since: ' 始于 ',
     late: (late, all) => `过去一小时的 ${all} 次执行中有 ${late} 次迟到`,
     problems: count => `${count} 个问题需要处理`,
-    behind: '有执行迟到',
+    notices: '暂时没有问题，但有执行尚未完成',
     all: count => `全部 ${count} 个`,
-    held: '已暂停或受阻',
-    allPaused: '全部已暂停的任务',
     jobs: '长任务',
     allRunning: '全部执行中的任务',
     next: '即将执行',
@@ -96,6 +95,8 @@ export const chinese = {
   },
 
   runs: {
+    title: '执行',
+    all: '全部执行',
     missed: count => `共 ${count} 次：`,
     outstandingSince: '逾期始于 ',
     tooOld: '时间太早，不再逐个列出',
@@ -226,6 +227,7 @@ export const chinese = {
     slower: (took, usual) => `耗时 ${took}，通常 ${usual}`,
     searching: '正在搜索…',
     noneFits: '没有符合条件的任务。',
+    onlyPast: '现在没有这样的任务，下面是历史记录中的结果。',
     without: filter => `去掉筛选条件 ${filter}`,
     select: name => `选择 ${name}`,
     selectShown: '选择显示的全部任务。按住 Shift 点击任务可连续选择',
@@ -287,7 +289,6 @@ export const chinese = {
   families: {
     title: '一次性任务，按族归类',
     failing: count => `${count} 个失败：`,
-    failed: count => `${count} 个任务失败，xcron 已停止重试。`,
     rest: count => `其他族还有 ${count} 个任务`,
   },
 

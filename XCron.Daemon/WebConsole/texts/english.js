@@ -16,6 +16,7 @@ export const english = {
   cancel: 'Cancel',
   copy: 'Copy',
   more: 'Show more',
+  menu: 'More',
   colon: ': ',
   others: (count = '') => `and ${count} more`,
 
@@ -27,14 +28,12 @@ export const english = {
     nothingRan: 'All quiet: no runs in the last hour',
     tasks: (count = '', state = '') => `${count} ${state}`,
     teamIsWell: 'No task is failing, and nothing is outstanding',
-    since: ', since ',
+    since: ' since ',
     late: (late = '', all = '') =>
       `${late} of ${all} runs in the last hour were late`,
     problems: (count = '') => count === '1' ? '1 problem needs attention' : `${count} problems need attention`,
-    behind: 'Some runs are late',
+    notices: 'No problem yet, but some runs are not done',
     all: (count = '') => `All ${count}`,
-    held: 'Paused or waiting',
-    allPaused: 'All paused tasks',
     jobs: 'Long jobs',
     allRunning: 'All running tasks',
     next: 'Next',
@@ -100,6 +99,8 @@ export const english = {
   },
 
   runs: {
+    title: 'Runs',
+    all: 'All runs',
     missed: (count = '') => `${count} runs: `,
     outstandingSince: 'outstanding since ',
     tooOld: 'too old to be listed one by one',
@@ -234,6 +235,7 @@ export const english = {
     slower: (took = '', usual = '') => `Took ${took}, usually ${usual}`,
     searching: 'Searching…',
     noneFits: 'No matching tasks.',
+    onlyPast: 'No such task exists now. The history says what became of it.',
     without: (filter = '') => `Remove the filter ${filter}`,
     select: (name = '') => `Select ${name}`,
     selectShown: 'Select all that are shown. With Shift, a click on a task selects a range',
@@ -295,7 +297,6 @@ export const english = {
   families: {
     title: 'One-time tasks, by family',
     failing: (count = '') => `${count} failing: `,
-    failed: (count = '') => `${count} ${count === '1' ? 'task has' : 'tasks have'} failed. xcron has stopped retrying.`,
     rest: (count = '') => `${count} tasks in other families`,
   },
 

@@ -4,6 +4,7 @@ import { language } from '../core/language.js';
 
 const english = {
   retryTitle: (what = '') => `Retry a run of ${what}?`,
+  tryNowTitle: (what = '') => `Try ${what} now?`,
   retry: (time = '') => `This sends 1 run again, for ${time}. `
     + 'It keeps its run id, so a service that checks the id does not repeat what it has done.',
   newUrl: ' It goes to the current URL of the task, which has changed since.',
@@ -20,8 +21,10 @@ const english = {
   againAllTitle: (count = '') => count === '1' ? 'Repeat 1 run?' : `Repeat ${count} runs?`,
   againAll: 'Each one keeps its scheduled time. Runs that were already repeated are left out.',
   existing: 'Nothing was sent: this time already has a newer run or attempt',
-  repeated: (/** @type {string[]} */ [started, existing, refused]) =>
-    `${started} started, ${existing} already retried, succeeded or dismissed, ${refused} refused`,
+  retrying: (count = '') => count === '1' ? 'Retrying 1 run' : `Retrying ${count} runs`,
+  repeating: (count = '') => count === '1' ? 'Repeating 1 run' : `Repeating ${count} runs`,
+  notNeeded: (count = '') => `${count} no longer needed it`,
+  refused: (count = '') => `${count} refused`,
   dismissed: 'This run was dismissed, so its work may have been done in another way.',
   nothing: 'No time needs a retry',
   held: 'Left out',
@@ -35,6 +38,7 @@ const english = {
 /** @type {typeof english} */
 const chinese = {
   retryTitle: what => `重试 ${what}？`,
+  tryNowTitle: what => `立即尝试 ${what}？`,
   retry: time => `将再次发送 1 次执行，计划时间为 ${time}。执行 ID 不变，按 ID 去重的服务不会重做已完成的部分。`,
   newUrl: '任务的 URL 已经改过，这次会发往现在的 URL。',
   ownBody: '它仍使用自己单独的请求体，而不是任务的请求体。',
@@ -50,7 +54,10 @@ const chinese = {
   againAllTitle: count => `重新执行这 ${count} 次？`,
   againAll: '每一次都使用它原来的计划时间。已经重新执行过的不会再发送。',
   existing: '没有发送：该时间已有更新的执行或尝试',
-  repeated: ([started, existing, refused]) => `已开始 ${started} 次，此前已重试、成功或忽略 ${existing} 次，被拒绝 ${refused} 次`,
+  retrying: count => `正在重试 ${count} 次执行`,
+  repeating: count => `正在重新执行 ${count} 次`,
+  notNeeded: count => `${count} 次已不再需要`,
+  refused: count => `${count} 次被拒绝`,
   dismissed: '这次执行已被忽略，它的工作可能已经通过其他方式完成。',
   nothing: '没有需要重试的时间',
   held: '暂不发送',
