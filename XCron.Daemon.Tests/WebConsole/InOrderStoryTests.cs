@@ -22,7 +22,7 @@ internal sealed class InOrderStoryTests
 
         await page.GoToAsync("/");
         await Expect(page.Page.Locator("#problems li")).ToContainTextAsync("blocks 3 runs of night");
-        await page.ClickAndConfirmAsync("Try now", "Retry a run of night?");
+        await page.ClickAndConfirmAsync("Try now", "Try night now?");
         await page.SeesAsync("1 task is failing");
         await page.GoToAsync("/tasks/3/edit");
         await Expect(page.Page.Locator("#needs")).ToHaveValueAsync("check");
@@ -41,7 +41,7 @@ internal sealed class InOrderStoryTests
         await Expect(cells.Nth(1)).ToHaveTextAsync("–");
         receiver.Answer = static _ => HttpStatusCode.OK;
         await page.GoToAsync("/failures");
-        await page.ClickAndConfirmAsync("Try now", "Retry a run of night?");
+        await page.ClickAndConfirmAsync("Try now", "Try night now?");
         await page.SeesAsync("Started night");
 
         await page.GoToAsync("/tasks/3");

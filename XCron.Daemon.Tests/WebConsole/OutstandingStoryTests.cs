@@ -19,7 +19,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
     {
         // Without fire_all, a busy machine skips a second, which is then a third outstanding time.
         var id = await CreateAsync("settle", EverySecond, ""","done_within":1,"misfire":"fire_all","max_runs":2""");
-        var first = (await Receiver.WaitForAsync(2)).First();
+        var first = (await Receiver.WaitForAsync(2)).MinBy(static call => call.ScheduledSeconds)!;
         await Tab.GoToAsync("/alerts");
         await Tab.SeesAsync("outstanding");
         await Tab.GoToAsync("/");
@@ -124,7 +124,8 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         await Tab.Page.RunAndWaitForRequestAsync(() => Tab.ConfirmAsync("Retry 19 runs?"), "**/xcron/changeTasks");
         await Server.PostAsync("/xcron/setQueue", """{"name":"q","paused":false}""");
 
-        await Tab.SeesAsync("18 started, 1 already retried, succeeded or dismissed, 0 refused");
+        await Tab.SeesAsync("Retrying 18 runs");
+        await Tab.SeesAsync("1 no longer needed it");
         var sent = (await Receiver.WaitForAsync(times.Length + 18)).Skip(times.Length);
         Assert.That(sent.Select(static call => call.ScheduledSeconds), Is.EqualTo(times[2..^1]));
         await Tab.GoToAsync("/failures");

@@ -15,7 +15,7 @@ internal sealed class RetryingStoryTests() : StoryFixture(HttpStatusCode.Service
         await Tab.GoToAsync("/new");
         await Expect(Tab.Page.GetByLabel(Question)).ToHaveCountAsync(0);
         await Tab.Page.GetByLabel("Once", new() { Exact = true }).CheckAsync();
-        await Expect(Tab.Page.GetByLabel(Question)).ToHaveValueAsync("24h");
+        await Expect(Tab.Page.GetByLabel(Question)).ToHaveValueAsync("24 h");
         await Tab.FillAsync("URL to call", Receiver.Url);
         await Tab.Page.Locator("#name").FillAsync("order/1");
         await Tab.FillAsync(Question, "\u30002小时");

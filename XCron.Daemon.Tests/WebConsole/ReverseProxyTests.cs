@@ -80,7 +80,7 @@ internal sealed class ReverseProxyTests : DaemonFixture
 
         await page.SeesAsync(daemon.Address);
         await Expect(page.Button("Tasks")).ToHaveAttributeAsync("href", $"{prefix}/tasks");
-        await Expect(page.Button("Cluster")).ToHaveAttributeAsync("aria-current", "page");
+        await Expect(page.Page.Locator("nav a[aria-current=page]")).ToHaveTextAsync("Cluster");
         using var client = new HttpClient();
         var document = JsonElement.Parse(await client.GetStringAsync($"{root}/openapi/v1.json"));
         Assert.That(document.GetProperty("servers")[0].GetProperty("url").GetString(), Is.EqualTo(prefix));

@@ -109,7 +109,7 @@ internal sealed partial class ShopStoryTests
 
         await _tab.ClickAsync("Runs");
         await Find("#search").FillAsync("1001");
-        await Expect(Find("#all-runs li")).ToContainTextAsync("deleted");
+        await Expect(Find("#all-runs li", "order/1001/")).ToContainTextAsync("deleted");
     }
 
     [Test]
