@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Globalization;
 using System.Net;
 using System.Reflection;
@@ -90,6 +91,18 @@ internal sealed class LongJobTests
             Assert.That((_work.Bank, _work.Order.Id, _work.Ledger.Path), Is.EqualTo(("icbc", "7", "/jobs/icbc")));
             Assert.That((wasDisposed, _work.Ledger.IsDisposed), Is.EqualTo((false, true)));
         }
+    }
+
+    [Test]
+    public async Task The_response_stays_open_while_a_short_job_works_and_ends_before_a_long_one()
+    {
+        var clock = Stopwatch.StartNew();
+        var response = SendAsync("A", "1", Secret, HttpCompletionOption.ResponseContentRead);
+        await Scenario(["started 1", "running A"]);
+
+        Assert.That(await response.WaitAsync(Limit), Is.EqualTo(HttpStatusCode.Accepted));
+        Assert.That(clock.Elapsed, Is.GreaterThan(TimeSpan.FromSeconds(4)));
+        await Scenario(["working", "end ok", "outcome A ok"]);
     }
 
     [Test]
@@ -270,7 +283,9 @@ internal sealed class LongJobTests
     private TaskCompletionSource AskedOf(string node) =>
         _asked.GetOrAdd(node, static _ => new(TaskCreationOptions.RunContinuationsAsynchronously));
 
-    private async Task<HttpStatusCode> SendAsync(string? token, string attempt, string secret)
+    private async Task<HttpStatusCode> SendAsync(
+        string? token, string attempt, string secret,
+        HttpCompletionOption until = HttpCompletionOption.ResponseHeadersRead)
     {
         var now = TimeProvider.System.GetUtcNow();
         using var client = new HttpClient();
@@ -282,7 +297,9 @@ internal sealed class LongJobTests
         client.DefaultRequestHeaders.Add("X-Xcron-Attempt", attempt);
         client.DefaultRequestHeaders.Add("X-Xcron-Heartbeat", "1");
         client.DefaultRequestHeaders.Add("X-Xcron-Report-Token", token);
-        using var response = await client.PostAsync(new Uri($"{_application.Urls.Single()}/jobs/icbc"), body);
+        using var request = new HttpRequestMessage(HttpMethod.Post, $"{_application.Urls.Single()}/jobs/icbc");
+        request.Content = body;
+        using var response = await client.SendAsync(request, until);
         return response.StatusCode;
     }
 

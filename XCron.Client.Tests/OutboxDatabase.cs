@@ -8,9 +8,10 @@ using Npgsql;
 namespace XCron.Client.Tests;
 
 /// <summary>A new database with the tables of the orders guide. The benchmark of the outbox uses it too.</summary>
-/// <param name="kind">One of the <see cref="Kinds"/>. The two servers need the packages of .ci/database.</param>
+/// <param name="kind">One of the <see cref="Kinds"/>, or "pgpool". Servers need the packages of .ci/database.</param>
 /// <param name="port">For a server.</param>
-internal sealed class OutboxDatabase(string kind, int port) : IAsyncDisposable
+/// <param name="morePorts">For pgpool, as .ci/database takes them.</param>
+internal sealed class OutboxDatabase(string kind, int port, params int[] morePorts) : IAsyncDisposable
 {
     /// <summary>In the order of their tables in the guide.</summary>
     public static readonly string[] Kinds = ["postgresql", "mariadb", "sqlite"];
@@ -22,13 +23,13 @@ internal sealed class OutboxDatabase(string kind, int port) : IAsyncDisposable
 
     public string ConnectionString => kind switch
     {
-        "postgresql" => $"Host=127.0.0.1;Port={port};Username=root;Database=postgres;Maximum Pool Size=20;"
+        "postgresql" or "pgpool" => $"Host=127.0.0.1;Port={port};Username=root;Database=postgres;Maximum Pool Size=20;"
             + "GSS Encryption Mode=Disable",
         "mariadb" => $"Server=127.0.0.1;Port={port};User ID=root;Database=test;Maximum Pool Size=20",
         _ => $"Data Source={_folder.FullName}/db",
     };
 
-    private static string Root
+    public static string Root
     {
         get
         {
@@ -41,7 +42,7 @@ internal sealed class OutboxDatabase(string kind, int port) : IAsyncDisposable
 
     public static DbConnection Connect(string kind, string connectionString) => kind switch
     {
-        "postgresql" => new NpgsqlConnection(connectionString),
+        "postgresql" or "pgpool" => new NpgsqlConnection(connectionString),
         "mariadb" => new MySqlConnection(connectionString),
         _ => new SqliteConnection(connectionString),
     };
@@ -97,7 +98,8 @@ internal sealed class OutboxDatabase(string kind, int port) : IAsyncDisposable
     {
         if (kind == "sqlite")
             return;
-        _server = Process.Start("bash", [Path.Join(Root, ".ci", "database"), kind, _folder.FullName, $"{port}"]);
+        var ports = morePorts.Prepend(port).Select(static one => $"{one}");
+        _server = Process.Start("bash", [Path.Join(Root, ".ci", "database"), kind, _folder.FullName, .. ports]);
         for (var start = Stopwatch.GetTimestamp(); ;)
         {
             try

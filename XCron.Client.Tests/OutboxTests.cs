@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Transactions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -20,12 +21,13 @@ internal sealed class OutboxTests(string kind)
 
     private DaemonProcess _server = null!;
     private OutboxDatabase _db = null!;
+    private int _port;
 
     [OneTimeSetUp]
     public async Task Start()
     {
         _server = await Shop.StartServerAsync();
-        _db = new OutboxDatabase(kind, FreePorts.Take(1)[0]);
+        _db = new OutboxDatabase(kind, _port = FreePorts.Take(1)[0]);
         await _db.CreateAsync();
     }
 
@@ -177,16 +179,16 @@ internal sealed class OutboxTests(string kind)
         await using var connection = _db.Connect();
         await connection.OpenAsync();
         var dead = new OutboxTable(connection, TimeProvider.System);
-        var row = (await dead.ClaimAsync(false, default)).Single();
+        var row = (await dead.ClaimAsync(false, null, default)).Single();
         await _db.InTransactionAsync(transaction => shop.Outbox.DeleteAsync(transaction, "held/1"));
 
-        var meanwhile = await new OutboxTable(connection, TimeProvider.System).ClaimAsync(false, default);
+        var meanwhile = await new OutboxTable(connection, TimeProvider.System).ClaimAsync(false, null, default);
         await _db.RunAsync("UPDATE xcron_outbox SET next_try = next_try - 30000");
-        var afterwards = await new OutboxTable(connection, TimeProvider.System).ClaimAsync(false, default);
+        var afterwards = await new OutboxTable(connection, TimeProvider.System).ClaimAsync(false, null, default);
         await dead.RemoveAsync([row.Id]);
 
         Assert.That(meanwhile, Is.Empty);
-        Assert.That(afterwards, Is.EqualTo([row]));
+        Assert.That(afterwards.Select(static one => one.Id), Is.EqualTo([row.Id]));
         Assert.That(await _db.RunAsync("SELECT name FROM xcron_outbox"), Has.Count.EqualTo(2));
     }
 
@@ -210,18 +212,213 @@ internal sealed class OutboxTests(string kind)
     }
 
     [Test]
-    public async Task An_instance_that_is_switched_off_writes_rows_that_another_one_sends()
+    public async Task The_rows_of_an_instance_that_is_switched_off_are_sent_only_by_its_own_application()
     {
         await using var off = new Shop(
-            _server, set: null, static options => (options.Enabled, options.CallbackUrl) = (false, null),
+            _server, "off", static options => (options.Enabled, options.CallbackUrl) = (false, null),
             services => services.AddXCronOutbox(_ => _db.Connect()));
         await ScheduleAsync(off, XCronTask.After("off/1", Hour, "/a"));
+        await using var other = NewShop("other");
+        await ScheduleAsync(other, XCronTask.After("other/1", Hour, "/a"));
+        await other.Application.StartAsync();
+        await UntilRowsAsync("off/1");
 
-        await using var shop = NewShop(set: null);
+        await using var shop = NewShop("off");
         await shop.Application.StartAsync();
         await UntilRowsAsync();
 
         Assert.That((await shop.Client.QueryAsync("off/1"))!.Url, Is.EqualTo($"{shop.Url}/a"));
+    }
+
+    [Test]
+    public async Task A_late_create_is_not_sent_if_its_task_was_deleted_or_was_moved_in_time()
+    {
+        await using var shop = NewShop(set: null);
+        shop.Jobs.MapPost("/a", shop.Receive);
+        var (due, later) = (TimeProvider.System.GetUtcNow() - Hour, new XCronTaskOptions { Replace = true });
+        await ScheduleAsync(
+            shop,
+            XCronTask.At("late/moved", due, "/jobs/a"),
+            XCronTask.After("late/moved", Hour, "/jobs/a", options: later),
+            XCronTask.At("late/paid", due, "/jobs/a"),
+            XCronTask.At("late/unpaid", due, "/jobs/a"));
+        await DeleteAsync(shop, "late/paid");
+        await _db.RunAsync("UPDATE xcron_outbox SET created = created - 7200000");
+
+        await shop.Application.StartAsync();
+        await UntilRowsAsync();
+        await shop.RunOfAsync("late/unpaid", XCronRunStatus.Ok);
+
+        var history = await _server.GetAsync("/xcron/listHistory?name=late/paid");
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(shop.Received, Is.EqualTo(["late/unpaid"]));
+        Assert.That(await NamesAsync(shop, "late/"), Is.EquivalentTo(["late/moved", "late/unpaid"]));
+        Assert.That(history.GetRawText(), Does.Not.Contain("late/paid"), "xcron has never had the task");
+    }
+
+    [Test]
+    public async Task A_callback_that_overtakes_its_delete_reaches_no_handler([Values] bool isJob)
+    {
+        var name = $"overtaken/{isJob}";
+        await using var shop = NewShop($"overtaken-{isJob}");
+        shop.Jobs.MapPost("/a", shop.Receive);
+        shop.Jobs.MapPost("/b", shop.Receive).AsJob($"{name}/job");
+        await shop.Client.ScheduleAfterAsync(name, Hour, isJob ? $"{name}/job" : "/jobs/a");
+
+        // An instance that has died holds the row.
+        await DeleteAsync(shop, name);
+        await using var connection = _db.Connect();
+        await connection.OpenAsync();
+        await new OutboxTable(connection, TimeProvider.System).ClaimAsync(false, null, default);
+        await shop.Application.StartAsync();
+        await shop.Client.RunAsync(name);
+        await Shop.EventuallyAsync(
+            async () => (await _server.GetAsync($"/xcron/listRuns?name={name}")).GetRawText(),
+            static runs => runs.Contains("the outbox has a delete of this task"),
+            static runs => runs);
+        await _db.RunAsync("UPDATE xcron_outbox SET next_try = 0");
+        await UntilRowsAsync();
+
+        Assert.That(shop.Received, Is.Empty);
+        Assert.That(await shop.Client.QueryAsync(name), Is.Null);
+    }
+
+    [Test]
+    public async Task A_second_schedule_of_a_name_has_the_result_of_a_direct_call()
+    {
+        await using var shop = NewShop(set: null);
+        await ScheduleAsync(
+            shop,
+            XCronTask.After("twice/same", Hour, "/a"),
+            XCronTask.After("twice/shorter", Hour, "/a"),
+            XCronTask.After("twice/other", Hour, "/a"),
+            XCronTask.Cron("twice/cron", "0 1 * * *", "/a"));
+        await _db.RunAsync("UPDATE xcron_outbox SET created = created - 2000");
+        var before = TimeProvider.System.GetUtcNow();
+        await ScheduleAsync(
+            shop,
+            XCronTask.After("twice/same", Hour, "/a"),
+            XCronTask.After("twice/shorter", Hour / 2, "/a"),
+            XCronTask.After("twice/other", Hour, "/b"),
+            XCronTask.Cron("twice/cron", "0 2 * * *", "/a"));
+
+        await shop.StartAsync(HealthStatus.Degraded, "xcron has refused 2, such as row");
+        await UntilRowsAsync("twice/shorter", "twice/other");
+        Assert.That((await shop.Client.QueryAsync("twice/same"))!.NextRunTime - Hour, Is.LessThan(before));
+        Assert.That((await shop.Client.QueryAsync("twice/cron"))!.Schedule, Is.EqualTo("0 2 * * *"));
+
+        // A refused row holds up no delete, and is not sent when its name is free.
+        await DeleteAsync(shop, "twice/shorter");
+        await shop.Client.DeleteAsync("twice/other");
+        await UntilRowsAsync("twice/other");
+        await _db.RunAsync("UPDATE xcron_outbox SET next_try = 0");
+        await ScheduleAsync(shop, XCronTask.After("twice/other", Hour, "/c"));
+        await UntilRowsAsync("twice/other");
+        Assert.That(await shop.Client.QueryAsync("twice/shorter"), Is.Null);
+        Assert.That((await shop.Client.QueryAsync("twice/other"))!.Url, Does.EndWith("/c"));
+    }
+
+    [Test]
+    public async Task Each_database_needs_a_relay_and_one_without_is_reported()
+    {
+        await using var second = new OutboxDatabase("sqlite", port: 0);
+        await second.CreateAsync();
+        await using var forgetful = NewShop(set: null);
+        await forgetful.StartAsync(HealthStatus.Healthy, Empty);
+
+        await second.InTransactionAsync(
+            transaction => forgetful.Outbox.ScheduleAsync(transaction, XCronTask.After("second/1", Hour, "/a")));
+        await forgetful.UntilAsync(HealthStatus.Degraded, "No relay has seen the rows that were written to");
+        await UntilLoggedAsync(forgetful, "Call AddXCronOutbox for each database.");
+
+        await using var shop = new Shop(
+            _server, set: null,
+            add: services => services.AddXCronOutbox(_ => _db.Connect()).AddXCronOutbox(_ => second.Connect()));
+        await ScheduleAsync(shop, XCronTask.After("second/2", Hour, "/a"));
+        await shop.StartAsync(HealthStatus.Healthy, $"Database 1: {Empty} Database 2: {Empty}");
+        Assert.That(await NamesAsync(shop, "second/"), Is.EquivalentTo(["second/1", "second/2"]));
+    }
+
+    [Test]
+    public async Task A_relay_names_the_step_that_it_cannot_do_before_any_order_needs_it()
+    {
+        await using var broken = new OutboxDatabase("sqlite", port: 0);
+        await broken.CreateAsync();
+        foreach (var (statement, step) in (ValueTuple<string, string>[])
+            [("INSERT", "write a row"), ("UPDATE", "claim rows"), ("DELETE", "remove rows")])
+        {
+            await broken.RunAsync(
+                $"CREATE TRIGGER t BEFORE {statement} ON xcron_outbox BEGIN SELECT RAISE(FAIL, 'no'); END");
+            await using var shop =
+                new Shop(_server, set: null, add: services => services.AddXCronOutbox(_ => broken.Connect()));
+
+            await shop.StartAsync(HealthStatus.Degraded, $"It fails its check: the relay cannot {step}: ");
+            await UntilLoggedAsync(shop, step);
+            await broken.RunAsync("DROP TRIGGER t");
+        }
+    }
+
+    [Test]
+    public async Task A_row_in_a_TransactionScope_is_stored_only_if_the_scope_completes()
+    {
+        if (kind == "sqlite")
+            Assert.Ignore("The driver of SQLite knows no TransactionScope.");
+        await using var shop = NewShop(set: null);
+        foreach (var (name, isOpenBefore) in (ValueTuple<string, bool>[])[("kept", false), ("undone", true)])
+        {
+            await using var connection = _db.Connect();
+            await (isOpenBefore ? connection.OpenAsync() : Task.CompletedTask);
+            using var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled);
+            await shop.Outbox.ScheduleInScopeAsync(connection, XCronTask.After(name, Hour, "/a"));
+            await shop.Outbox.DeleteInScopeAsync(connection, name);
+            if (name == "kept")
+                scope.Complete();
+        }
+
+        await using var outside = _db.Connect();
+        Assert.That(await _db.RunAsync("SELECT name FROM xcron_outbox"), Is.EqualTo(["kept", "kept"]));
+        Assert.That(() => shop.Outbox.DeleteInScopeAsync(outside, "a"), Throws.InvalidOperationException);
+    }
+
+    [Test]
+    public async Task A_relay_works_behind_a_proxy_that_sends_reads_to_a_standby()
+    {
+        if (kind != "postgresql")
+            Assert.Ignore("The proxy is pgpool.");
+        var ports = FreePorts.Take(3);
+        await using var proxy = new OutboxDatabase("pgpool", ports[0], _port, ports[1], ports[2]);
+        await proxy.StartAsync();
+        Assert.That(await proxy.RunAsync("SHOW transaction_read_only"), Is.EqualTo(["on"]));
+        await using var shop =
+            new Shop(_server, set: null, add: services => services.AddXCronOutbox(_ => proxy.Connect()));
+        await shop.Application.StartAsync();
+
+        await ScheduleAsync(shop, XCronTask.After("proxy/1", Hour, "/a"));
+        await UntilRowsAsync();
+
+        Assert.That(await NamesAsync(shop, "proxy/"), Is.EqualTo(["proxy/1"]));
+        await shop.UntilAsync(HealthStatus.Healthy, Empty);
+    }
+
+    [Test]
+    public async Task A_relay_works_without_autocommit()
+    {
+        if (kind != "mariadb")
+            Assert.Ignore("Only MySQL has this setting.");
+        await using var shop = new Shop(_server, set: null, add: services => services.AddXCronOutbox(_ =>
+        {
+            var connection = OutboxDatabase.Connect(kind, _db.ConnectionString + ";Connection Reset=false");
+            connection.Open();
+            using var command = OutboxTable.CommandOf(connection, transaction: null, "SET autocommit = 0");
+            command.ExecuteNonQuery();
+            return connection;
+        }));
+        await shop.StartAsync(HealthStatus.Healthy, Empty);
+
+        await ScheduleAsync(shop, XCronTask.After("manual/1", Hour, "/a"));
+        await UntilRowsAsync();
+
+        Assert.That(await NamesAsync(shop, "manual/"), Is.EqualTo(["manual/1"]));
     }
 
     [Test]
@@ -245,6 +442,14 @@ internal sealed class OutboxTests(string kind)
 
     private static ValueTask<List<string?>> NamesAsync(Shop shop, string prefix) =>
         shop.Client.ListAsync(new() { NamePrefix = prefix }).Select(static task => task.Name).ToListAsync();
+
+    private static Task<string[]> UntilLoggedAsync(Shop shop, string text) => Shop.EventuallyAsync(
+        () => Task.FromResult(shop.Log.Warnings.ToArray()),
+        lines => lines.Count(line => line.Contains(text)) == 1,
+        static lines => string.Join('\n', lines));
+
+    private Task DeleteAsync(Shop shop, string name) =>
+        _db.InTransactionAsync(transaction => shop.Outbox.DeleteAsync(transaction, name));
 
     private Shop NewShop(string? set, DelegatingHandler? line = null) => new(_server, set, add: services =>
     {

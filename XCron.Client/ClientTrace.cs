@@ -52,12 +52,15 @@ internal static partial class ClientTrace
         "The set {Set} is declared again, because the version that had changed it gets no callbacks any more.")]
     public static partial void Repaired(this ILogger logger, string set);
 
-    [LoggerMessage(14, LogLevel.Warning, "The outbox cannot be sent, and keeps its rows: {Error}")]
+    [LoggerMessage(14, LogLevel.Warning, "The outbox has a problem, and keeps its rows. {Error}")]
     public static partial void OutboxFailed(this ILogger logger, string error);
 
-    [LoggerMessage(15, LogLevel.Information, "The outbox is sent again.")]
+    [LoggerMessage(15, LogLevel.Information, "The outbox has no problem any more.")]
     public static partial void OutboxRecovered(this ILogger logger);
 
     [LoggerMessage(16, LogLevel.Warning, "XCron:Enabled is false, so {Call} is not sent.")]
     public static partial void NotSent(this ILogger logger, string call);
+
+    [LoggerMessage(17, LogLevel.Warning, "Task {Task} was scheduled again with a delay, and keeps its first time.")]
+    public static partial void ScheduledAgain(this ILogger logger, string task);
 }

@@ -60,6 +60,12 @@ internal sealed class Declaration(
         }
     }
 
+    /// <summary>The name of the application's set, also if it declares nothing.</summary>
+    public static string ApplicationOf(IServiceProvider services, XCronOptions settings) =>
+        settings.Set ?? services.GetService<OwnSet>()?.Set.Name ?? string.Concat(
+            (services.GetService<IHostEnvironment>()?.ApplicationName ?? "")
+            .Select(static character => XCronTask.IsOfName(character) ? character : '-'));
+
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -165,11 +171,7 @@ internal sealed class Declaration(
                 + "reaches it, such as http://shop:8080");
         }
 
-        var set = own ?? new XCronTaskSet
-        {
-            Name = settings.Set ?? string.Concat(services.GetRequiredService<IHostEnvironment>().ApplicationName
-                .Select(static character => XCronTask.IsOfName(character) ? character : '-')),
-        };
+        var set = own ?? new XCronTaskSet { Name = ApplicationOf(services, settings) };
         if ((settings.Set ?? set.Name) != set.Name)
         {
             throw new InvalidOperationException(

@@ -9,8 +9,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace XCron.Client;
 
 /// <summary>
-/// A copy of a callback, which its handler gets after the real request has ended. The response stays in memory and
-/// becomes the outcome, so binding, filters and results work as in any handler.
+/// A copy of a callback, which its handler gets after the real request has left the middleware. The response stays in
+/// memory and becomes the outcome, so binding, filters and results work as in any handler.
 /// </summary>
 internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
 {
@@ -43,7 +43,7 @@ internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
 
         original.Response.OnCompleted(() =>
         {
-            _responded.SetResult();
+            Release();
             return Task.CompletedTask;
         });
     }
@@ -59,6 +59,9 @@ internal sealed class DetachedCallback : IHttpRequestBodyDetectionFeature
         uint.TryParse(_context.Response.Headers.RetryAfter, CultureInfo.InvariantCulture, out var seconds)
             ? Math.Min(seconds, LongJob.MaxTimeout.TotalSeconds)
             : 0);
+
+    /// <summary>Says that the middleware has finished with the real request.</summary>
+    public void Release() => _responded.TrySetResult();
 
     /// <summary>Calls the handler, once. Its exceptions are not caught.</summary>
     public async Task<JobOutcome> HandleAsync(IServiceScopeFactory scopes, CancellationToken stop)

@@ -71,6 +71,8 @@ internal sealed class JobCatalog : IStartupFilter
         ];
     };
 
+    public bool Has(string job) => _endpoints.ContainsKey(job);
+
     public Endpoint EndpointOf(string job) => _endpoints[job];
 
     /// <summary>Whether the task names a job that this application does not have.</summary>

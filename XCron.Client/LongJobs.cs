@@ -50,8 +50,9 @@ internal sealed class LongJobs(
         _ = double.TryParse(headers["X-Xcron-Heartbeat"], CultureInfo.InvariantCulture, out var heartbeat);
         var callback = new DetachedCallback(context, handler);
         var interval = JobReports.IntervalOf(heartbeat);
-        if (TryOffer(callback, new JobReports(token, callback.Run.Attempt, interval, options.Value.Worker)))
+        if (Offer(callback, new JobReports(token, callback.Run.Attempt, interval, options.Value.Worker)) is { } job)
         {
+            context.Features.Set(job);
             context.Response.StatusCode = StatusCodes.Status202Accepted;
             return Task.CompletedTask;
         }
@@ -120,16 +121,17 @@ internal sealed class LongJobs(
         await Task.WhenAll(Working().Select(static job => job.Loop)).WaitAsync(cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    private bool TryOffer(DetachedCallback callback, JobReports reports)
+    /// <summary>Returns null if the application is stopping.</summary>
+    private AcceptedJob? Offer(DetachedCallback callback, JobReports reports)
     {
         lock (_gate)
         {
             if (_stopped.IsCancellationRequested)
-                return false;
+                return null;
             if (!_jobs.TryGetValue(callback.Run.Id, out var job))
             {
                 if (_stopping.IsCancellationRequested)
-                    return false;
+                    return null;
                 ForgetOldest();
                 job = new LongJob(
                     callback.Run.Id, servers, scopes, time, log, new(_stopping.Token, _late.Token, _stopped.Token));
@@ -138,7 +140,7 @@ internal sealed class LongJobs(
             }
 
             job.Offer(callback, reports);
-            return true;
+            return new AcceptedJob(callback, job.Loop);
         }
     }
 

@@ -1,17 +1,16 @@
+using System.Data;
 using System.Data.Common;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace XCron.Client;
 
-/// <summary>Sends the rows of the outbox, and deletes them afterwards. Each instance has one. Thread-safe.</summary>
-/// <param name="connect">Returns a new connection. Null if xcron is switched off or faked, so nothing is sent.</param>
+/// <summary>Sends the rows of one database, and deletes them afterwards. Thread-safe.</summary>
+/// <param name="connect">Returns a new connection.</param>
+/// <param name="application">The application whose paths it can complete, or null.</param>
 /// <param name="servers">The cluster.</param>
+/// <param name="unread">Learns what the relay reads.</param>
 /// <param name="time">The clock.</param>
-/// <param name="log">The log.</param>
-internal sealed class OutboxRelay(Func<DbConnection>? connect, Servers servers, TimeProvider time, ILogger log)
-    : BackgroundService
+internal sealed class OutboxRelay(
+    Func<DbConnection> connect, string? application, Servers servers, UnreadDatabases unread, TimeProvider time)
 {
     /// <summary>ADO.NET does not tell of a commit. So the relay looks this often for a while after an insert.</summary>
     private static readonly TimeSpan QuickPoll = TimeSpan.FromMilliseconds(20);
@@ -21,7 +20,7 @@ internal sealed class OutboxRelay(Func<DbConnection>? connect, Servers servers, 
     private static readonly TimeSpan SurveyPause = TimeSpan.FromSeconds(5);
 
     /// <summary>The rest of the lease allows for clocks that differ, and for requests that are on their way.</summary>
-    private static readonly TimeSpan SendLimit = OutboxTable.Lease / 3;
+    private static readonly TimeSpan SendLimit = TimeSpan.FromMilliseconds(OutboxSql.LeaseMs / 3);
 
     private static readonly TimeSpan FailureWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RefusalWait = TimeSpan.FromMinutes(1);
@@ -32,42 +31,40 @@ internal sealed class OutboxRelay(Func<DbConnection>? connect, Servers servers, 
     // Interlocked: when a row was last inserted here.
     private long _wokenAt = time.GetTimestamp();
 
-    // The loop writes these, and health checks read them.
-    private volatile OutboxSurvey _survey = new(0, 0, null, null);
-    private volatile string? _failure;
+    // The loop writes these, and health checks and callbacks read them.
+    private volatile OutboxSurvey? _survey;
+    private volatile Exception? _failure;
+    private volatile string? _failedProof;
     private long _surveyedAt = time.GetTimestamp();
 
     // Only the loop uses these.
+    private bool _owesProof = true;
     private bool _owesSurvey = true;
     private bool _isXCronFailing;
     private bool _isTurnOfRefused;
 
-    /// <summary>It is never unhealthy, because the application can still take orders.</summary>
-    public HealthCheckResult? Health
+    /// <summary>Whether its last pass has failed because of the database.</summary>
+    public bool IsDatabaseFailing => _failure is DataException;
+
+    public OutboxState State
     {
         get
         {
-            if (connect is null)
-                return null;
             var (survey, unseen) = (_survey, time.GetElapsedTime(Interlocked.Read(ref _surveyedAt)));
-            var age = time.GetUtcNow() - survey.Oldest ?? TimeSpan.Zero;
-            var failure = _failure ?? (unseen > MaxAge ? "the database does not respond" : null);
-            var text = (survey.Rows == 0
-                    ? "The outbox is empty."
-                    : $"Rows in the outbox: {survey.Rows}. The oldest is {age.TotalSeconds:F0} s old.")
-                + (survey.Refused == 0 ? "" : $" xcron has refused {survey.Refused}, such as {survey.FirstError}.")
-                + (failure is null ? "" : $" It cannot be sent: {failure}");
-            return new HealthCheckResult(
-                survey.Refused > 0 || age > MaxAge || failure is not null
-                    ? HealthStatus.Degraded
-                    : HealthStatus.Healthy,
-                text,
-                data: new Dictionary<string, object>
+            var age = time.GetUtcNow() - survey?.Oldest ?? TimeSpan.Zero;
+            var failure = _failure?.Message ?? (unseen > MaxAge ? "the database does not respond" : null);
+            var failedProof = failure is null ? _failedProof : null;
+            var text = survey switch
                 {
-                    ["outbox_rows"] = survey.Rows,
-                    ["outbox_refused"] = survey.Refused,
-                    ["outbox_oldest_seconds"] = (long)age.TotalSeconds,
-                });
+                    null => "The outbox has not been read yet.",
+                    { Rows: 0 } => "The outbox is empty.",
+                    _ => $"Rows in the outbox: {survey.Rows}. The oldest is {age.TotalSeconds:F0} s old.",
+                }
+                + (survey?.Refused > 0 ? $" xcron has refused {survey.Refused}, such as {survey.FirstError}." : "")
+                + (failure is null ? "" : $" It cannot be sent: {failure}")
+                + (failedProof is null ? "" : $" It fails its check: {failedProof}");
+            var hasProblem = survey?.Refused > 0 || age > MaxAge || (failure ?? failedProof) is not null;
+            return new OutboxState(text, hasProblem, survey?.Rows ?? 0, survey?.Refused ?? 0, age);
         }
     }
 
@@ -78,39 +75,60 @@ internal sealed class OutboxRelay(Func<DbConnection>? connect, Servers servers, 
             _woken.Release();
     }
 
-    protected override async Task ExecuteAsync(CancellationToken stoppingToken)
+    /// <summary>Whether a committed row deletes this task.</summary>
+    public async Task<bool> HasDeleteAsync(string name, CancellationToken cancellationToken)
     {
-        while (connect is not null && !stoppingToken.IsCancellationRequested)
+        await using var connection = await OpenAsync(cancellationToken);
+        return await new OutboxTable(connection, time).HasDeleteAsync(name, cancellationToken);
+    }
+
+    public async Task RunAsync(CancellationToken stop)
+    {
+        while (!stop.IsCancellationRequested)
         {
             try
             {
-                if (await PassAsync(connect, stoppingToken))
+                if (await PassAsync(stop))
                     continue;
                 var isQuick = time.GetElapsedTime(Interlocked.Read(ref _wokenAt)) <= QuickFor;
-                await _woken.WaitAsync(isQuick ? QuickPoll : SlowPoll, stoppingToken);
+                await _woken.WaitAsync(isQuick ? QuickPoll : SlowPoll, stop);
             }
             catch (Exception failure)
             {
                 // The application's driver and its HTTP handlers can throw anything.
-                if (stoppingToken.IsCancellationRequested)
+                if (stop.IsCancellationRequested)
                     return;
-                if (_failure is null)
-                    log.OutboxFailed(failure.Message);
-                _failure = failure.Message;
-                await Task.Delay(SlowPoll, time, stoppingToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                _failure = failure;
+                await Task.Delay(SlowPoll, time, stop).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }
     }
 
-    /// <summary>Returns whether it has found rows.</summary>
-    private async Task<bool> PassAsync(Func<DbConnection> open, CancellationToken stop)
+    private Task<DbConnection> OpenAsync(CancellationToken stop) => OutboxTable.StepAsync("connect", async () =>
     {
-        await using var connection = open();
-        if (connection.State != System.Data.ConnectionState.Open)
-            await connection.OpenAsync(stop);
+        var connection = connect();
+        try
+        {
+            if (connection.State != ConnectionState.Open)
+                await connection.OpenAsync(stop);
+            return connection;
+        }
+        catch
+        {
+            await connection.DisposeAsync();
+            throw;
+        }
+    });
+
+    /// <summary>Returns whether it has found rows.</summary>
+    private async Task<bool> PassAsync(CancellationToken stop)
+    {
+        await using var connection = await OpenAsync(stop);
+        unread.NoteRelay(connection);
         var table = new OutboxTable(connection, time);
         if (_owesSurvey || time.GetElapsedTime(_surveyedAt) > SurveyPause)
         {
+            await ProveAsync(table);
             (_survey, _owesSurvey) = (await table.SurveyAsync(stop), false);
             Interlocked.Exchange(ref _surveyedAt, time.GetTimestamp());
         }
@@ -118,25 +136,38 @@ internal sealed class OutboxRelay(Func<DbConnection>? connect, Servers servers, 
         using var late = new CancellationTokenSource(SendLimit, time);
 
         // Refused rows get every second pass at most, so that many of them hold back no new ones.
-        _isTurnOfRefused = !_isTurnOfRefused && _survey.Refused > 0;
-        var rows = await table.ClaimAsync(_isTurnOfRefused, stop);
+        _isTurnOfRefused = !_isTurnOfRefused && _survey!.Refused > 0;
+        var rows = await table.ClaimAsync(_isTurnOfRefused, application, stop);
+        unread.NoteClaimed(rows);
         if (rows.Count > 0)
             await SendAsync(table, rows, late.Token, stop);
 
         // While the rows wait after a failure of xcron, a pass without any proves nothing.
-        if (_failure is not null && (!_isXCronFailing || _survey.Rows == 0))
-        {
-            log.OutboxRecovered();
+        if (IsDatabaseFailing || !_isXCronFailing || _survey!.Rows == 0)
             (_failure, _isXCronFailing) = (null, false);
-        }
-
         return rows.Count > 0;
+    }
+
+    /// <summary>The passes go on after a failed proof, because sending needs no right to insert.</summary>
+    private async Task ProveAsync(OutboxTable table)
+    {
+        if (!_owesProof)
+            return;
+        try
+        {
+            await table.ProveAsync();
+            (_failedProof, _owesProof) = (null, false);
+        }
+        catch (DataException failure)
+        {
+            _failedProof = failure.Message;
+        }
     }
 
     private async Task SendAsync(
         OutboxTable table, List<OutboxRow> rows, CancellationToken late, CancellationToken stop)
     {
-        var batch = new OutboxBatch(servers, rows);
+        var batch = new OutboxBatch(servers, rows, time.GetUtcNow());
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late, stop);
         _isXCronFailing = true;
         try
@@ -159,10 +190,13 @@ internal sealed class OutboxRelay(Func<DbConnection>? connect, Servers servers, 
             foreach (var row in rows.Where(row => errors.GetValueOrDefault(row.Id) is not null))
             {
                 if (row.Error != errors[row.Id])
-                    log.TaskRefused(row.Name, errors[row.Id]!);
+                    servers.Log.TaskRefused(row.Name, errors[row.Id]!);
                 await table.RefuseAsync(row.Id, errors[row.Id]!, RefusalWait);
                 _owesSurvey |= row.Error is null;
             }
         }
     }
 }
+
+/// <summary>How one outbox is, for the health check and the log.</summary>
+internal sealed record OutboxState(string Text, bool HasProblem, long Rows, long Refused, TimeSpan Age);

@@ -1,15 +1,9 @@
+using System.Data;
 using System.Data.Common;
 using System.Globalization;
 using System.Security.Cryptography;
 
 namespace XCron.Client;
-
-/// <summary>A row of the outbox.</summary>
-/// <param name="Id">Its place in the order.</param>
-/// <param name="Name">The name of its task.</param>
-/// <param name="Task">The body of createTask, or null for a delete.</param>
-/// <param name="Error">Why xcron has refused it before, if it has.</param>
-internal sealed record OutboxRow(long Id, string Name, string? Task, string? Error);
 
 /// <summary>What is in the outbox.</summary>
 /// <param name="Rows">All rows.</param>
@@ -19,99 +13,35 @@ internal sealed record OutboxRow(long Id, string Name, string? Task, string? Err
 internal sealed record OutboxSurvey(long Rows, long Refused, DateTimeOffset? Oldest, string? FirstError);
 
 /// <summary>
-/// The statements of one pass of the relay, which PostgreSQL, MySQL and SQLite all understand. Each is a transaction of
-/// its own, so no lock is held while xcron is called. docs/internals/outbox.md has the states of a row.
+/// The steps of one pass of the relay. Each is a transaction of its own, so no lock is held while xcron is called. A
+/// step that fails throws a <see cref="DataException"/> that names it.
 /// </summary>
-internal sealed class OutboxTable(DbConnection connection, TimeProvider time)
+/// <remarks>A stop cancels no write, because the rows would then wait for the end of their lease.</remarks>
+internal sealed class OutboxTable
 {
-    /// <summary>How long the rows of a pass are left to it.</summary>
-    public static readonly TimeSpan Lease = TimeSpan.FromSeconds(30);
+    private const string ClaimStep = "claim rows";
+    private const string ReadBackStep = "read back its claim";
+    private const string RemoveStep = "remove rows";
 
-    private const int MaxRows = 500;
+    private readonly DbConnection _connection;
+    private readonly TimeProvider _time;
+    private readonly SqlDialect _dialect;
+    private readonly OutboxSql _sql;
 
-    // Only MySQL reads these comments. Without them, it may scan the table, and wait for each checkout that is open.
-    private const string Update = "UPDATE xcron_outbox /*! FORCE INDEX (PRIMARY) */";
-    private const string Delete = "DELETE /*! xcron_outbox */ FROM xcron_outbox /*! FORCE INDEX (PRIMARY) */";
-
-    /// <summary>Only a wrong clock has made a row wait for longer.</summary>
-    private static readonly TimeSpan MaxWait = TimeSpan.FromHours(1);
-
-    private readonly long _claim = BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue;
-
-    public static async Task InsertAsync(
-        DbTransaction transaction, string name, string? task, DateTimeOffset now, CancellationToken cancellationToken)
+    public OutboxTable(DbConnection connection, TimeProvider time)
     {
-        await using var command = CommandOf(
-            transaction.Connection ?? throw new InvalidOperationException("The transaction has ended."),
-            $"INSERT INTO xcron_outbox (name, task, created) VALUES (@p0, @p1, {now.ToUnixTimeMilliseconds()})",
-            name,
-            task);
-        command.Transaction = transaction;
-        await command.ExecuteNonQueryAsync(cancellationToken);
+        (_connection, _time, _dialect) = (connection, time, OutboxSql.DialectOf(connection));
+        _sql = new(_dialect, BitConverter.ToInt64(RandomNumberGenerator.GetBytes(sizeof(long))) & long.MaxValue);
     }
 
-    /// <summary>Takes rows that are the first of their names: refused ones if asked to, or else new ones.</summary>
-    public async Task<List<OutboxRow>> ClaimAsync(bool refusedFirst, CancellationToken stop)
-    {
-        var (now, far) = (After(TimeSpan.Zero), After(MaxWait));
-        var isDue = $"(next_try <= {now} OR next_try > {far})";
-        var ids = refusedFirst ? await FindAsync("NOT NULL") : [];
-        if (ids.Count == 0)
-            ids = await FindAsync("NULL");
-        if (ids.Count == 0)
-            return [];
-        await RunAsync($"{Update} SET claim = {_claim}, next_try = {After(Lease)} {Of(ids)} AND {isDue}");
-        return await ReadAsync(
-            $"SELECT id, name, task, error FROM xcron_outbox {Of(ids)} AND claim = {_claim} ORDER BY id",
-            static row => new OutboxRow(row.GetInt64(0), row.GetString(1), row[2] as string, row[3] as string),
-            CancellationToken.None);
-
-        // PostgreSQL would guess that plain conditions match hardly a row, and check and sort the whole table.
-        Task<List<long>> FindAsync(string error) => ReadAsync(
-            $"""
-            SELECT id FROM xcron_outbox o WHERE CASE WHEN error IS {error} AND {isDue}
-            THEN NOT EXISTS (SELECT 1 FROM xcron_outbox e WHERE e.name = o.name AND e.id < o.id) END
-            ORDER BY id LIMIT {MaxRows}
-            """,
-            static row => row.GetInt64(0),
-            stop);
-    }
-
-    public Task RemoveAsync(List<long> ids) =>
-        ids.Count == 0 ? Task.CompletedTask : RunAsync($"{Delete} {Of(ids)} AND claim = {_claim}");
-
-    public Task PutBackAsync(List<long> ids, TimeSpan wait) => ids.Count == 0
-        ? Task.CompletedTask
-        : RunAsync($"{Update} SET next_try = {After(wait)} {Of(ids)} AND claim = {_claim}");
-
-    public Task RefuseAsync(long id, string error, TimeSpan wait) => RunAsync(
-        $"{Update} SET error = @p0, next_try = {After(wait)} {Of([id])} AND claim = {_claim}",
-        JobReports.Cut(error).Replace('\0', ' '));
-
-    public async Task<OutboxSurvey> SurveyAsync(CancellationToken stop)
-    {
-        var all = await ReadAsync(
-            $"SELECT COUNT(*), COUNT(error), MIN(created) FROM xcron_outbox",
-            static row => new OutboxSurvey(
-                row.GetInt64(0),
-                row.GetInt64(1),
-                row.IsDBNull(2) ? null : DateTimeOffset.FromUnixTimeMilliseconds(row.GetInt64(2)),
-                FirstError: null),
-            stop);
-        var refused = all[0].Refused == 0 ? [] : await ReadAsync(
-            $"SELECT id, name, error FROM xcron_outbox WHERE error IS NOT NULL ORDER BY id LIMIT 1",
-            static row => $"row {row.GetInt64(0)}, {row.GetString(1)}: {row.GetString(2)}",
-            stop);
-        return all[0] with { FirstError = refused.FirstOrDefault() };
-    }
-
-    private static string Of(List<long> ids) => $"WHERE id IN ({string.Join(',', ids)})";
+    private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
 
     /// <summary>The statement has only numbers and fixed words in it. All texts are parameters.</summary>
-    private static DbCommand CommandOf(DbConnection connection, FormattableString sql, params string?[] texts)
+    public static DbCommand CommandOf(
+        DbConnection connection, DbTransaction? transaction, string sql, params string?[] texts)
     {
         var command = connection.CreateCommand();
-        command.CommandText = sql.ToString(CultureInfo.InvariantCulture);
+        (command.CommandText, command.Transaction) = (sql, transaction);
         foreach (var (index, text) in texts.Index())
         {
             var parameter = command.CreateParameter();
@@ -122,18 +52,143 @@ internal sealed class OutboxTable(DbConnection connection, TimeProvider time)
         return command;
     }
 
-    private long After(TimeSpan wait) => (time.GetUtcNow() + wait).ToUnixTimeMilliseconds();
-
-    /// <summary>A stop does not cancel it, because the rows would then wait for the end of their lease.</summary>
-    private async Task RunAsync(FormattableString sql, params string?[] texts)
+    /// <summary>The application's driver can throw anything.</summary>
+    public static async Task<T> StepAsync<T>(string step, Func<Task<T>> work)
     {
-        await using var command = CommandOf(connection, sql, texts);
-        await command.ExecuteNonQueryAsync(CancellationToken.None);
+        try
+        {
+            return await work();
+        }
+        catch (Exception failure) when (failure is not (OperationCanceledException or DataException))
+        {
+            throw Failure(step, failure.Message, failure);
+        }
     }
 
-    private async Task<List<T>> ReadAsync<T>(FormattableString sql, Func<DbDataReader, T> read, CancellationToken stop)
+    /// <summary>Takes a row of its own through all steps.</summary>
+    public async Task ProveAsync()
     {
-        await using var command = CommandOf(connection, sql);
+        // Without these two rights, each proof would leave a row behind.
+        await TakeAsync([0]);
+        await RemoveAsync([0]);
+
+        var name = OutboxRow.Proof + RandomNumberGenerator.GetHexString(16, lowercase: true);
+        var ids = await InTransactionAsync("write a row", async transaction =>
+        {
+            await RunAsync(transaction, OutboxSql.InsertProof(NowMs), name);
+            return await ReadAsync(transaction, OutboxSql.FindDeletes(), IdOf, [name], CancellationToken.None);
+        });
+        if (ids is [] || await TakeAsync(ids) is [])
+            throw Failure(ClaimStep, "the row that it has just written is not there");
+        if (await RemoveAsync(ids) == 0)
+            throw Failure(RemoveStep, "the database has removed nothing");
+    }
+
+    /// <summary>Takes rows that are the first of their names: refused ones if asked to, or else new ones.</summary>
+    /// <param name="refusedFirst">Whether it is the turn of the refused rows.</param>
+    /// <param name="application">The application whose paths the caller can complete, or null.</param>
+    /// <param name="stop">Cancels the search.</param>
+    public async Task<List<OutboxRow>> ClaimAsync(bool refusedFirst, string? application, CancellationToken stop)
+    {
+        var own = application is null ? "" : $"""_"{OutboxRow.Application}":"{application}",%""";
+        var ids = refusedFirst ? await QueryAsync("find rows", _sql.FindRefused(NowMs), IdOf, [own], stop) : [];
+        if (ids.Count == 0)
+            ids = await QueryAsync("find rows", _sql.FindNew(NowMs), IdOf, [own], stop);
+        return ids.Count == 0 ? [] : await TakeAsync(ids);
+    }
+
+    public Task<int> RemoveAsync(List<long> ids) => WriteAsync(RemoveStep, ids, _sql.Remove(ids));
+
+    public Task PutBackAsync(List<long> ids, TimeSpan wait) =>
+        WriteAsync("put rows back", ids, _sql.PutBack(ids, NowMs + (long)wait.TotalMilliseconds));
+
+    public Task RefuseAsync(long id, string error, TimeSpan wait) => WriteAsync(
+        "note a refusal",
+        [id],
+        _sql.Refuse([id], NowMs + (long)wait.TotalMilliseconds),
+        JobReports.Cut(error).Replace('\0', ' '));
+
+    public async Task<bool> HasDeleteAsync(string name, CancellationToken stop) =>
+        await QueryAsync("find rows", OutboxSql.FindDeletes(), IdOf, [name], stop) is not [];
+
+    public async Task<OutboxSurvey> SurveyAsync(CancellationToken stop)
+    {
+        var all = await QueryAsync(
+            "count rows",
+            _sql.Count(),
+            static row => new OutboxSurvey(
+                NumberAt(row, 0),
+                NumberAt(row, 1),
+                row.IsDBNull(2) ? null : DateTimeOffset.FromUnixTimeMilliseconds(NumberAt(row, 2)),
+                FirstError: null),
+            [],
+            stop);
+        var refused = all[0].Refused == 0 ? [] : await QueryAsync(
+            "count rows",
+            _sql.FirstRefused(),
+            static row => $"row {IdOf(row)}, {row.GetString(1)}: {row.GetString(2)}",
+            [],
+            stop);
+        return all[0] with { FirstError = refused.FirstOrDefault() };
+    }
+
+    private static DataException Failure(string step, string why, Exception? cause = null) =>
+        new($"the relay cannot {step}: {why}", cause);
+
+    private static long IdOf(DbDataReader row) => NumberAt(row, 0);
+
+    /// <summary>The databases differ in the types of counts and constants.</summary>
+    private static long NumberAt(DbDataReader row, int column) =>
+        row.IsDBNull(column) ? 0 : Convert.ToInt64(row[column], CultureInfo.InvariantCulture);
+
+    private static OutboxRow RowOf(DbDataReader row) =>
+        new(IdOf(row), row.GetString(1), row[2] as string, row[3] as string, NumberAt(row, 4))
+        {
+            IsDeletedLater = NumberAt(row, 5) == 1,
+            NextTask = row[6] as string,
+            NextCreatedMs = NumberAt(row, 7),
+        };
+
+    /// <summary>After a write, a proxy sends the reads of a transaction to the primary, and not to a standby.</summary>
+    private Task<List<OutboxRow>> TakeAsync(List<long> ids) => InTransactionAsync(ClaimStep, async transaction =>
+    {
+        var claimed = await RunAsync(transaction, _sql.Claim(ids, NowMs));
+        var rows = await StepAsync(
+            ReadBackStep, () => ReadAsync(transaction, _sql.ReadBack(ids), RowOf, [], CancellationToken.None));
+        return rows.Count >= claimed
+            ? rows
+            : throw Failure(ReadBackStep, "it does not see its own write; connect it to the primary database");
+    });
+
+    private Task<int> WriteAsync(string step, List<long> ids, string sql, params string?[] texts) => ids.Count == 0
+        ? Task.FromResult(0)
+        : InTransactionAsync(step, transaction => RunAsync(transaction, sql, texts));
+
+    /// <summary>With autocommit=0, MySQL would answer all later queries from the snapshot of the first.</summary>
+    private Task<List<T>> QueryAsync<T>(
+        string step, string sql, Func<DbDataReader, T> read, string?[] texts, CancellationToken stop) =>
+        _dialect == SqlDialect.MySql
+            ? InTransactionAsync(step, transaction => ReadAsync(transaction, sql, read, texts, stop))
+            : StepAsync(step, () => ReadAsync(transaction: null, sql, read, texts, stop));
+
+    private Task<T> InTransactionAsync<T>(string step, Func<DbTransaction, Task<T>> work) => StepAsync(step, async () =>
+    {
+        await using var transaction = await _connection.BeginTransactionAsync(CancellationToken.None);
+        var result = await work(transaction);
+        await transaction.CommitAsync(CancellationToken.None);
+        return result;
+    });
+
+    private async Task<int> RunAsync(DbTransaction transaction, string sql, params string?[] texts)
+    {
+        await using var command = CommandOf(_connection, transaction, sql, texts);
+        return await command.ExecuteNonQueryAsync(CancellationToken.None);
+    }
+
+    private async Task<List<T>> ReadAsync<T>(
+        DbTransaction? transaction, string sql, Func<DbDataReader, T> read, string?[] texts, CancellationToken stop)
+    {
+        await using var command = CommandOf(_connection, transaction, sql, texts);
         await using var reader = await command.ExecuteReaderAsync(stop);
         List<T> rows = [];
         while (await reader.ReadAsync(stop))

@@ -159,6 +159,13 @@ public static class XCronCallbacks
             return;
         }
 
+        if (context.Features.Get<Objection>() is { } objection)
+        {
+            context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
+            await context.Response.WriteAsync(objection.Text, context.RequestAborted);
+            return;
+        }
+
         var run = XCronRun.Of(context.Request.Headers);
         context.Features.Set(run);
         if (context.GetEndpoint()?.Metadata.GetMetadata<LongJobMetadata>() is not null)

@@ -1,5 +1,7 @@
+using System.Data;
 using System.Data.Common;
 using System.Text;
+using System.Transactions;
 
 namespace XCron.Client;
 
@@ -13,16 +15,18 @@ namespace XCron.Client;
 public sealed class XCronOutbox
 {
     private readonly TaskFields _fields;
-    private readonly OutboxRelay _relay;
+    private readonly OutboxRelays _relays;
+    private readonly string _application;
     private readonly TimeProvider _time;
     private readonly IXCronClient? _fake;
 
-    internal XCronOutbox(TaskFields fields, OutboxRelay relay, TimeProvider time, IXCronClient? fake) =>
-        (_fields, _relay, _time, _fake) = (fields, relay, time, fake);
+    internal XCronOutbox(
+        TaskFields fields, OutboxRelays relays, string application, TimeProvider time, IXCronClient? fake) =>
+        (_fields, _relays, _application, _time, _fake) = (fields, relays, application, time, fake);
 
     /// <summary>
     /// Schedules a task if the transaction commits. A delay counts from now. A one-time task whose time has passed when
-    /// it reaches xcron runs at once. To change a task that exists, also a periodic one, set
+    /// it reaches xcron runs at once. To change a one-time task that exists, set
     /// <see cref="XCronTaskOptions.Replace"/>.
     /// </summary>
     /// <param name="transaction">In EF Core, <c>GetDbTransaction()</c> of yours.</param>
@@ -31,30 +35,92 @@ public sealed class XCronOutbox
     public Task ScheduleAsync(DbTransaction transaction, XCronTask task, CancellationToken cancellationToken = default)
     {
         ArgumentNullException.ThrowIfNull(task);
-        if (_fake is not null)
-            return _fake.ScheduleAsync(task, note: null, cancellationToken);
+        return _fake?.ScheduleAsync(task, note: null, cancellationToken)
+            ?? InsertAsync(ConnectionOf(transaction), transaction, task.Name, BodyOf(task), cancellationToken);
+    }
 
-        // With a fixed time, a row that is sent twice finds its own task.
-        var timed = task.Delay is { } delay
+    /// <summary>
+    /// Deletes a task if the transaction commits, and if the task exists. After the commit, no callback of the task
+    /// reaches a handler of this application any more.
+    /// </summary>
+    public Task DeleteAsync(DbTransaction transaction, string name, CancellationToken cancellationToken = default) =>
+        _fake?.DeleteAsync(name, cancellationToken)
+        ?? InsertAsync(ConnectionOf(transaction), transaction, name, task: null, cancellationToken);
+
+    /// <summary>Like <see cref="ScheduleAsync"/>, within a <see cref="TransactionScope"/>.</summary>
+    /// <param name="connection">In EF Core, <c>Database.GetDbConnection()</c>. It can be closed.</param>
+    /// <param name="task">The task.</param>
+    /// <param name="cancellationToken">Cancels the insert.</param>
+    public Task ScheduleInScopeAsync(
+        DbConnection connection, XCronTask task, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(task);
+        return _fake?.ScheduleAsync(task, note: null, cancellationToken)
+            ?? InsertInScopeAsync(connection, task.Name, BodyOf(task), cancellationToken);
+    }
+
+    /// <summary>Like <see cref="DeleteAsync"/>, within a <see cref="TransactionScope"/>.</summary>
+    public Task DeleteInScopeAsync(
+        DbConnection connection, string name, CancellationToken cancellationToken = default) =>
+        _fake?.DeleteAsync(name, cancellationToken)
+        ?? InsertInScopeAsync(connection, name, task: null, cancellationToken);
+
+    private static DbConnection ConnectionOf(DbTransaction transaction)
+    {
+        ArgumentNullException.ThrowIfNull(transaction);
+        return transaction.Connection ?? throw new InvalidOperationException("The transaction has ended.");
+    }
+
+    private string BodyOf(XCronTask task)
+    {
+        // A relay of 0.7 sends a delay as it is. With a replace, a row that it sends twice could then run twice.
+        var timed = task is { Delay: { } delay, Options.Replace: true }
             ? XCronTask.At(task.Name, _time.GetUtcNow() + delay, task.Path, task.Body, task.Options)
             : task;
         var create = _fields.ToCreate(_fields.IsForeign(timed) ? timed : _fields.Resolve(timed))
             .With("if_past", task.Schedule is null ? "run" : null);
-        return InsertAsync(transaction, task.Name, Encoding.UTF8.GetString(Servers.BytesOf(create)), cancellationToken);
+
+        // An instance that is switched off may not know its URL. Another service must not put in its own.
+        if ((string?)create["callback"]!["url"] is ['/', ..])
+            create.Insert(0, OutboxRow.Application, _application);
+        return Encoding.UTF8.GetString(Servers.BytesOf(create));
     }
 
-    /// <summary>Deletes a task if the transaction commits, and if the task exists.</summary>
-    public Task DeleteAsync(DbTransaction transaction, string name, CancellationToken cancellationToken = default) =>
-        _fake?.DeleteAsync(name, cancellationToken) ?? InsertAsync(transaction, name, task: null, cancellationToken);
+    private async Task InsertInScopeAsync(
+        DbConnection connection, string name, string? task, CancellationToken cancellationToken)
+    {
+        ArgumentNullException.ThrowIfNull(connection);
+        var scope = Transaction.Current ?? throw new InvalidOperationException(
+            "There is no TransactionScope. Create one with TransactionScopeAsyncFlowOption.Enabled.");
+        var wasClosed = connection.State == ConnectionState.Closed;
+        if (wasClosed)
+            await connection.OpenAsync(cancellationToken);
+        try
+        {
+            // A connection that was opened before the scope would commit the row at once.
+            connection.EnlistTransaction(scope);
+            await InsertAsync(connection, transaction: null, name, task, cancellationToken);
+        }
+        finally
+        {
+            if (wasClosed)
+                await connection.CloseAsync();
+        }
+    }
 
     private async Task InsertAsync(
-        DbTransaction transaction, string name, string? task, CancellationToken cancellationToken)
+        DbConnection connection,
+        DbTransaction? transaction,
+        string name,
+        string? task,
+        CancellationToken cancellationToken)
     {
-        ArgumentNullException.ThrowIfNull(transaction);
         if (!XCronTask.IsName(name))
             throw new ArgumentException($"The name is '{name}'; must be 1 to 128 of A-Za-z0-9._:/-", nameof(name));
-        await OutboxTable.InsertAsync(transaction, name, task, _time.GetUtcNow(), cancellationToken);
-        _relay.Wake();
+        var nowMs = _time.GetUtcNow().ToUnixTimeMilliseconds();
+        await using var insert = OutboxTable.CommandOf(connection, transaction, OutboxSql.Insert(nowMs), name, task);
+        await insert.ExecuteNonQueryAsync(cancellationToken);
+        _relays.NoteInsert(connection, name, nowMs);
     }
 
     /// <summary>A test registers it. Its client then gets the calls, and the table is not used.</summary>

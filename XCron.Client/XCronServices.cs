@@ -50,6 +50,7 @@ public static class XCronServices
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, JobCatalog>(
             static provider => provider.GetRequiredService<JobCatalog>()));
         services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, FailureAnswers>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, JobResponses>());
         services.TryAddSingleton<Declaration>();
         services.AddHostedService(static provider => provider.GetRequiredService<Declaration>());
         services.PostConfigure<HttpClientFactoryOptions>(nameof(XCronClient), static http =>
@@ -77,8 +78,9 @@ public static class XCronServices
     }
 
     /// <summary>
-    /// Registers the <see cref="XCronOutbox"/>, and sends its rows in the background. You create the table;
-    /// docs/guides/orders.md has it for PostgreSQL, MySQL and SQLite. It needs <see cref="AddXCron"/>.
+    /// Registers the <see cref="XCronOutbox"/>, and sends the rows of one database in the background. Call it once for
+    /// each database. You create the table; docs/guides/orders.md has it for PostgreSQL, MySQL, SQLite and SQL Server.
+    /// It needs <see cref="AddXCron"/>.
     /// </summary>
     /// <param name="services">The application's.</param>
     /// <param name="connect">Returns a new connection to the database with the table. It is opened and disposed for
@@ -87,21 +89,16 @@ public static class XCronServices
         this IServiceCollection services, Func<IServiceProvider, DbConnection> connect)
     {
         ArgumentNullException.ThrowIfNull(connect);
-        if (services.Any(static service => service.ServiceType == typeof(XCronOutbox)))
-            throw new InvalidOperationException("This application has an outbox already; it can have only one.");
-        services.AddSingleton(provider => new OutboxRelay(
-            OptionsOf(provider).Enabled && provider.GetService<XCronOutbox.StandIn>() is null
-                ? () => connect(provider)
-                : null,
-            provider.GetRequiredService<Servers>(),
+        services.AddSingleton(new OutboxSource(connect));
+        services.TryAddSingleton(RelaysOf);
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, PendingDeletes>());
+        services.TryAddSingleton(static provider => new XCronOutbox(
+            provider.GetRequiredService<TaskFields>(),
+            provider.GetRequiredService<OutboxRelays>(),
+            Declaration.ApplicationOf(provider, OptionsOf(provider)),
             provider.GetRequiredService<TimeProvider>(),
-            provider.GetRequiredService<ILogger<XCronOutbox>>()));
-        return services.AddHostedService(static provider => provider.GetRequiredService<OutboxRelay>())
-            .AddSingleton(static provider => new XCronOutbox(
-                provider.GetRequiredService<TaskFields>(),
-                provider.GetRequiredService<OutboxRelay>(),
-                provider.GetRequiredService<TimeProvider>(),
-                provider.GetService<XCronOutbox.StandIn>()?.Client));
+            provider.GetService<XCronOutbox.StandIn>()?.Client));
+        return services.AddHostedService(static provider => provider.GetRequiredService<OutboxRelays>());
     }
 
     /// <summary>
@@ -117,6 +114,17 @@ public static class XCronServices
 
     private static XCronOptions OptionsOf(IServiceProvider provider) =>
         provider.GetRequiredService<IOptions<XCronOptions>>().Value;
+
+    private static OutboxRelays RelaysOf(IServiceProvider provider)
+    {
+        var (options, time) = (OptionsOf(provider), provider.GetRequiredService<TimeProvider>());
+        var (servers, unread) = (provider.GetRequiredService<Servers>(), new UnreadDatabases(time));
+        var sends = options.Enabled && provider.GetService<XCronOutbox.StandIn>() is null;
+        var application = options.CallbackUrl is null ? null : Declaration.ApplicationOf(provider, options);
+        var relays = (sends ? provider.GetServices<OutboxSource>() : [])
+            .Select(source => new OutboxRelay(() => source.Connect(provider), application, servers, unread, time));
+        return new OutboxRelays([.. relays], unread, time, provider.GetRequiredService<ILogger<XCronOutbox>>());
+    }
 
     /// <summary>It goes by the names of the types, because this package does not depend on theirs.</summary>
     private static void RemoveResilience(HttpMessageHandlerBuilder builder)

@@ -26,6 +26,8 @@ switch (args)
         return await HistoryProfile.RunAsync(options);
     case ["outbox", .. var options]:
         return await OutboxProfile.RunAsync(options);
+    case ["checkouts", .. var options]:
+        return await CheckoutProfile.RunAsync(options);
     case ["layers", .. var options]:
         return await LayersProfile.RunAsync(options);
     case ["bystanders", .. var options]:

@@ -25,13 +25,17 @@ internal static class Orders
         var order = new Order { Id = Guid.NewGuid().ToString(), Status = "unpaid", Expires = Now + (30 * 60) };
         var task = XCronTask.At(
             $"order/{order.Id}/cancel", DateTimeOffset.FromUnixTimeSeconds(order.Expires), "order/cancel",
-            new Expiry(order.Id), new() { RetryFor = TimeSpan.FromDays(1) });
+            new Expiry(order.Id, order.Expires), new() { RetryFor = TimeSpan.FromDays(1) });
 
-        await using var transaction = await db.Database.BeginTransactionAsync();
-        db.Orders.Add(order);
-        await db.SaveChangesAsync();
-        await outbox.ScheduleAsync(transaction.GetDbTransaction(), task);
-        await transaction.CommitAsync();
+        // With EnableRetryOnFailure, EF Core allows a transaction only within its strategy, which may repeat it.
+        await db.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
+        {
+            await using var transaction = await db.Database.BeginTransactionAsync();
+            db.Orders.Add(order);
+            await db.SaveChangesAsync();
+            await outbox.ScheduleAsync(transaction.GetDbTransaction(), task);
+            await transaction.CommitAsync();
+        });
         return order.Id;
     }
 
@@ -41,10 +45,11 @@ internal static class Orders
             : "refund";
 
     /// <summary>The task of one order calls this. It can come twice, late, or after the payment.</summary>
-    private static async Task CancelAsync(Expiry expiry, Store db) =>
-        await SetAsync(db.Orders.Where(order => order.Id == expiry.Id && order.Status == "unpaid"), "cancelled");
+    private static async Task CancelAsync(Expiry expiry, Store db) => await SetAsync(
+        db.Orders.Where(order => order.Id == expiry.Id && order.Expires == expiry.Expires && order.Status == "unpaid"),
+        "cancelled");
 
-    /// <summary>It has no schedule. Run it after you have restored an older backup of xcron.</summary>
+    /// <summary>It has no schedule. Run it after you have restored a backup of xcron or of the shop.</summary>
     private static async Task<string> SweepAsync(Store db) =>
         await SetAsync(db.Orders.Where(order => order.Status == "unpaid" && order.Expires <= Now), "cancelled")
         + " cancelled";
@@ -52,7 +57,7 @@ internal static class Orders
     private static Task<int> SetAsync(IQueryable<Order> orders, string status) =>
         orders.ExecuteUpdateAsync(change => change.SetProperty(order => order.Status, status));
 
-    internal sealed record Expiry(string Id);
+    internal sealed record Expiry(string Id, long Expires);
 
     internal sealed class Order
     {

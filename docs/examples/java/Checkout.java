@@ -24,7 +24,8 @@ public class Checkout {
         var id = UUID.randomUUID().toString();
         var expires = Instant.now().plus(Duration.ofMinutes(30)).truncatedTo(ChronoUnit.SECONDS);
         db.update("INSERT INTO orders VALUES (?, 'unpaid', ?)", id, expires.getEpochSecond());
-        var task = jobs.at("order/" + id + "/cancel", expires, "order/cancel").body(Map.of("id", id));
+        var task = jobs.at("order/" + id + "/cancel", expires, "order/cancel")
+            .body(Map.of("id", id, "expires", expires.getEpochSecond()));
         jobs.scheduleInTransaction(task.retryFor(Duration.ofDays(1)).build());
         return id;
     }

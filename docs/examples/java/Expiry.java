@@ -12,10 +12,11 @@ public class Expiry {
     /** The task of one order calls this. It can come twice, late, or after the payment. */
     @XCronJob(name = "order/cancel")
     public void cancel(Order order) {
-        db.update("UPDATE orders SET status = 'cancelled' WHERE id = ? AND status = 'unpaid'", order.id);
+        db.update("UPDATE orders SET status = 'cancelled' WHERE id = ? AND expires = ? AND status = 'unpaid'",
+            order.id, order.expires);
     }
 
-    /** It has no schedule. Run it after you have restored an older backup of xcron. */
+    /** It has no schedule. Run it after you have restored a backup of xcron or of the shop. */
     @XCronJob(name = "order/sweep")
     public String sweep() {
         return db.update("UPDATE orders SET status = 'cancelled' WHERE status = 'unpaid' AND expires <= ?",
@@ -25,5 +26,6 @@ public class Expiry {
     /** The body of a task. */
     public static class Order {
         public String id;
+        public long expires;
     }
 }

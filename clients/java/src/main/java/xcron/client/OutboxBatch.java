@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -13,18 +12,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
-import xcron.client.OutboxTable.Row;
 
-/** Sends the rows of one pass to xcron. No two of them have the same name, so their order is free. */
+/** Sends the rows of one pass to xcron. None of them waits for another, so their order is free. */
 final class OutboxBatch {
     private static final int LAST_CODE_OF_CLUSTER = 1060;
 
-    /** For each row that xcron has decided: its error, or nothing if it was taken. */
+    /** For each row that is decided: its error, or nothing if it can be removed. */
     final Map<Long, Optional<String>> errors = new ConcurrentHashMap<>();
 
     private final Servers servers;
     private final Runnable checkTime;
-    private final Map<Row, ObjectNode> fields = new HashMap<>();
+    private final List<Runnable> nameTaken = new ArrayList<>();
 
     /** The check comes before each call, and throws if it is too late for one. */
     OutboxBatch(Servers servers, Runnable checkTime) {
@@ -33,18 +31,37 @@ final class OutboxBatch {
     }
 
     /** Throws if xcron cannot take rows now. Those that it has decided before are in the errors. */
-    void send(List<Row> rows, Executor threads) {
+    void send(List<OutboxRow> rows, Executor threads) {
+        List<Runnable> deletes = new ArrayList<>();
+        List<OutboxRow> tasks = new ArrayList<>();
+        for (OutboxRow row : rows) {
+            // A late create would run before its delete arrives.
+            if (row.isDeletedLater || row.isProof()) {
+                errors.put(row.id, Optional.empty());
+            } else if (row.isGivenUp()) {
+                errors.put(row.id, Optional.of(row.error));
+            } else if (row.task == null) {
+                deletes.add(() -> delete(row));
+            } else {
+                tasks.add(row);
+            }
+        }
+
         // Deletes go first, because they make room in a cluster whose memory is full.
+        runAll(deletes, threads);
+        List<OutboxCreate> creates = new ArrayList<>();
+        tasks.forEach(row -> read(row).ifPresent(creates::add));
+        create(creates);
+        runAll(nameTaken, threads);
+    }
+
+    private static void runAll(List<Runnable> calls, Executor threads) {
         try {
-            CompletableFuture.allOf(rows.stream().filter(row -> row.task == null)
-                .map(row -> CompletableFuture.runAsync(() -> delete(row), threads))
+            CompletableFuture.allOf(calls.stream().map(call -> CompletableFuture.runAsync(call, threads))
                 .toArray(CompletableFuture<?>[]::new)).join();
         } catch (CompletionException failure) {
             throw failure.getCause() instanceof XCronException ? (XCronException) failure.getCause() : failure;
         }
-        List<Row> creates = new ArrayList<>();
-        rows.stream().filter(row -> row.task != null && tryRead(row)).forEach(creates::add);
-        create(creates);
     }
 
     /** Whether the row is the cause. The codes from 1050 to 1060 are about the cluster or the key. */
@@ -54,71 +71,72 @@ final class OutboxBatch {
             && !"concurrent_change".equals(failure.getReason());
     }
 
-    private void refuse(Row row, XCronException failure) {
+    private void refuse(OutboxRow row, XCronException failure, String error) {
         if (!isRefusal(failure)) {
             throw failure;
         }
-        errors.put(row.id, Optional.of(failure.getMessage()));
+        errors.put(row.id, Optional.of(error));
     }
 
-    private boolean tryRead(Row row) {
+    /** Returns nothing if that has decided the row. */
+    private Optional<OutboxCreate> read(OutboxRow row) {
         checkTime.run();
         try {
-            ObjectNode create = (ObjectNode) ApiValues.JSON.readTree(row.task);
-
-            // The instance that has written the row may not know the application's URL.
-            String url = create.at("/callback/url").asText();
-            if (url.startsWith("/") && servers.callbackUrl() != null) {
-                ((ObjectNode) create.get("callback")).put("url", servers.callbackUrl() + url);
+            OutboxCreate create = new OutboxCreate(row, servers.callbackUrl());
+            if (!create.isReplacedInTime()) {
+                create.fields = servers.jobs.resolve(create.fields);
+                return Optional.of(create);
             }
-            fields.put(row, servers.jobs.resolve(create));
+            errors.put(row.id, Optional.empty());
         } catch (XCronException failure) {
-            refuse(row, failure);
+            refuse(row, failure, failure.getMessage());
         } catch (IOException | RuntimeException wrong) {
             errors.put(row.id, Optional.of("the column task is not the body of a create: " + wrong.getMessage()));
         }
-        return fields.containsKey(row);
+        return Optional.empty();
     }
 
-    private void create(List<Row> rows) {
-        if (rows.isEmpty()) {
+    private void create(List<OutboxCreate> creates) {
+        if (creates.isEmpty()) {
             return;
         }
-        long bytes = rows.stream().mapToLong(row -> row.task.getBytes(StandardCharsets.UTF_8).length).sum();
-        if (rows.size() == 1 || bytes <= TaskCreation.MAX_BATCH_BYTES) {
+        long bytes = creates.stream().mapToLong(one -> one.row.task.getBytes(StandardCharsets.UTF_8).length).sum();
+        if (creates.size() == 1 || bytes <= TaskCreation.MAX_BATCH_BYTES) {
             ObjectNode request = ApiValues.object();
-            rows.forEach(row -> request.withArray("tasks").add(fields.get(row)));
+            creates.forEach(one -> request.withArray("tasks").add(one.fields));
             try {
                 checkTime.run();
-                decide(rows, servers.callQuietly("createTasks", request).path("results"));
+                decide(creates, servers.callQuietly("createTasks", request).path("results"));
                 return;
             } catch (XCronException failure) {
-                if (rows.size() == 1 || !isRefusal(failure)) {
-                    refuse(rows.get(0), failure);
+                if (creates.size() == 1 || !isRefusal(failure)) {
+                    refuse(creates.get(0).row, failure, failure.getMessage());
                     return;
                 }
             }
         }
 
         // The request is too large, or xcron has refused all of it because of one row.
-        create(rows.subList(0, rows.size() / 2));
-        create(rows.subList(rows.size() / 2, rows.size()));
+        create(creates.subList(0, creates.size() / 2));
+        create(creates.subList(creates.size() / 2, creates.size()));
     }
 
-    private void decide(List<Row> rows, JsonNode results) {
+    private void decide(List<OutboxCreate> creates, JsonNode results) {
         XCronException passing = null;
-        for (int index = 0; index < rows.size(); index++) {
-            Row row = rows.get(index);
+        for (int index = 0; index < creates.size(); index++) {
+            OutboxCreate create = creates.get(index);
             JsonNode result = results.get(index);
-            ApiValues.warningsIn(result)
-                .forEach(warning -> Servers.LOG.warning("xcron warns about createTask " + row.name + ": " + warning));
+            ApiValues.warningsIn(result).forEach(
+                warning -> Servers.LOG.warning("xcron warns about createTask " + create.row.name + ": " + warning));
             int code = result.path("code").asInt();
             Optional<XCronException> failure = code == 0 ? Optional.empty() : Optional.of(new XCronException(
                 result.path("message").asText() + " (code " + code + ")", code, result.path("reason").textValue()));
-            if (failure.isPresent() && !isRefusal(failure.get())) {
+            if (failure.isPresent() && "name_taken".equals(failure.get().getReason())) {
+                nameTaken.add(() -> faceHolder(create, OutboxRow.GIVEN_UP + failure.get().getMessage()));
+            } else if (failure.isPresent() && !isRefusal(failure.get())) {
                 passing = failure.get();
             } else {
-                errors.put(row.id, failure.map(XCronException::getMessage));
+                errors.put(create.row.id, failure.map(XCronException::getMessage));
             }
         }
         if (passing != null) {
@@ -126,19 +144,48 @@ final class OutboxBatch {
         }
     }
 
+    /** A row that stays refused is given up. It would otherwise run as soon as the name is free. */
+    private void faceHolder(OutboxCreate create, String givenUp) {
+        OutboxRow row = create.row;
+        try {
+            checkTime.run();
+            Optional<ObjectNode> fields =
+                create.facing(servers.get("queryTask", ApiValues.object().put("name", row.name)));
+            if (!fields.isPresent()) {
+                errors.put(row.id, Optional.of(givenUp));
+                return;
+            }
+            checkTime.run();
+            servers.callQuietly("createTask", fields.get());
+            if (!create.isPeriodic) {
+                Servers.LOG.warning(
+                    "Task " + row.name + " was scheduled again with a delay, and keeps its first time.");
+            }
+            errors.put(row.id, Optional.empty());
+        } catch (XCronException failure) {
+            refuse(row, failure, create.isPeriodic ? failure.getMessage() : givenUp);
+        }
+    }
+
     /** It deletes by id, so a request that arrives late cannot hit a later task with this name. */
-    private void delete(Row row) {
+    private void delete(OutboxRow row) {
         try {
             checkTime.run();
             JsonNode task = servers.get("queryTask", ApiValues.object().put("name", row.name));
             checkTime.run();
-            servers.callQuietly("deleteTask", ApiValues.object().put("task_id", task.path("task_id").asText()));
+            JsonNode deleted =
+                servers.callQuietly("deleteTask", ApiValues.object().put("task_id", task.path("task_id").asText()));
+
+            // A callback that is on its way must still find the row, so the row is put back once.
+            if (!deleted.path("running").asBoolean()) {
+                errors.put(row.id, Optional.empty());
+            }
         } catch (XCronException failure) {
-            if (failure.getCode() != XCronException.NOT_FOUND) {
-                refuse(row, failure);
-                return;
+            if (failure.getCode() == XCronException.NOT_FOUND) {
+                errors.put(row.id, Optional.empty());
+            } else {
+                refuse(row, failure, failure.getMessage());
             }
         }
-        errors.put(row.id, Optional.empty());
     }
 }

@@ -14,10 +14,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import javax.sql.DataSource;
-import xcron.client.OutboxTable.Row;
+import xcron.client.OutboxTable.StepFailure;
 import xcron.client.OutboxTable.Survey;
 
-/** Sends the rows of the outbox, and deletes them afterwards. Each instance has one. Thread-safe. */
+/** Sends the rows of the outbox, and deletes them afterwards. Each database has one. Thread-safe. */
 final class OutboxRelay {
     /** JDBC does not tell of a commit. So the relay looks this often for a while after an insert. */
     private static final Duration QUICK_POLL = Duration.ofMillis(20);
@@ -27,16 +27,19 @@ final class OutboxRelay {
     private static final Duration SURVEY_PAUSE = Duration.ofSeconds(5);
 
     /** No call begins later, and none takes longer. The rest of the lease allows for clocks that differ. */
-    private static final Duration SEND_LIMIT = OutboxTable.LEASE.dividedBy(3);
+    private static final Duration SEND_LIMIT = Duration.ofMillis(OutboxSql.LEASE_MILLIS / 3);
 
     private static final Duration FAILURE_WAIT = Duration.ofSeconds(5);
     private static final Duration REFUSAL_WAIT = Duration.ofMinutes(1);
     private static final Duration MAX_AGE = Duration.ofMinutes(1);
     private static final Duration MAX_CLOSE = Duration.ofSeconds(3);
-    private static final int DELETES_AT_ONCE = 16;
+    private static final Duration LOG_PAUSE = Duration.ofMinutes(1);
+    private static final int CALLS_AT_ONCE = 16;
 
     private final Servers servers;
     private final DataSource database;
+    private final String application;
+    private final UnreadDatabases unread = new UnreadDatabases();
     private final Thread thread = Threads.daemon("xcron-outbox", this::runLoop);
     private final AtomicBoolean started = new AtomicBoolean();
     private final CountDownLatch closed = new CountDownLatch(1);
@@ -45,23 +48,28 @@ final class OutboxRelay {
     private final AtomicLong wokenNanos = new AtomicLong(System.nanoTime());
 
     // A pass has at most 500 rows, and waits for all of them.
-    private final ThreadPoolExecutor deletes = new ThreadPoolExecutor(
-        DELETES_AT_ONCE, DELETES_AT_ONCE, 1, TimeUnit.MINUTES, new LinkedBlockingQueue<>(),
-        work -> Threads.daemon("xcron-outbox-delete", work));
+    private final ThreadPoolExecutor calls = new ThreadPoolExecutor(
+        CALLS_AT_ONCE, CALLS_AT_ONCE, 1, TimeUnit.MINUTES, new LinkedBlockingQueue<>(),
+        work -> Threads.daemon("xcron-outbox-call", work));
 
     // The thread writes these, and health checks read them.
     private volatile Survey survey = new Survey(0, 0, 0, "");
     private volatile String failure;
+    private volatile boolean databaseFails;
+    private volatile String failedProof;
 
     // Only the thread uses these.
+    private boolean owesProof = true;
     private boolean owesSurvey = true;
     private boolean xcronFails;
     private boolean isTurnOfRefused;
+    private Long loggedNanos;
 
-    OutboxRelay(XCronOptions options, DataSource database) {
+    OutboxRelay(XCronOptions options, DataSource database, String application) {
         servers = new Servers(options, options.timeout.compareTo(SEND_LIMIT) < 0 ? options.timeout : SEND_LIMIT);
         this.database = database;
-        deletes.allowCoreThreadTimeOut(true);
+        this.application = options.callbackUrl == null ? null : application;
+        calls.allowCoreThreadTimeOut(true);
     }
 
     void start() {
@@ -69,6 +77,29 @@ final class OutboxRelay {
             survey = new Survey(0, 0, 0, "");
             thread.start();
         }
+    }
+
+    void noteInsert(Connection transaction, String name, long createdMillis) throws SQLException {
+        if (started.get()) {
+            unread.noteInsert(transaction, name, createdMillis);
+        }
+        wake();
+    }
+
+    /** Whether a committed row deletes this task. */
+    boolean hasDelete(String name) throws SQLException {
+        try (Connection connection = connect()) {
+            return new OutboxTable(connection).hasDelete(name);
+        }
+    }
+
+    boolean isStarted() {
+        return started.get();
+    }
+
+    /** Whether its last pass has failed because of the database. */
+    boolean isDatabaseFailing() {
+        return databaseFails;
     }
 
     /** Says that a row may soon be committed. */
@@ -96,11 +127,15 @@ final class OutboxRelay {
         Survey last = survey;
         String why = failure;
         why = why == null && started.get() && last.isOlderThan(MAX_AGE) ? "the database does not respond" : why;
-        String text = "Rows in the outbox: " + last.rows + "."
+        String ofProof = why == null ? failedProof : null;
+        Optional<String> ofUnread = unread.findProblem();
+        String text = ofUnread.map(problem -> problem + " ").orElse("") + "Rows in the outbox: " + last.rows + "."
             + (last.rows == 0 ? "" : " The oldest is " + last.age().getSeconds() + " s old.")
             + (last.refused == 0 ? "" : " xcron has refused " + last.refused + ", such as " + last.firstError + ".")
-            + (why == null ? "" : " It cannot be sent: " + why);
-        return last.refused > 0 || last.age().compareTo(MAX_AGE) > 0 || why != null
+            + (why == null ? "" : " It cannot be sent: " + why)
+            + (ofProof == null ? "" : " It fails its check: " + ofProof);
+        boolean hasFailure = why != null || ofProof != null || ofUnread.isPresent();
+        return hasFailure || last.refused > 0 || last.age().compareTo(MAX_AGE) > 0
             ? Optional.of(text)
             : Optional.empty();
     }
@@ -108,30 +143,47 @@ final class OutboxRelay {
     private void runLoop() {
         while (closed.getCount() > 0) {
             try {
-                if (!pass()) {
+                boolean hasFound = pass();
+                logProblem();
+                if (!hasFound) {
                     boolean isQuick = System.nanoTime() - wokenNanos.get() <= QUICK_FOR.toNanos();
                     woken.tryAcquire((isQuick ? QUICK_POLL : SLOW_POLL).toMillis(), TimeUnit.MILLISECONDS);
                 }
             } catch (Exception | Error thrown) {
-                String why = thrown instanceof XCronException ? thrown.getMessage() : new Causes(thrown).summary();
-                if (failure == null && closed.getCount() > 0) {
-                    Servers.LOG.warning("The outbox cannot be sent, and keeps its rows: " + why);
-                }
-                failure = why;
+                boolean isOwn = thrown instanceof XCronException || thrown instanceof StepFailure;
+                failure = isOwn ? thrown.getMessage() : new Causes(thrown).summary();
+                databaseFails = thrown instanceof SQLException;
+                logProblem();
                 Threads.pause(closed, SLOW_POLL);
             }
         }
-        deletes.shutdown();
+        calls.shutdown();
         ended.countDown();
+    }
+
+    private void logProblem() {
+        Optional<String> problem = findProblem();
+        boolean isDue = loggedNanos == null || System.nanoTime() - loggedNanos >= LOG_PAUSE.toNanos();
+        if (!problem.isPresent() && loggedNanos != null) {
+            Servers.LOG.info("The outbox has no problem any more.");
+            loggedNanos = null;
+        } else if (problem.isPresent() && isDue && closed.getCount() > 0) {
+            Servers.LOG.warning("The outbox has a problem, and keeps its rows. " + problem.get());
+            loggedNanos = System.nanoTime();
+        }
+    }
+
+    private Connection connect() throws StepFailure {
+        return OutboxTable.step("connect", database::getConnection);
     }
 
     /** Returns whether it has found rows. */
     private boolean pass() throws SQLException {
-        try (Connection connection = database.getConnection()) {
-            // A pool sets this back.
-            connection.setAutoCommit(true);
+        try (Connection connection = connect()) {
+            UnreadDatabases.noteRelay(connection);
             OutboxTable table = new OutboxTable(connection);
             if (owesSurvey || survey.isOlderThan(SURVEY_PAUSE)) {
+                prove(table);
                 survey = table.survey();
                 owesSurvey = false;
             }
@@ -139,22 +191,37 @@ final class OutboxRelay {
 
             // Refused rows get every second pass at most, so that many of them hold back no new ones.
             isTurnOfRefused = !isTurnOfRefused && survey.refused > 0;
-            List<Row> rows = table.claim(isTurnOfRefused);
+            List<OutboxRow> rows = table.claim(isTurnOfRefused, application);
+            unread.noteClaimed(rows);
             if (!rows.isEmpty()) {
                 send(table, rows, untilNanos);
             }
 
             // While the rows wait after a failure of xcron, a pass without any proves nothing.
-            if (failure != null && (!xcronFails || survey.rows == 0)) {
-                Servers.LOG.info("The outbox is sent again.");
+            if (databaseFails || !xcronFails || survey.rows == 0) {
                 failure = null;
+                databaseFails = false;
                 xcronFails = false;
             }
             return !rows.isEmpty();
         }
     }
 
-    private void send(OutboxTable table, List<Row> rows, long untilNanos) throws SQLException {
+    /** The passes go on after a failed proof, because sending needs no right to insert. */
+    private void prove(OutboxTable table) {
+        if (!owesProof) {
+            return;
+        }
+        try {
+            table.prove();
+            failedProof = null;
+            owesProof = false;
+        } catch (StepFailure failed) {
+            failedProof = failed.getMessage();
+        }
+    }
+
+    private void send(OutboxTable table, List<OutboxRow> rows, long untilNanos) throws SQLException {
         OutboxBatch batch = new OutboxBatch(servers, () -> {
             if (System.nanoTime() - untilNanos > 0 || closed.getCount() == 0) {
                 throw new XCronException(
@@ -163,7 +230,7 @@ final class OutboxRelay {
         });
         xcronFails = true;
         try {
-            batch.send(rows, deletes);
+            batch.send(rows, calls);
             xcronFails = false;
         } finally {
             owesSurvey |= xcronFails;
@@ -171,10 +238,10 @@ final class OutboxRelay {
         }
     }
 
-    private void record(OutboxTable table, List<Row> rows, OutboxBatch batch) throws SQLException {
+    private void record(OutboxTable table, List<OutboxRow> rows, OutboxBatch batch) throws SQLException {
         List<Long> taken = new ArrayList<>();
         List<Long> open = new ArrayList<>();
-        for (Row row : rows) {
+        for (OutboxRow row : rows) {
             Optional<String> error = batch.errors.get(row.id);
             if (error == null || !error.isPresent()) {
                 (error == null ? open : taken).add(row.id);

@@ -5,149 +5,201 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.Statement;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
-import java.util.stream.Collectors;
 
 /**
- * The statements of one pass of the relay, which PostgreSQL, MySQL and SQLite all understand. Each is a transaction of
- * its own, so no lock is held while xcron is called. docs/internals/outbox.md has the states of a row.
+ * The steps of one pass of the relay. Each is a transaction of its own, so no lock is held while xcron is called. A
+ * step that fails throws a {@link StepFailure} that names it.
  */
 final class OutboxTable {
-    /** How long the rows of a pass are left to it. */
-    static final Duration LEASE = Duration.ofSeconds(30);
+    private static final String CLAIM_STEP = "claim rows";
+    private static final String READ_BACK_STEP = "read back its claim";
+    private static final String REMOVE_STEP = "remove rows";
+    private static final String FIND_STEP = "find rows";
 
-    // Only MySQL reads these comments. Without them, it may scan the table, and wait for each checkout that is open.
-    private static final String UPDATE = "UPDATE xcron_outbox /*! FORCE INDEX (PRIMARY) */";
-    private static final String DELETE = "DELETE /*! xcron_outbox */ FROM xcron_outbox /*! FORCE INDEX (PRIMARY) */";
-
-    private static final int MAX_ROWS = 500;
     private static final int MAX_ERROR_BYTES = 1024;
     private static final int TIMEOUT_SECONDS = 30;
-
-    /** Only a wrong clock has made a row wait for longer. */
-    private static final Duration MAX_WAIT = Duration.ofHours(1);
 
     private static final SecureRandom RANDOM = new SecureRandom();
 
     private final Connection connection;
-    private final long claim = RANDOM.nextLong() & Long.MAX_VALUE;
+    private final OutboxSql sql;
 
-    OutboxTable(Connection connection) {
+    OutboxTable(Connection connection) throws SQLException {
         this.connection = connection;
+        sql = new OutboxSql(OutboxSql.dialectOf(connection), RANDOM.nextLong() & Long.MAX_VALUE);
+
+        // A pool sets this back.
+        connection.setAutoCommit(true);
     }
 
-    static void insert(Connection transaction, String name, String task) throws SQLException {
-        try (PreparedStatement insert =
-            transaction.prepareStatement("INSERT INTO xcron_outbox (name, task, created) VALUES (?, ?, ?)")) {
+    static void insert(Connection transaction, String name, String task, long now) throws SQLException {
+        try (PreparedStatement insert = transaction.prepareStatement(OutboxSql.INSERT)) {
             insert.setString(1, name);
             insert.setString(2, task);
-            insert.setLong(3, System.currentTimeMillis());
+            insert.setLong(3, now);
             insert.executeUpdate();
         }
     }
 
-    /** Takes rows that are the first of their names. These are refused ones if asked for, or else new ones. */
-    List<Row> claim(boolean refusedFirst) throws SQLException {
-        String isDue = "(next_try <= " + after(Duration.ZERO) + " OR next_try > " + after(MAX_WAIT) + ")";
-        List<Long> ids = refusedFirst ? find("error IS NOT NULL AND " + isDue) : Collections.emptyList();
-        ids = ids.isEmpty() ? find("error IS NULL AND " + isDue) : ids;
-        if (ids.isEmpty()) {
-            return Collections.emptyList();
+    static <T> T step(String step, Work<T> work) throws StepFailure {
+        try {
+            return work.run();
+        } catch (StepFailure named) {
+            throw named;
+        } catch (SQLException | RuntimeException failure) {
+            throw new StepFailure(step, new Causes(failure).summary(), failure);
         }
-        run(UPDATE + " SET claim = " + claim + ", next_try = " + after(LEASE) + of(ids) + " AND " + isDue);
-        return read("SELECT id, name, task, error FROM xcron_outbox" + ofOwn(ids) + " ORDER BY id",
-            row -> new Row(row.getLong(1), row.getString(2), row.getString(3), row.getString(4)));
     }
 
-    void remove(List<Long> ids) throws SQLException {
+    /** Takes a row of its own through all steps. */
+    void prove() throws StepFailure {
+        // Without these two rights, each proof would leave a row behind.
+        take(Collections.singletonList(0L));
+        remove(Collections.singletonList(0L));
+
+        String name = OutboxRow.PROOF + Long.toHexString(RANDOM.nextLong());
+        List<Long> ids = inTransaction("write a row", () -> {
+            run(OutboxSql.insertProof(now()), name);
+            return read(OutboxSql.FIND_DELETES, row -> row.getLong(1), name);
+        });
+        if (ids.isEmpty() || take(ids).isEmpty()) {
+            throw new StepFailure(CLAIM_STEP, "the row that it has just written is not there", null);
+        }
+        if (remove(ids) == 0) {
+            throw new StepFailure(REMOVE_STEP, "the database has removed nothing", null);
+        }
+    }
+
+    /**
+     * Takes rows that are the first of their names. These are refused ones if asked for, or else new ones.
+     *
+     * @param application the one whose paths the caller can complete, or null
+     */
+    List<OutboxRow> claim(boolean refusedFirst, String application) throws StepFailure {
+        String own = application == null ? "" : "_\"" + OutboxRow.APPLICATION + "\":\"" + application + "\",%";
+        List<Long> ids = refusedFirst ? find(sql.findRefused(now()), own) : Collections.emptyList();
+        ids = ids.isEmpty() ? find(sql.findNew(now()), own) : ids;
+        return ids.isEmpty() ? Collections.emptyList() : take(ids);
+    }
+
+    int remove(List<Long> ids) throws StepFailure {
+        return ids.isEmpty() ? 0 : step(REMOVE_STEP, () -> run(sql.remove(ids)));
+    }
+
+    void putBack(List<Long> ids, Duration wait) throws StepFailure {
         if (!ids.isEmpty()) {
-            run(DELETE + ofOwn(ids));
+            step("put rows back", () -> run(sql.putBack(ids, now() + wait.toMillis())));
         }
     }
 
-    void putBack(List<Long> ids, Duration wait) throws SQLException {
-        if (!ids.isEmpty()) {
-            run(UPDATE + " SET next_try = " + after(wait) + ofOwn(ids));
+    void refuse(long id, String error, Duration wait) throws StepFailure {
+        String text = ApiValues.cut(error, MAX_ERROR_BYTES).replace('\0', ' ');
+        step("note a refusal", () -> run(sql.refuse(Collections.singletonList(id), now() + wait.toMillis()), text));
+    }
+
+    boolean hasDelete(String name) throws StepFailure {
+        return !find(OutboxSql.FIND_DELETES, name).isEmpty();
+    }
+
+    Survey survey() throws StepFailure {
+        return step("count rows", () -> {
+            long[] all = read(sql.count(), row -> new long[] {row.getLong(1), row.getLong(2), row.getLong(3)}).get(0);
+            List<String> refused = all[1] == 0 ? Collections.emptyList() : read(
+                sql.firstRefused(), row -> "row " + row.getLong(1) + ", " + row.getString(2) + ": " + row.getString(3));
+            return new Survey(all[0], all[1], all[2], String.join("", refused));
+        });
+    }
+
+    private static long now() {
+        return System.currentTimeMillis();
+    }
+
+    private List<Long> find(String query, String text) throws StepFailure {
+        return step(FIND_STEP, () -> read(query, row -> row.getLong(1), text));
+    }
+
+    /** After a write, a proxy sends the reads of a transaction to the primary, and not to a standby. */
+    private List<OutboxRow> take(List<Long> ids) throws StepFailure {
+        return inTransaction(CLAIM_STEP, () -> {
+            int claimed = run(sql.claim(ids, now()));
+            List<OutboxRow> rows = step(READ_BACK_STEP, () -> read(sql.readBack(ids), OutboxRow::new));
+            if (rows.size() < claimed) {
+                throw new StepFailure(
+                    READ_BACK_STEP, "it does not see its own write; connect it to the primary database", null);
+            }
+            return rows;
+        });
+    }
+
+    private <T> T inTransaction(String step, Work<T> work) throws StepFailure {
+        return step(step, () -> {
+            connection.setAutoCommit(false);
+            T result;
+            try {
+                result = work.run();
+                connection.commit();
+            } catch (SQLException | RuntimeException failure) {
+                rollBack(failure);
+                throw failure;
+            }
+            connection.setAutoCommit(true);
+            return result;
+        });
+    }
+
+    private void rollBack(Exception cause) {
+        try {
+            connection.rollback();
+            connection.setAutoCommit(true);
+        } catch (SQLException broken) {
+            cause.addSuppressed(broken);
         }
     }
 
-    void refuse(long id, String error, Duration wait) throws SQLException {
-        try (PreparedStatement update = connection.prepareStatement(
-            UPDATE + " SET error = ?, next_try = " + after(wait) + ofOwn(Collections.singletonList(id)))) {
-            update.setQueryTimeout(TIMEOUT_SECONDS);
-            update.setString(1, ApiValues.cut(error, MAX_ERROR_BYTES).replace('\0', ' '));
-            update.executeUpdate();
+    private int run(String statement, String... texts) throws SQLException {
+        try (PreparedStatement update = connection.prepareStatement(statement)) {
+            return bind(update, texts).executeUpdate();
         }
     }
 
-    Survey survey() throws SQLException {
-        long[] all = read("SELECT COUNT(*), COUNT(error), MIN(created) FROM xcron_outbox",
-            row -> new long[] {row.getLong(1), row.getLong(2), row.getLong(3)}).get(0);
-        List<String> refused = all[1] == 0 ? Collections.emptyList() : read(
-            "SELECT id, name, error FROM xcron_outbox WHERE error IS NOT NULL ORDER BY id LIMIT 1",
-            row -> "row " + row.getLong(1) + ", " + row.getString(2) + ": " + row.getString(3));
-        return new Survey(all[0], all[1], all[2], String.join("", refused));
-    }
-
-    private static long after(Duration wait) {
-        return System.currentTimeMillis() + wait.toMillis();
-    }
-
-    private static String of(List<Long> ids) {
-        return ids.stream().map(String::valueOf).collect(Collectors.joining(",", " WHERE id IN (", ")"));
-    }
-
-    private String ofOwn(List<Long> ids) {
-        return of(ids) + " AND claim = " + claim;
-    }
-
-    /** PostgreSQL would guess that plain conditions match hardly a row, and check and sort the whole table. */
-    private List<Long> find(String condition) throws SQLException {
-        return read("SELECT id FROM xcron_outbox o WHERE CASE WHEN " + condition
-            + " THEN NOT EXISTS (SELECT 1 FROM xcron_outbox e WHERE e.name = o.name AND e.id < o.id) END"
-            + " ORDER BY id LIMIT " + MAX_ROWS, row -> row.getLong(1));
-    }
-
-    private void run(String sql) throws SQLException {
-        try (Statement statement = connection.createStatement()) {
-            statement.setQueryTimeout(TIMEOUT_SECONDS);
-            statement.executeUpdate(sql);
-        }
-    }
-
-    private <T> List<T> read(String sql, Reader<T> reader) throws SQLException {
+    private <T> List<T> read(String statement, Reader<T> reader, String... texts) throws SQLException {
         List<T> values = new ArrayList<>();
-        try (Statement statement = connection.createStatement()) {
-            statement.setQueryTimeout(TIMEOUT_SECONDS);
-            try (ResultSet rows = statement.executeQuery(sql)) {
-                while (rows.next()) {
-                    values.add(reader.read(rows));
-                }
+        try (PreparedStatement query = connection.prepareStatement(statement);
+            ResultSet rows = bind(query, texts).executeQuery()) {
+            while (rows.next()) {
+                values.add(reader.read(rows));
             }
         }
         return values;
+    }
+
+    private static PreparedStatement bind(PreparedStatement statement, String... texts) throws SQLException {
+        statement.setQueryTimeout(TIMEOUT_SECONDS);
+        for (int index = 0; index < texts.length; index++) {
+            statement.setString(index + 1, texts[index]);
+        }
+        return statement;
+    }
+
+    /** What a step does. */
+    interface Work<T> {
+        T run() throws SQLException;
     }
 
     private interface Reader<T> {
         T read(ResultSet row) throws SQLException;
     }
 
-    /** A row. Its task is the body of createTask, or null for a delete. Its error is null unless it was refused. */
-    static final class Row {
-        final long id;
-        final String name;
-        final String task;
-        final String error;
+    /** A failure of the database, with the step that it has stopped. */
+    static final class StepFailure extends SQLException {
+        private static final long serialVersionUID = 1;
 
-        Row(long id, String name, String task, String error) {
-            this.id = id;
-            this.name = name;
-            this.task = task;
-            this.error = error;
+        StepFailure(String step, String why, Throwable cause) {
+            super("the relay cannot " + step + ": " + why, cause);
         }
     }
 

@@ -92,7 +92,8 @@ public final class XCronCallbacks implements AutoCloseable {
      * Like {@link #handle}, but responds with 202 at once, and calls the handler on a thread of its own. xcron gets
      * heartbeats, and then the handler's outcome. The handler first waits up to 2 seconds to hear whether the run has
      * ended elsewhere. A run that arrives again does not start twice in this process. The task needs a {@link
-     * XCronTask.Builder#jobTimeout}. Otherwise the handler runs within the request.
+     * XCronTask.Builder#jobTimeout}. Otherwise the handler runs within the request. For many short jobs, also call
+     * {@link XCronResponse#holdForJob}.
      */
     public XCronResponse longJob(
         String method, String target, Map<String, ?> headers, byte[] body, XCronHandler handler) {
@@ -103,9 +104,9 @@ public final class XCronCallbacks implements AutoCloseable {
                     + " is for a long job, but its task has no jobTimeout (async), so it runs within the request.");
                 return XCronResponse.of(run.attempt(handler));
             }
-            return tryOffer(run, handler, reports.get())
-                ? new XCronResponse(HttpURLConnection.HTTP_ACCEPTED, "")
-                : new XCronResponse(HttpURLConnection.HTTP_UNAVAILABLE, LongJob.APPLICATION_STOPS);
+            return offer(run, handler, reports.get())
+                .map(job -> new XCronResponse(HttpURLConnection.HTTP_ACCEPTED, "", job))
+                .orElseGet(() -> new XCronResponse(HttpURLConnection.HTTP_UNAVAILABLE, LongJob.APPLICATION_STOPS));
         });
     }
 
@@ -166,17 +167,18 @@ public final class XCronCallbacks implements AutoCloseable {
             .map(token -> new JobReports(token, run, options.worker.get()));
     }
 
-    private synchronized boolean tryOffer(XCronRun run, XCronHandler handler, JobReports reports) {
+    /** Returns nothing if the application is stopping. */
+    private synchronized Optional<LongJob> offer(XCronRun run, XCronHandler handler, JobReports reports) {
         LongJob job = jobs.get(run.getId());
         if (stopped.getCount() == 0 || stopping && job == null) {
-            return false;
+            return Optional.empty();
         }
         if (job == null) {
             job = new LongJob(run.getId(), servers, stopped);
             remember(job);
         }
         job.offer(run, handler, reports);
-        return true;
+        return Optional.of(job);
     }
 
     /** Looks at the two oldest jobs for each new one, so the number falls again after many were at work. */

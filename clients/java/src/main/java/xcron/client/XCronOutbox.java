@@ -6,26 +6,68 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Collection;
+import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
+import java.util.stream.Collectors;
 import javax.sql.DataSource;
 
 /**
  * Schedules and deletes tasks in a transaction of your database. A call only inserts a row into the table {@code
  * xcron_outbox}, so it never waits for xcron, and a rollback leaves nothing. After {@link #start}, the rows are sent in
  * the background, and those of one name in their order. You create the table; docs/guides/orders.md has it for
- * PostgreSQL, MySQL and SQLite. Thread-safe.
+ * PostgreSQL, MySQL, SQLite and SQL Server. Make one outbox for each database. Thread-safe.
  */
 public final class XCronOutbox implements AutoCloseable {
     private final XCronOptions options;
     private final DataSource database;
+    private final String application;
     private final OutboxRelay relay;
 
     /** The database must be the one of the connections that you pass, and give connections of their own. */
     public XCronOutbox(XCronOptions options, DataSource database) {
+        this(options, database, "");
+    }
+
+    /**
+     * For a table that several applications share. If an instance has no callback URL, its rows are sent only by
+     * instances of the same application.
+     *
+     * @param application a name of up to 128 of {@code A-Za-z0-9._:/-}, such as that of the application's set
+     */
+    public XCronOutbox(XCronOptions options, DataSource database, String application) {
+        if (!application.isEmpty() && !XCronTask.isName(application)) {
+            throw new IllegalArgumentException(
+                "application is '" + application + "'; must be up to 128 of A-Za-z0-9._:/-");
+        }
         this.options = Objects.requireNonNull(options, "options");
         this.database = Objects.requireNonNull(database, "database");
-        relay = new OutboxRelay(options, database);
+        this.application = application;
+        relay = new OutboxRelay(options, database, application);
+    }
+
+    /**
+     * Returns why a callback of this task must not be handled now: an outbox has a delete of it, or cannot be read.
+     * After an outage, xcron calls a task before its delete can arrive. Answer such a callback with {@link
+     * XCronOutcome#tryAgain}. The Spring module does all this for you.
+     *
+     * @param outboxes those of all databases. One that is known to be down is left out if another one is up
+     */
+    public static Optional<String> findObjection(Collection<XCronOutbox> outboxes, String taskName) {
+        List<OutboxRelay> all =
+            outboxes.stream().map(outbox -> outbox.relay).filter(OutboxRelay::isStarted).collect(Collectors.toList());
+        List<OutboxRelay> up = all.stream().filter(relay -> !relay.isDatabaseFailing()).collect(Collectors.toList());
+        try {
+            for (OutboxRelay relay : up.isEmpty() ? all : up) {
+                if (XCronTask.isName(taskName) && relay.hasDelete(taskName)) {
+                    return Optional.of("the outbox has a delete of this task");
+                }
+            }
+            return Optional.empty();
+        } catch (SQLException failure) {
+            return Optional.of("the outbox may have a delete of this task: " + failure.getMessage());
+        }
     }
 
     /** Begins to send the rows, also those of other instances. It returns at once. A second call does nothing. */
@@ -36,18 +78,25 @@ public final class XCronOutbox implements AutoCloseable {
 
     /**
      * Schedules a task if the transaction of the connection commits. A delay counts from now. A one-time task whose
-     * time has passed when it reaches xcron runs at once. To change a task that exists, also a periodic one, set {@link
+     * time has passed when it reaches xcron runs at once. To change a one-time task that exists, set {@link
      * XCronTask.Builder#replace}.
      */
     public void schedule(Connection transaction, XCronTask task) throws SQLException {
         ObjectNode create = task.toCreate(Objects.toString(options.callbackUrl, ""), options.mapper);
 
-        // With a fixed time, a row that is sent twice finds its own task.
-        task.getDelay().map(Duration.between(Instant.EPOCH, Instant.now())::plus)
+        // A relay of 0.7 sends a delay as it is. With a replace, a row that it sends twice could then run twice.
+        task.getDelay().filter(delay -> create.has("if_exists"))
+            .map(Duration.between(Instant.EPOCH, Instant.now())::plus)
             .ifPresent(time -> create.put("format", Long.toString(ApiValues.wholeSecondsOf(time))));
         ApiValues.with(create, "if_past", task.getSchedule().isPresent() ? null : "run");
-        insert(
-            transaction, task.getName(), new String(ApiValues.bytesOf(ApiValues.JSON, create), StandardCharsets.UTF_8));
+
+        // An instance that is switched off may not know its URL. Another service must not put in its own.
+        ObjectNode row = ApiValues.object();
+        if (create.at("/callback/url").asText().startsWith("/")) {
+            row.put(OutboxRow.APPLICATION, application);
+        }
+        row.setAll(create);
+        insert(transaction, task.getName(), new String(ApiValues.bytesOf(ApiValues.JSON, row), StandardCharsets.UTF_8));
     }
 
     /** Deletes a task if the transaction of the connection commits, and if the task exists. */
@@ -76,8 +125,9 @@ public final class XCronOutbox implements AutoCloseable {
     }
 
     /**
-     * For a health check: that rows cannot be sent, are refused, or are more than a minute old. Do not make the
-     * application's readiness depend on it, because it can still take orders.
+     * For a health check: that rows cannot be sent, are refused, are more than a minute old, or were written to a
+     * database that no outbox reads. The log has the same once a minute. Do not make the application's readiness
+     * depend on it, because it can still take orders.
      */
     public Optional<String> getProblem() {
         return relay.findProblem();
@@ -93,7 +143,8 @@ public final class XCronOutbox implements AutoCloseable {
         if (!XCronTask.isName(name)) {
             throw new IllegalArgumentException("name is '" + name + "'; must be 1 to 128 of A-Za-z0-9._:/-");
         }
-        OutboxTable.insert(transaction, name, task);
-        relay.wake();
+        long now = System.currentTimeMillis();
+        OutboxTable.insert(transaction, name, task, now);
+        relay.noteInsert(transaction, name, now);
     }
 }

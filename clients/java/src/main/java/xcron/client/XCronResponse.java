@@ -1,9 +1,11 @@
 package xcron.client;
 
+import java.io.Flushable;
 import java.io.IOException;
 import java.io.OutputStream;
 import java.net.HttpURLConnection;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
 import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
@@ -13,12 +15,21 @@ import java.util.function.IntConsumer;
 /** The response to a callback, which your web framework must send with its status, headers and body. Immutable. */
 public final class XCronResponse {
     private static final int UNPROCESSABLE = 422;
+    private static final Duration MAX_HOLD = Duration.ofSeconds(5);
 
     private final int status;
     private final Map<String, String> headers = new LinkedHashMap<>();
     private final String body;
 
+    /** Null unless this accepts a long job. */
+    private final LongJob job;
+
     XCronResponse(int status, String body) {
+        this(status, body, null);
+    }
+
+    XCronResponse(int status, String body, LongJob job) {
+        this.job = job;
         this.status = status;
         this.body = body;
         headers.put("Content-Type", "text/plain; charset=utf-8");
@@ -62,6 +73,23 @@ public final class XCronResponse {
         setStatus.accept(status);
         headers.forEach(setHeader);
         out.write(getBody());
+    }
+
+    /**
+     * If this accepts a long job, flushes the response and waits until the job has ended, for 5 seconds at most. Call
+     * it before you end the response, if your server has a thread for each request. xcron counts a callback until its
+     * response ends, so short jobs then come no faster than your application can do them.
+     */
+    public void holdForJob(Flushable response) throws IOException {
+        if (job == null) {
+            return;
+        }
+        response.flush();
+        try {
+            job.awaitIdle(System.nanoTime() + MAX_HOLD.toNanos());
+        } catch (InterruptedException interrupted) {
+            Thread.currentThread().interrupt();
+        }
     }
 
     XCronResponse with(String name, String value) {

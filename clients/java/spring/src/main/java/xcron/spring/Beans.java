@@ -112,13 +112,14 @@ final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationCon
 
     /** While xcron is switched off, rows are still written, and another instance can send them. */
     XCronOutbox xcronOutbox() {
+        String application = settings.findSetName().orElse("").replaceAll("[^A-Za-z0-9._:/-]", "-");
         if (settings.isEnabled()) {
-            return new XCronOutbox(beans.getBean(XCronOptions.class), beans.getBean(DataSource.class));
+            return new XCronOutbox(beans.getBean(XCronOptions.class), beans.getBean(DataSource.class), application);
         }
         XCronOptions.Builder unused = XCronOptions.servers("http://xcron.invalid");
         settings.find("xcron.callback-url").ifPresent(unused::callbackUrl);
         ApplicationMapper.find(beans).ifPresent(unused::objectMapper);
-        return new XCronOutbox(unused.build(), beans.getBean(DataSource.class));
+        return new XCronOutbox(unused.build(), beans.getBean(DataSource.class), application);
     }
 
     LocalCalls xcronLocalCalls() {

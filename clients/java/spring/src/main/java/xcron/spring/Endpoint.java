@@ -124,7 +124,11 @@ final class Endpoint implements InvocationHandler {
                 type.getMethod("setHeader", String.class, String.class)
                     .invoke(response, header.getKey(), header.getValue());
             }
-            ((OutputStream) type.getMethod("getOutputStream").invoke(response)).write(body);
+            out().write(body);
+        }
+
+        OutputStream out() throws ReflectiveOperationException {
+            return (OutputStream) type.getMethod("getOutputStream").invoke(response);
         }
     }
 }

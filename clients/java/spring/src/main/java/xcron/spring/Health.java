@@ -2,6 +2,7 @@ package xcron.spring;
 
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.Method;
+import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.Locale;
 import java.util.Map;
@@ -34,15 +35,18 @@ final class Health implements InvocationHandler {
     @Override
     public Object invoke(Object proxy, Method method, Object[] arguments) throws ReflectiveOperationException {
         XCronDeclaration current = beans.getBean(XCronDeclaration.class);
-        Optional<XCronOutbox> outbox = beans.getBean(XCronJobs.class).outbox();
-        Optional<String> ofOutbox = outbox.flatMap(XCronOutbox::getProblem);
+        Collection<XCronOutbox> outboxes = beans.getBean(XCronJobs.class).outboxes();
+        Optional<String> ofOutbox = outboxes.stream().map(XCronOutbox::getProblem).filter(Optional::isPresent)
+            .map(Optional::get).reduce((first, next) -> first + " " + next);
         Map<String, Object> details = new LinkedHashMap<>();
         if (arguments == null || Boolean.TRUE.equals(arguments[0])) {
             details.put("state", current.getState().name().toLowerCase(Locale.ROOT));
             current.getProblem().ifPresent(problem -> details.put("problem", problem));
             details.put("leftovers", current.getLeftovers());
-            outbox.ifPresent(found -> details.put("outboxRows", found.getRows()));
-            outbox.ifPresent(found -> details.put("outboxOldestSeconds", found.getOldestAge().getSeconds()));
+            outboxes.stream().map(XCronOutbox::getRows).reduce(Long::sum)
+                .ifPresent(rows -> details.put("outboxRows", rows));
+            outboxes.stream().map(outbox -> outbox.getOldestAge().getSeconds()).reduce(Math::max)
+                .ifPresent(seconds -> details.put("outboxOldestSeconds", seconds));
             ofOutbox.ifPresent(problem -> details.put("outboxProblem", problem));
         }
 

@@ -77,8 +77,13 @@ final class Settings {
     }
 
     String setName() {
-        return find("xcron.set").orElseGet(() -> find("spring.application.name").orElseThrow(
-            () -> missing("xcron.set", "the name of this application, unless spring.application.name has it")));
+        return findSetName().orElseThrow(
+            () -> missing("xcron.set", "the name of this application, unless spring.application.name has it"));
+    }
+
+    Optional<String> findSetName() {
+        Optional<String> own = find("xcron.set");
+        return own.isPresent() ? own : find("spring.application.name");
     }
 
     /** An application without jobs receives nothing, so it needs neither of these. */

@@ -1,5 +1,7 @@
 package xcron.spring;
 
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BiConsumer;
 import java.util.function.Consumer;
 import org.springframework.core.Ordered;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -16,9 +18,18 @@ final class Transactions {
 
     /** The action learns whether the transaction may have committed. Without one, it is called at once. */
     static void afterEnd(Consumer<Boolean> action) {
-        if (!PRESENT || !Present.register(action)) {
+        if (!PRESENT || !Present.register((mayHaveCommitted, wasOpen) -> action.accept(mayHaveCommitted))) {
             action.accept(true);
         }
+    }
+
+    /** Calls the action at the end of the transaction if that has committed before this call, as in afterCommit(). */
+    static void ifAlreadyCommitted(Runnable action) {
+        Present.register((mayHaveCommitted, wasOpen) -> {
+            if (mayHaveCommitted && !wasOpen) {
+                action.run();
+            }
+        });
     }
 
     /** Only this class names those of spring-tx. */
@@ -26,16 +37,24 @@ final class Transactions {
         private Present() {
         }
 
-        /** It is a proxy, because the interface has more methods in each version. */
-        static boolean register(Consumer<Boolean> action) {
+        /**
+         * It is a proxy, because the interface has more methods in each version.
+         *
+         * @param action learns whether the transaction may have committed, and whether it was still open at this call
+         */
+        static boolean register(BiConsumer<Boolean, Boolean> action) {
             if (!TransactionSynchronizationManager.isSynchronizationActive()
                 || !TransactionSynchronizationManager.isActualTransactionActive()) {
                 return false;
             }
+            AtomicBoolean wasOpen = new AtomicBoolean();
             TransactionSynchronizationManager.registerSynchronization((TransactionSynchronization) Proxies.implement(
                 TransactionSynchronization.class, (proxy, method, arguments) -> {
-                    if ("afterCompletion".equals(method.getName())) {
-                        action.accept((int) arguments[0] != TransactionSynchronization.STATUS_ROLLED_BACK);
+                    if ("beforeCompletion".equals(method.getName())) {
+                        wasOpen.set(true);
+                    } else if ("afterCompletion".equals(method.getName())) {
+                        int status = (int) arguments[0];
+                        action.accept(status != TransactionSynchronization.STATUS_ROLLED_BACK, wasOpen.get());
                     }
                     return "getOrder".equals(method.getName()) ? (Object) Ordered.LOWEST_PRECEDENCE : null;
                 }));

@@ -1,8 +1,12 @@
 package xcron.spring;
 
 import java.net.HttpURLConnection;
+import java.util.Collection;
+import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.springframework.beans.factory.BeanFactoryUtils;
 import org.springframework.beans.factory.DisposableBean;
@@ -39,6 +43,7 @@ final class Worker
     // Requests can come while the context starts, and the handlers are written last.
     private volatile XCronCallbacks callbacks;
     private volatile Map<String, XCronHandler> handlers = new HashMap<>();
+    private volatile Collection<XCronOutbox> outboxes = Collections.emptyList();
 
     Worker(
         ApplicationContext context, ConfigurableListableBeanFactory beans, Settings settings, XCronJobs jobs,
@@ -78,7 +83,8 @@ final class Worker
         if (event instanceof ContextRefreshedEvent && source == context) {
             declare();
             if (!jobs.fake().isPresent()) {
-                jobs.outbox().ifPresent(XCronOutbox::start);
+                outboxes = jobs.outboxes();
+                outboxes.forEach(XCronOutbox::start);
             }
         } else if (event instanceof ContextRefreshedEvent) {
             for (Job job : JobSearch.find(source, source.getBeanNamesForType(Object.class), settings).values()) {
@@ -109,20 +115,34 @@ final class Worker
         if (callbacks == null) {
             callbacks = beans.getBean(XCronCallbacks.class);
         }
-        XCronResponse response = respond(call, call.target);
+        Optional<XCronHandler> answer = findAnswer(call);
+        XCronResponse response = respond(call, call.target, answer);
 
         // A proxy may have put the context path in the place of the path of the callback URL.
         if (response.getStatus() == HttpURLConnection.HTTP_UNAUTHORIZED && !call.contextPath.isEmpty()
             && call.target.startsWith(call.contextPath) && settings.find("xcron.callback-url").isPresent()) {
-            response = respond(call, call.target.substring(call.contextPath.length()));
+            response = respond(call, call.target.substring(call.contextPath.length()), answer);
         }
         reply.send(response.getStatus(), response.getHeaders(), response.getBody());
+        response.holdForJob(reply.out());
     }
 
-    private XCronResponse respond(Endpoint.Call call, String target) {
-        XCronHandler check = run -> XCronOutcome.done(settings.setName());
-        return Endpoint.CHECK.equals(call.job)
-            ? callbacks.handle(call.method, target, call.headers, call.body, check)
+    /** Returns what answers in the place of the job, after the signature was checked. */
+    private Optional<XCronHandler> findAnswer(Endpoint.Call call) {
+        if (Endpoint.CHECK.equals(call.job)) {
+            return Optional.of(run -> XCronOutcome.done(settings.setName()));
+        }
+
+        // The task of a job is declared, and not scheduled through the outbox.
+        String task = Objects.toString(call.headers.get("X-Xcron-Task-Name"), "");
+        return handlers.containsKey(task)
+            ? Optional.empty()
+            : XCronOutbox.findObjection(outboxes, task).map(why -> run -> XCronOutcome.tryAgain(why));
+    }
+
+    private XCronResponse respond(Endpoint.Call call, String target, Optional<XCronHandler> answer) {
+        return answer.isPresent()
+            ? callbacks.handle(call.method, target, call.headers, call.body, answer.get())
             : callbacks.longJob(call.method, target, call.headers, call.body, handlers.get(call.job));
     }
 

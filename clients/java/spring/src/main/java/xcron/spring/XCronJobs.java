@@ -110,8 +110,8 @@ public final class XCronJobs {
         return set;
     }
 
-    Optional<XCronOutbox> outbox() {
-        return beansOf(XCronOutbox.class).isEmpty() ? Optional.empty() : Optional.of(beans.getBean(XCronOutbox.class));
+    Collection<XCronOutbox> outboxes() {
+        return beansOf(XCronOutbox.class);
     }
 
     Optional<FakeXCronClient> fake() {
@@ -152,9 +152,11 @@ public final class XCronJobs {
         Optional<FakeXCronClient> fake = fake();
         if (fake.isPresent()) {
             Transactions.afterEnd(committed -> fake.filter(any -> committed).ifPresent(ofFake));
+        } else if (outboxes().isEmpty()) {
+            throw new IllegalStateException(
+                "there is no outbox; create the table xcron_outbox, and set xcron.outbox to true");
         } else {
-            JoinedOutbox.write(outbox().orElseThrow(() -> new IllegalStateException(
-                "there is no outbox; create the table xcron_outbox, and set xcron.outbox to true")), insert);
+            JoinedOutbox.write(outboxes(), insert);
         }
     }
 

@@ -199,6 +199,18 @@ public class GuidesTest extends PageFixture {
     }
 
     @Test
+    public void anOldTaskDoesNotCancelTheOrderThatHasItsIdAfterARestore() throws Exception {
+        prepare("orders", code -> code);
+        serve(nodes.urls, "Expiry", "Checkout");
+        String order = post("/orders", "");
+        query("UPDATE orders SET expires = expires + 600");
+
+        runTaskOf(order);
+
+        assertEquals(order, orders("unpaid"));
+    }
+
+    @Test
     public void theShopSellsThroughAnOutageAndARestoreAndOnlyUnpaidOrdersExpire() throws Exception {
         prepare("orders", code -> code);
         Process shop = serve(nodes.urls, "Expiry", "Checkout");
@@ -220,7 +232,6 @@ public class GuidesTest extends PageFixture {
         shop = serve(nodes.urls, "Expiry", "Checkout");
         String paidInOutage = post("/orders", "");
         assertEquals("paid", pay(paidInOutage));
-        query("UPDATE orders SET expires = expires - 1800");
         String notDue = post("/orders", "");
         assertEquals("3", query("SELECT COUNT(*) FROM xcron_outbox"));
 
@@ -236,6 +247,7 @@ public class GuidesTest extends PageFixture {
         for (String order : Arrays.asList(inBackup, paidAfterBackup, inOutage, paidInOutage)) {
             runTaskOf(order);
         }
+        query("UPDATE orders SET expires = expires - 1800 WHERE id <> '" + notDue + "'");
         assertEquals("ok 1 cancelled", ended("order/sweep", xcron.run("order/sweep")));
 
         awaitTask(xcron, taskOf(notDue));

@@ -142,15 +142,73 @@ public class OutboxTest {
         schedule(outboxOf(nodes.options()), task("held"), task("held"));
         try (Connection connection = database.getConnection()) {
             OutboxTable dead = new OutboxTable(connection);
-            long id = dead.claim(false).get(0).id;
+            long id = dead.claim(false, null).get(0).id;
 
-            assertEquals(0, new OutboxTable(connection).claim(false).size());
+            assertEquals(0, new OutboxTable(connection).claim(false, null).size());
             db.update("UPDATE xcron_outbox SET next_try = next_try - 30000");
-            assertEquals(id, new OutboxTable(connection).claim(false).get(0).id);
+            assertEquals(id, new OutboxTable(connection).claim(false, null).get(0).id);
             dead.remove(Collections.singletonList(id));
         }
 
         awaitRows("held", "held");
+    }
+
+    @Test
+    public void aLateCreateIsNotSentIfItsTaskWasDeletedOrWasMovedInTime() throws Exception {
+        XCronOutbox outbox = outboxOf(nodes.options());
+        Instant due = Instant.now().minus(HOUR);
+        schedule(outbox, XCronTask.at("moved", due, "/a"), task("moved").replace(true),
+            XCronTask.at("paid", due, "/a"));
+        delete(outbox, "paid");
+        db.update("UPDATE xcron_outbox SET created = created - 7200000");
+
+        outbox.start();
+        awaitRows();
+
+        assertEquals(Arrays.asList("moved"), names());
+        assertEquals(0, xcron.listRuns(XCronRunFilter.builder().build()).count());
+        assertEquals(0, xcron.listHistory(XCronRunFilter.builder().build()).count());
+    }
+
+    @Test
+    public void aSecondScheduleOfANameHasTheResultOfADirectCall() throws Exception {
+        XCronOutbox outbox = outboxOf(nodes.options());
+        schedule(outbox, task("same"), task("shorter"), task("other"), XCronTask.cron("cron", "0 1 * * *", "/a"));
+        db.update("UPDATE xcron_outbox SET created = created - 2000");
+        Instant before = Instant.now();
+        schedule(outbox, task("same"), XCronTask.after("shorter", HOUR.dividedBy(2), "/a"),
+            XCronTask.after("other", HOUR, "/b"), XCronTask.cron("cron", "0 2 * * *", "/a"));
+
+        outbox.start();
+        Await.until("the problem", () -> outbox.getProblem().orElse("").contains("refused 2"));
+        awaitRows("shorter", "other");
+        assertTrue(xcron.query("same").get().getNextRunTime().get().minus(HOUR).isBefore(before));
+        assertEquals("0 2 * * *", xcron.query("cron").get().getJson().path("format").asText());
+
+        // A refused row holds up no delete, and is not sent when its name is free.
+        delete(outbox, "shorter");
+        xcron.delete("other");
+        awaitRows("other");
+        db.update("UPDATE xcron_outbox SET next_try = 0");
+        schedule(outbox, XCronTask.after("other", HOUR, "/c"));
+        awaitRows("other");
+        assertEquals(Arrays.asList("cron", "other", "same"), names());
+        assertTrue(xcron.query("other").get().getUrl().endsWith("/c"));
+    }
+
+    @Test
+    public void theRowOfAnInstanceWithoutAUrlIsSentOnlyByItsOwnApplication() throws Exception {
+        schedule(new XCronOutbox(nodes.options().build(), database, "shop"), task("own"));
+        XCronOutbox other = outboxOf(nodes.options());
+        schedule(other, task("other"));
+        other.start();
+        awaitRows("own");
+
+        outboxes.add(new XCronOutbox(nodes.options().callbackUrl("http://127.0.0.1:8").build(), database, "shop"));
+        outboxes.forEach(XCronOutbox::start);
+        awaitRows();
+
+        assertEquals("http://127.0.0.1:8/a", xcron.query("own").get().getUrl());
     }
 
     DataSource startDatabase() throws Exception {
@@ -182,6 +240,13 @@ public class OutboxTest {
             for (XCronTask.Builder task : tasks) {
                 outbox.schedule(transaction, task.build());
             }
+            transaction.commit();
+        }
+    }
+
+    private void delete(XCronOutbox outbox, String name) throws SQLException {
+        try (Connection transaction = begin()) {
+            outbox.delete(transaction, name);
             transaction.commit();
         }
     }

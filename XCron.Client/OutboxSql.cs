@@ -1,0 +1,126 @@
+using System.Data.Common;
+using static System.FormattableString;
+
+namespace XCron.Client;
+
+internal enum SqlDialect
+{
+    /// <summary>PostgreSQL and SQLite.</summary>
+    Standard,
+    MySql,
+    SqlServer,
+}
+
+/// <summary>
+/// The statements of the outbox. They have only numbers and fixed words in them, and no comments, which some proxies
+/// refuse. All texts are parameters.
+/// </summary>
+/// <param name="dialect">That of the database.</param>
+/// <param name="claim">The random number of a pass.</param>
+internal sealed class OutboxSql(SqlDialect dialect, long claim)
+{
+    /// <summary>How long the rows of a pass are left to it.</summary>
+    public const long LeaseMs = 30_000;
+
+    private const int MaxRows = 500;
+
+    /// <summary>Only a wrong clock has made a row wait for longer.</summary>
+    private const long MaxWaitMs = 3_600_000;
+
+    private const string IsGivenUp = $"LIKE '{OutboxRow.GivenUp}%'";
+
+    // Without the index, MySQL may scan the table, and wait for each checkout that is open.
+    private string Update => $"UPDATE xcron_outbox{ById}";
+
+    private string Delete => dialect == SqlDialect.MySql
+        ? $"DELETE xcron_outbox FROM xcron_outbox{ById}"
+        : "DELETE FROM xcron_outbox";
+
+    private string ById => dialect == SqlDialect.MySql ? " FORCE INDEX (PRIMARY)" : "";
+
+    /// <summary>SQL Server's readers would wait for each checkout that is open.</summary>
+    private string NoWait => dialect == SqlDialect.SqlServer ? " WITH (READPAST, READCOMMITTEDLOCK)" : "";
+
+    private string LaterRows => $"xcron_outbox l{NoWait} WHERE l.name = o.name AND l.id > o.id";
+
+    private string IsDeletedLater => $"EXISTS (SELECT 1 FROM {LaterRows} AND l.task IS NULL)";
+
+    /// <summary>It goes by a parameter, because profilers wrap connections and commands.</summary>
+    public static SqlDialect DialectOf(DbConnection connection)
+    {
+        using var command = connection.CreateCommand();
+        return command.CreateParameter().GetType().Name switch
+        {
+            "MySqlParameter" => SqlDialect.MySql,
+            "SqlParameter" => SqlDialect.SqlServer,
+            _ => SqlDialect.Standard,
+        };
+    }
+
+    /// <summary>Takes the name and the task.</summary>
+    public static string Insert(long nowMs) =>
+        Invariant($"INSERT INTO xcron_outbox (name, task, created) VALUES (@p0, @p1, {nowMs})");
+
+    /// <summary>Takes the name. Other relays leave the row alone for one lease.</summary>
+    public static string InsertProof(long nowMs) =>
+        Invariant($"INSERT INTO xcron_outbox (name, created, next_try) VALUES (@p0, {nowMs}, {nowMs + LeaseMs})");
+
+    /// <summary>Takes the name.</summary>
+    public static string FindDeletes() => "SELECT id FROM xcron_outbox WHERE name = @p0 AND task IS NULL";
+
+    /// <summary>Takes the pattern of this application's rows.</summary>
+    public string FindNew(long nowMs) => Find($"error IS NULL AND {IsDue(nowMs)}");
+
+    /// <summary>Takes the same. A refused row does not wait for its next try if it holds up a delete.</summary>
+    public string FindRefused(long nowMs) => Find(
+        $"error IS NOT NULL AND (({IsDue(nowMs)} AND error NOT {IsGivenUp}) OR ({IsFree(nowMs)} AND {IsDeletedLater}))");
+
+    public string Claim(List<long> ids, long nowMs) => Invariant(
+        $"{Update} SET claim = {claim}, next_try = {nowMs + LeaseMs} WHERE id IN ({ListOf(ids)}) AND {IsFree(nowMs)}");
+
+    /// <summary>The columns are those of <see cref="OutboxRow"/>.</summary>
+    public string ReadBack(List<long> ids) =>
+        $"SELECT o.id, o.name, o.task, o.error, o.created, CASE WHEN {IsDeletedLater} THEN 1 ELSE 0 END, n.task, "
+        + $"n.created FROM xcron_outbox o LEFT JOIN xcron_outbox n ON n.id = (SELECT MIN(l.id) FROM {LaterRows}) "
+        + Invariant($"WHERE o.id IN ({ListOf(ids)}) AND o.claim = {claim} ORDER BY o.id");
+
+    public string Remove(List<long> ids) => $"{Delete} {OfOwn(ids)}";
+
+    public string PutBack(List<long> ids, long untilMs) => Invariant($"{Update} SET next_try = {untilMs} {OfOwn(ids)}");
+
+    /// <summary>Takes the error.</summary>
+    public string Refuse(List<long> ids, long untilMs) =>
+        Invariant($"{Update} SET error = @p0, claim = NULL, next_try = {untilMs} {OfOwn(ids)}");
+
+    public string Count() => $"SELECT COUNT(*), COUNT(error), MIN(created) FROM xcron_outbox{NoWait}";
+
+    public string FirstRefused() => First(1, $"id, name, error FROM xcron_outbox{NoWait} WHERE error IS NOT NULL");
+
+    private static string ListOf(List<long> ids) => string.Join(',', ids);
+
+    private static string IsDue(long nowMs) => Invariant($"(next_try <= {nowMs} OR next_try > {nowMs + MaxWaitMs})");
+
+    /// <summary>Whether no pass has the row.</summary>
+    private static string IsFree(long nowMs) => $"(claim IS NULL OR {IsDue(nowMs)})";
+
+    private string OfOwn(List<long> ids) => Invariant($"WHERE id IN ({ListOf(ids)}) AND claim = {claim}");
+
+    private string Find(string state)
+    {
+        const string IsOurs = $"""(task IS NULL OR task NOT LIKE '_"{OutboxRow.Application}":%' OR task LIKE @p0)""";
+
+        // A row that was given up holds back only a delete, which then removes it.
+        const string IsFirst = "NOT EXISTS (SELECT 1 FROM xcron_outbox e WHERE e.name = o.name AND e.id < o.id AND "
+            + $"(o.task IS NULL OR e.error IS NULL OR e.error NOT {IsGivenUp}))";
+
+        // PostgreSQL would guess that plain conditions match hardly a row, and check and sort the whole table.
+        var condition = dialect == SqlDialect.SqlServer
+            ? $"{state} AND {IsOurs} AND {IsFirst}"
+            : $"CASE WHEN {state} AND {IsOurs} THEN {IsFirst} END";
+        return First(MaxRows, $"id FROM xcron_outbox o{NoWait} WHERE {condition}");
+    }
+
+    private string First(int count, string query) => dialect == SqlDialect.SqlServer
+        ? Invariant($"SELECT TOP {count} {query} ORDER BY id")
+        : Invariant($"SELECT {query} ORDER BY id LIMIT {count}");
+}
