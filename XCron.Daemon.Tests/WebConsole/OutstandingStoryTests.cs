@@ -19,7 +19,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
     {
         // Without fire_all, a busy machine skips a second, which is then a third outstanding time.
         var id = await CreateAsync("settle", EverySecond, ""","done_within":1,"misfire":"fire_all","max_runs":2""");
-        var first = (await Receiver.WaitForAsync(2)).MinBy(static call => call.ScheduledSeconds)!;
+        var latest = (await Receiver.WaitForAsync(2)).MaxBy(static call => call.ScheduledSeconds)!;
         await Tab.GoToAsync("/alerts");
         await Tab.SeesAsync("outstanding");
         await Tab.GoToAsync("/");
@@ -30,10 +30,10 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         Receiver.Answer = static _ => HttpStatusCode.OK;
         await Tab.ClickAndConfirmAsync("Retry", "The service may have done the work");
         await Expect(Tab.Page.Locator("#problems")).ToContainTextAsync("1 run of settle is outstanding");
-        Assert.That(Receiver.Callbacks.Last().RunId, Is.EqualTo(first.RunId));
+        Assert.That(Receiver.Callbacks.Last().RunId, Is.EqualTo(latest.RunId));
 
         await Tab.GoToAsync($"/tasks/{id}");
-        await Expect(Tab.Page.Locator(".days button span")).ToHaveTextAsync(["succeeded", "failed"]);
+        await Expect(Tab.Page.Locator(".days button span")).ToHaveTextAsync(["failed", "succeeded"]);
         await Expect(Tab.Page.Locator("#attention li")).ToContainTextAsync("outstanding since");
         await Expect(Tab.Page.Locator(".runs li.failed")).ToHaveCountAsync(1);
         Assert.That(await Tab.FindBarriersAsync(), Is.Empty);
@@ -42,7 +42,7 @@ internal sealed class OutstandingStoryTests() : StoryFixture(HttpStatusCode.Gate
         var request = await Tab.Page.RunAndWaitForRequestAsync(
             () => Tab.Page.Keyboard.PressAsync("Enter"), "**/xcron/dismissRun");
 
-        await Expect(Tab.Page.Locator(".days button span")).ToHaveTextAsync(["succeeded", "dismissed"]);
+        await Expect(Tab.Page.Locator(".days button span")).ToHaveTextAsync(["dismissed", "succeeded"]);
         Assert.That(request.PostData, Does.Contain("booked by hand"));
         Assert.That(Receiver.Callbacks, Has.Count.EqualTo(3));
     }

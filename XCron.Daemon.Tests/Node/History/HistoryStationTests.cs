@@ -277,12 +277,13 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
         var (node, full) = (Start(0, options), Start(1, options));
         for (var turn = 0; turn < turns * 10; turn++)
         {
-            full.Apply((turn * 150) + 1, (turn + 1) * 150);
+            full.Apply((turn * 150) + 1, (turn + 1) * 150, message: new string('x', 100));
             _clock.Advance(1000);
             await full.TurnAsync();
         }
 
-        node.Restore(turns * 1500);
+        node.Restore((turns * 1500) - 1);
+        node.Apply(turns * 1500, turns * 1500);
         node.Peers.Add(full);
         for (var turn = 0; turn < 20; turn++)
         {
