@@ -3,7 +3,7 @@
 #   docker run -p 8000:8000 -v xcron:/var/lib/xcron xcron
 #   docker exec CONTAINER xcron status
 FROM mcr.microsoft.com/dotnet/sdk:10.0-noble AS build
-RUN apt-get update && apt-get install -y --no-install-recommends clang zlib1g-dev libsqlite3-dev \
+RUN apt-get update && apt-get install -y --no-install-recommends clang llvm zlib1g-dev libsqlite3-dev \
     && rm -rf /var/lib/apt/lists/*
 WORKDIR /source
 COPY . .
@@ -19,4 +19,6 @@ USER $APP_UID
 VOLUME /var/lib/xcron
 # The ports: API and console, other nodes, metrics and health checks.
 EXPOSE 8000 8899 9910
+# Not --check-ready: Swarm hides a container from its peers until it is healthy, so a cluster could never form.
+HEALTHCHECK --interval=10s --timeout=5s --start-period=1m CMD ["/usr/bin/xcron_server", "--check-live"]
 ENTRYPOINT ["/usr/bin/xcron_server"]

@@ -8,6 +8,11 @@ x-node: &node
   restart: unless-stopped
   # Longer than the longest callback, so that callbacks can finish before the node stops.
   stop_grace_period: 90s
+  healthcheck:
+    test: ["CMD", "/usr/bin/xcron_server", "--check-ready"]
+    interval: 5s
+    timeout: 5s
+    start_period: 1m
   environment: &environment
     XCRON_PEER__PEER_HOSTS: xcron1:8899,xcron2:8899,xcron3:8899
 

@@ -73,7 +73,8 @@ internal sealed class OutboxSql(SqlDialect dialect, long claim)
 
     /// <summary>Takes the same. A refused row does not wait for its next try if it holds up a delete.</summary>
     public string FindRefused(long nowMs) => Find(
-        $"error IS NOT NULL AND (({IsDue(nowMs)} AND error NOT {IsGivenUp}) OR ({IsFree(nowMs)} AND {IsDeletedLater}))");
+        $"error IS NOT NULL AND (({IsDue(nowMs)} AND error NOT {IsGivenUp}) "
+        + $"OR ({IsFree(nowMs)} AND {IsDeletedLater}))");
 
     public string Claim(List<long> ids, long nowMs) => Invariant(
         $"{Update} SET claim = {claim}, next_try = {nowMs + LeaseMs} WHERE id IN ({ListOf(ids)}) AND {IsFree(nowMs)}");

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Microsoft.Extensions.Hosting.WindowsServices;
 using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Hosting;
 using XCron.Daemon.Hosting.Configuration;
@@ -13,25 +14,38 @@ if (!OperatingSystem.IsWindows() && Environment.GetEnvironmentVariable("HOME") i
 if (CliProgram.Handles(args))
     return await CliProgram.RunInThisProcessAsync(args);
 
-ConfigurationWatch.SurviveHangUp();
-switch (ConfigurationLoader.Load(ProcessEnvironment.OfThisProcess(args)))
+if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
 {
-    case ConfigurationOutcome.Print print:
-        Console.Out.Write(print.Text);
-        return 0;
-    case ConfigurationOutcome.Refused refused:
-        Console.Error.Write(refused.Message);
-        return ConfigurationOutcome.Refused.ExitCode;
-    case ConfigurationOutcome.Run run:
-        if (PoolThreads.StartAll() is { } shortage)
-        {
-            Console.Error.Write(shortage);
-            return Daemon.Failed;
-        }
+    await WindowsService.RunAsync(RunAsync);
+    return 0;
+}
 
-        return await Daemon.RunAsync(run);
-    case ConfigurationOutcome.Recover recover:
-        return RecoverCommand.Run(recover, Console.Out, Console.Error);
-    default:
-        throw new UnreachableException("every outcome of the configuration is handled");
+ConfigurationWatch.SurviveHangUp();
+return await RunAsync(CancellationToken.None);
+
+async Task<int> RunAsync(CancellationToken stop)
+{
+    switch (ConfigurationLoader.Load(ProcessEnvironment.OfThisProcess(args)))
+    {
+        case ConfigurationOutcome.Print print:
+            await Console.Out.WriteAsync(print.Text);
+            return 0;
+        case ConfigurationOutcome.Refused refused:
+            await Console.Error.WriteAsync(refused.Message);
+            return ConfigurationOutcome.Refused.ExitCode;
+        case ConfigurationOutcome.Run run:
+            if (PoolThreads.StartAll() is { } shortage)
+            {
+                await Console.Error.WriteAsync(shortage);
+                return Daemon.Failed;
+            }
+
+            return await Daemon.RunAsync(run, stop);
+        case ConfigurationOutcome.Probe probe:
+            return await ProbeCommand.RunAsync(probe, Console.Out);
+        case ConfigurationOutcome.Recover recover:
+            return RecoverCommand.Run(recover, Console.Out, Console.Error);
+        default:
+            throw new UnreachableException("every outcome of the configuration is handled");
+    }
 }

@@ -83,8 +83,9 @@ public sealed class UnsupportedFormatException : IOException
 }
 
 /// <summary>
-/// There was no disk space for a write, or no file descriptor for a file. Nothing was changed. You can repeat the call
-/// when there is space again. A running node rejects proposals instead (<see cref="RejectReason.DiskFull"/>).
+/// There was no disk space for a write, or no file descriptor for a file. Or, on Windows, another program holds the
+/// file. Nothing was changed, and you can repeat the call later. A running node rejects proposals instead
+/// (<see cref="RejectReason.DiskFull"/>).
 /// </summary>
 public sealed class DiskFullException : IOException
 {
@@ -93,6 +94,12 @@ public sealed class DiskFullException : IOException
 
     /// <summary>The name in the data directory of the file that could not be written.</summary>
     public string File { get; }
+
+    /// <summary>Whether another program holds the file. Other files can still be written then.</summary>
+    internal bool IsHeld { get; private init; }
+
+    internal static DiskFullException Held(string file, Exception? cause = null) =>
+        new(file, $"Another program holds {file}.", cause) { IsHeld = true };
 }
 
 /// <summary>

@@ -175,9 +175,9 @@ internal sealed class EditedYearTests
             _ => day.AddDays(1 - day.Day),
         };
 
-        private DateOnly DateOf(long unixMs) => DateOnly.FromDateTime(
-            TimeZoneInfo.ConvertTimeBySystemTimeZoneId(
-                DateTimeOffset.FromUnixTimeMilliseconds(unixMs), _zone).DateTime);
+        private DateOnly DateOf(long unixMs) =>
+            NodaTime.Instant.FromUnixTimeMilliseconds(unixMs).InZone(NodaTime.DateTimeZoneProviders.Tzdb[_zone]).Date
+                .ToDateOnly();
 
         private static long MsOf(string time) => (long)(decimal.Parse(time, CultureInfo.InvariantCulture) * 1000);
 

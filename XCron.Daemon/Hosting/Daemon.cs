@@ -25,31 +25,36 @@ internal static class Daemon
     private const PosixSignal FileTooLarge = (PosixSignal)25;
 
     /// <summary>Runs the daemon. A node that has set its directory aside starts again as a new one.</summary>
-    public static async Task<int> RunAsync(ConfigurationOutcome.Run run)
+    /// <param name="run">The configuration.</param>
+    /// <param name="stop">Does what SIGTERM does.</param>
+    public static async Task<int> RunAsync(ConfigurationOutcome.Run run, CancellationToken stop)
     {
         using var watch = new ConfigurationWatch(run);
         await using var systemd = new SystemdStatus(TimeProvider.System);
-        while (true)
+        while (!stop.IsCancellationRequested)
         {
             try
             {
-                if (await LiveAsync(watch, systemd) is { } exitCode)
+                if (await LiveAsync(watch, systemd, stop) is { } exitCode)
                     return exitCode;
             }
             catch (LogDamagedException damage)
             {
-                if (await DamagedNode.RunAsync(watch, systemd, damage) is { } exitCode)
+                if (await DamagedNode.RunAsync(watch, systemd, damage, stop) is { } exitCode)
                     return exitCode;
             }
         }
+
+        return 0;
     }
 
     /// <summary>Returns the exit code, or null if the daemon must start again.</summary>
     /// <exception cref="LogDamagedException">The node could not start because its data is damaged.</exception>
-    private static async Task<int?> LiveAsync(ConfigurationWatch watch, SystemdStatus systemd)
+    private static async Task<int?> LiveAsync(ConfigurationWatch watch, SystemdStatus systemd, CancellationToken stop)
     {
         var (options, file) = (watch.Reloader.Current.Options, watch.Reloader.Current.File.Name);
         await using var app = DaemonHost.Build(options);
+        await using var stopping = stop.Register(app.Lifetime.StopApplication);
         var loggers = app.Services.GetRequiredService<ILoggerFactory>();
         var logger = loggers.CreateLogger(DaemonTrace.Category);
         if (file is null)
@@ -90,7 +95,7 @@ internal static class Daemon
         catch (Exception failure) when (failure is not LogDamagedException)
         {
             if (exitCode is null)
-                logger.CannotStart(failure.Message);
+                logger.CannotStart(DeniedAccess.Explain(failure, options.RaftDir));
             else
                 logger.StopFailed(failure);
             return Failed;
@@ -248,12 +253,8 @@ internal static class Daemon
         $"{(options.Get(Settings.HttpCert).Length == 0 ? "http" : "https")}://"
         + $"{new IPEndPoint(HealthOf(options).Address, options.Get(Settings.HttpPort))}/";
 
-    private static IPEndPoint HealthOf(XCronOptions options)
-    {
-        var bind = options.Get(Settings.Bind);
-        var isEverywhere = bind.Equals(IPAddress.Any) || bind.Equals(IPAddress.IPv6Any);
-        return new IPEndPoint(isEverywhere ? IPAddress.Loopback : bind, options.Get(Settings.MonitorPort));
-    }
+    private static IPEndPoint HealthOf(XCronOptions options) =>
+        ProbeCommand.AddressOf(options.Get(Settings.Bind), options.Get(Settings.MonitorPort));
 
     /// <summary>
     /// The first SIGTERM or SIGINT stops the process gracefully, as does closing the console on Windows. The second one
@@ -266,7 +267,13 @@ internal static class Daemon
         /// </summary>
         private static readonly TimeSpan SameWish = TimeSpan.FromMilliseconds(250);
 
+        /// <summary>Windows ends a process 5 s after its console was closed. The rest is for the stop itself.</summary>
+        private static readonly TimeSpan DrainOnClose = TimeSpan.FromSeconds(3);
+
         private readonly CancellationTokenSource _atOnce = new();
+
+        // Not disposed, because a handler may be waiting for it.
+        private readonly ManualResetEventSlim _stopped = new();
         private readonly PosixSignalRegistration?[] _registrations;
 
         // When the first signal arrived; 0 before that. The handlers run on pool threads.
@@ -281,7 +288,11 @@ internal static class Daemon
             {
                 signal.Cancel = true;
                 Count(signal);
+                _atOnce.CancelAfter(DrainOnClose);
                 lifetime.StopApplication();
+
+                // Windows ends the process as soon as this returns.
+                _stopped.Wait();
             }),
         ];
 
@@ -291,6 +302,7 @@ internal static class Daemon
 
         public void Dispose()
         {
+            _stopped.Set();
             foreach (var registration in _registrations)
                 registration?.Dispose();
             _atOnce.Dispose();

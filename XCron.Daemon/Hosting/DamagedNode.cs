@@ -17,9 +17,11 @@ internal static class DamagedNode
     /// Returns the exit code, or null if the node has repaired itself. The directory is then that of a new node, and
     /// the daemon must be started again.
     /// </summary>
-    public static async Task<int?> RunAsync(ConfigurationWatch watch, SystemdStatus systemd, LogDamagedException found)
+    public static async Task<int?> RunAsync(
+        ConfigurationWatch watch, SystemdStatus systemd, LogDamagedException found, CancellationToken stop)
     {
         await using var app = DaemonHost.Build(watch.Reloader.Current.Options, isDamaged: true);
+        await using var stopping = stop.Register(app.Lifetime.StopApplication);
         var loggers = app.Services.GetRequiredService<ILoggerFactory>();
         var logger = loggers.CreateLogger(DaemonTrace.Category);
         try

@@ -1,4 +1,5 @@
 using XCron.Daemon.Api.Access;
+using XCron.Daemon.Basics.Files;
 using XCron.Daemon.Hosting.Configuration;
 
 namespace XCron.Daemon.Hosting;
@@ -19,13 +20,10 @@ internal static class LocalKey
             return null;
 
         // An existing file could be a link, or readable for others.
-        var file = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            file.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         File.Delete(path);
         var key = ApiKeyHash.NewKey();
-        using (var writer = new StreamWriter(path, file))
-            writer.WriteLine(key);
+        using (var writer = new StreamWriter(PrivateFiles.Create(path)))
+            writer.Write($"{key}\n");
         return ApiKeyHash.TryParse($"admin:{Label}:{ApiKeyHash.Hash(key)}", out var hash) ? hash : null;
     }
 }

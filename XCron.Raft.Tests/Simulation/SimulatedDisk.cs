@@ -40,6 +40,9 @@ internal sealed class SimulatedDisk : IDisk
     /// <summary>How many more bytes can be written, even over old ones (copy on write); null: any.</summary>
     public long? BytesUntilFull { get; set; }
 
+    /// <summary>The files that another program holds, as on Windows. They cannot be renamed or deleted.</summary>
+    public HashSet<string> Held { get; set; } = [];
+
     /// <summary>Writes are torn at any byte, not only between sectors of 512.</summary>
     public bool TearsAnywhere { get; set; }
 
@@ -80,12 +83,16 @@ internal sealed class SimulatedDisk : IDisk
 
     public void Rename(string from, string to)
     {
+        if (Held.Contains(from) || Held.Contains(to))
+            throw DiskFullException.Held(to);
         Count();
         Change(new(from, to, Find(from)));
     }
 
     public void Delete(string name)
     {
+        if (Held.Contains(name))
+            throw DiskFullException.Held(name);
         Count();
         _ = Find(name);
         Change(new(name, null, null));

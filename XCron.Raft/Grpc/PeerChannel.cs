@@ -50,6 +50,8 @@ internal static class PeerChannel
 /// </summary>
 internal sealed class PeerDialer(GrpcTransportOptions options)
 {
+    private readonly PeerAddresses _addresses = new(options.TimeProvider);
+
     // The current or last lookup. A channel opens one connection at a time.
     private Task<IPAddress[]>? _lookup;
 
@@ -71,12 +73,11 @@ internal sealed class PeerDialer(GrpcTransportOptions options)
         var addresses = IPAddress.TryParse(host, out var literal)
             ? [literal]
             : await FindAsync(host, cancellationToken).ConfigureAwait(false);
-        var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        var socket = await _addresses.ConnectAsync(addresses, port, cancellationToken).ConfigureAwait(false);
         Stream? stream = null;
         FirstByteStream? plain = null;
         try
         {
-            await socket.ConnectAsync(addresses, port, cancellationToken).ConfigureAwait(false);
             if (options.PeerTls is not { } tls)
                 return new NetworkStream(socket, ownsSocket: true);
 

@@ -44,6 +44,22 @@ internal interface IDisk
 /// <summary>Steps that take several operations of a disk.</summary>
 internal static class DiskSteps
 {
+    /// <summary>
+    /// Deletes a file that must exist. Returns false if another program holds it, such as a virus scanner on Windows.
+    /// </summary>
+    public static bool TryDelete(this IDisk disk, string name)
+    {
+        try
+        {
+            disk.Delete(name);
+            return true;
+        }
+        catch (DiskFullException failure) when (failure.IsHeld)
+        {
+            return false;
+        }
+    }
+
     /// <summary>Writes a small file under a temporary name and renames it, so that a crash leaves it whole.</summary>
     public static void Replace(this IDisk disk, string name, string asideName, ReadOnlySpan<byte> content)
     {

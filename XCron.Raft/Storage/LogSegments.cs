@@ -131,6 +131,13 @@ internal sealed class LogSegments : IDisposable
         }
     }
 
+    /// <summary>Undoes <see cref="TakeOldestBefore"/>.</summary>
+    public void PutBack(LogSegment oldest)
+    {
+        lock (_gate)
+            _segments.Insert(0, oldest);
+    }
+
     public void Dispose()
     {
         lock (_gate)

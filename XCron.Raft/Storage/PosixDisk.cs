@@ -37,7 +37,9 @@ internal sealed class PosixDisk : IDisk
         _handle = DiskSync.OpenDirectory(_directory);
     }
 
-    public long FreeBytes => new DriveInfo(_directory).AvailableFreeSpace;
+    public long FreeBytes => OperatingSystem.IsWindows()
+        ? WindowsFiles.FreeBytesOf(_directory)
+        : new DriveInfo(_directory).AvailableFreeSpace;
 
     public IReadOnlyList<string> List() =>
         [.. Directory.EnumerateFiles(_directory).Select(path => Path.GetFileName(path))];
@@ -59,6 +61,11 @@ internal sealed class PosixDisk : IDisk
         {
             File.Move(PathOf(from), PathOf(to), overwrite: true);
         }
+        catch (UnauthorizedAccessException error) when (OperatingSystem.IsWindows() && Exists(to))
+        {
+            // That is what Windows says if somebody has the replaced file open.
+            throw DiskFullException.Held(to, error);
+        }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {
             throw PosixFile.Translate(to, error);
@@ -77,6 +84,10 @@ internal sealed class PosixDisk : IDisk
         catch (UnauthorizedAccessException error)
         {
             throw new IOException(error.Message, error);
+        }
+        catch (IOException error) when (OperatingSystem.IsWindows())
+        {
+            throw PosixFile.Translate(name, error);
         }
     }
 
@@ -166,17 +177,17 @@ internal sealed class PosixDisk : IDisk
 
     internal static void SetMode(string path, UnixFileMode mode)
     {
-        if (OperatingSystem.IsWindows())
-            return;
-
         try
         {
-            File.SetUnixFileMode(path, mode);
+            if (OperatingSystem.IsWindows())
+                WindowsFiles.CloseToOthers(path);
+            else
+                File.SetUnixFileMode(path, mode);
         }
-        catch (UnauthorizedAccessException)
+        catch (Exception failure) when (failure is UnauthorizedAccessException or NotSupportedException)
         {
             // The directory belongs to another user, such as the root of a mounted volume, so its permissions are up to
-            // that user. The files that this process creates are restricted anyway.
+            // that user. The files that this process creates are restricted anyway. Or the file system has no rights.
         }
     }
 

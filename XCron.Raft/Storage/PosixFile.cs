@@ -12,6 +12,7 @@ internal sealed class PosixFile : IDiskFile
     private const int DarwinQuotaExceeded = 69;
     private const int WindowsHandleDiskFull = unchecked((int)0x80070027);
     private const int WindowsDiskFull = unchecked((int)0x80070070);
+    private const int WindowsSharingViolation = unchecked((int)0x80070020);
 
     private readonly SafeFileHandle _handle;
 
@@ -89,6 +90,9 @@ internal sealed class PosixFile : IDiskFile
     {
         if (!OperatingSystem.IsWindows() && error.HResult is TooManyFiles or TooManyFilesInSystem)
             return new DiskFullException(name, $"No file descriptor is left to open {name} with.", error);
+
+        if (OperatingSystem.IsWindows() && error.HResult == WindowsSharingViolation)
+            return DiskFullException.Held(name, error);
 
         if (error is ArgumentOutOfRangeException)
             return new DiskFullException(name, $"{name} may not be that large (see ulimit -f).", error);

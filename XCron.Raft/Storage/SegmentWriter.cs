@@ -62,6 +62,18 @@ internal sealed class SegmentWriter(
     /// <param name="extent">The entries that the batch adds and removes.</param>
     public void WriteToFresh(BatchBuffer batch, in LogPosition before, in BatchExtent extent)
     {
+        // Each attempt gives up one spare file that another program holds.
+        for (var attempt = 0; attempt <= SpareSegments.MaxSpares; attempt++)
+        {
+            if (TryWriteToFresh(batch, before, extent))
+                return;
+        }
+
+        throw DiskFullException.Held($"{SpareSegments.Prefix}*");
+    }
+
+    private bool TryWriteToFresh(BatchBuffer batch, in LogPosition before, in BatchExtent extent)
+    {
         var opening = _sequence + 1;
         var hasBatch = batch.Records > 0;
         var sealedBytes = BatchBuffer.PrefixBytes + (hasBatch ? batch.FrameBytes : 0);
@@ -79,7 +91,8 @@ internal sealed class SegmentWriter(
             crc = batch.SealFrame(opening + 1, _sequence, crc, seed);
 
         var segment = new LogSegment(spare.File, LogSegment.NameFor(opening), header, seed);
-        PutInPlace(spare, segment, batch.FreshSegment);
+        if (!TryPutInPlace(spare, segment, batch.FreshSegment))
+            return false;
 
         var full = segments.Count > 0 ? segments.Active : null;
         segments.Add(segment);
@@ -90,6 +103,7 @@ internal sealed class SegmentWriter(
             MarkContinued(full, opening);
         _sequence = hasBatch ? opening + 1 : opening;
         _chain = crc;
+        return true;
     }
 
     private Spare TakeSpare(long bytes) => bytes <= segmentBytes
@@ -100,13 +114,18 @@ internal sealed class SegmentWriter(
     /// Write the content first and rename the file afterwards, so that a file with the name of a segment is always
     /// complete.
     /// </summary>
-    private void PutInPlace(Spare spare, LogSegment segment, ReadOnlySpan<byte> content)
+    private bool TryPutInPlace(Spare spare, LogSegment segment, ReadOnlySpan<byte> content)
     {
         try
         {
             spare.File.Write(0, content);
             Sync(spare.File);
             disk.Rename(spare.Name, segment.Name);
+        }
+        catch (DiskFullException failure) when (failure.IsHeld)
+        {
+            spares.Remove(spare);
+            return false;
         }
         catch (DiskFullException)
         {
@@ -115,6 +134,7 @@ internal sealed class SegmentWriter(
         }
 
         SyncDirectory();
+        return true;
     }
 
     /// <summary>

@@ -96,7 +96,7 @@ internal sealed class SnapshotReceiver : IDisposable
             return;
 
         Dispose();
-        _disk.Delete(_name);
+        _disk.TryDelete(_name);
     }
 
     /// <summary>Closes the file. The received data stays for the next receiver of the same snapshot.</summary>

@@ -11,6 +11,7 @@ internal sealed class SnapshotStore
     private readonly List<Held> _held = []; // by index
     private readonly List<LogDamagedException> _damaged = [];
     private string? _receiving;
+    private string? _writing;
 
     /// <summary>Finds the snapshots in a directory, and removes incomplete files of the last process.</summary>
     /// <exception cref="UnsupportedFormatException">A newer version wrote one.</exception>
@@ -21,7 +22,7 @@ internal sealed class SnapshotStore
         foreach (var name in disk.List().Order(StringComparer.Ordinal))
         {
             if (SnapshotName.TryParse(name, SnapshotName.BeingWritten, out _, out _))
-                disk.Delete(name);
+                disk.TryDelete(name);
             else if (SnapshotName.TryParse(name, "", out var index, out var term))
                 Examine(name, index, term);
         }
@@ -55,8 +56,11 @@ internal sealed class SnapshotStore
     }
 
     /// <summary>Starts a new snapshot. With a pace, it pauses between writes to leave the disk to others.</summary>
-    public SnapshotWriter Create(SnapshotMark mark, SnapshotPace? pace = null) =>
-        new(this, _disk, _clusterId, mark, pace);
+    public SnapshotWriter Create(SnapshotMark mark, SnapshotPace? pace = null)
+    {
+        _writing = SnapshotName.For(mark.Index, mark.Term) + SnapshotName.BeingWritten;
+        return new(this, _disk, _clusterId, mark, pace);
+    }
 
     /// <summary>Opens the content of a snapshot. Each block is checked when it is read.</summary>
     /// <exception cref="FileNotFoundException">There is no such snapshot any more.</exception>
@@ -158,7 +162,7 @@ internal sealed class SnapshotStore
         foreach (var name in _disk.List())
         {
             if (name != own && SnapshotName.TryParse(name, SnapshotName.BeingReceived, out _, out _))
-                _disk.Delete(name);
+                _disk.TryDelete(name);
         }
 
         var receiver = new SnapshotReceiver(this, _disk, _clusterId, index, term);
@@ -168,36 +172,31 @@ internal sealed class SnapshotStore
 
     /// <summary>
     /// Deletes everything that is older than a snapshot, including damaged files and incomplete transfers. Files that
-    /// are being read are deleted by a later call.
+    /// are being read, also by another program, are deleted by a later call.
     /// </summary>
     public void DeleteOlderThan(SnapshotMark mark)
     {
-        List<string> doomed = [];
+        var names = _disk.List();
+        string[] doomed;
         lock (_gate)
         {
-            foreach (var held in _held.Where(held => held.Mark.Index < mark.Index && held.Pins == 0))
-                doomed.Add(SnapshotName.For(held.Mark.Index, held.Mark.Term));
             _held.RemoveAll(held => held.Mark.Index < mark.Index && held.Pins == 0);
-        }
-
-        foreach (var name in _disk.List())
-        {
-            var isPart = SnapshotName.TryParse(name, SnapshotName.BeingReceived, out var index, out _);
-            if (isPart && index <= mark.Index && name != _receiving)
-                doomed.Add(name);
-        }
-
-        lock (_gate)
-        {
-            doomed.AddRange(_damaged.Select(damage => damage.File)
-                .Where(name => SnapshotName.TryParse(name, "", out var index, out _) && index < mark.Index));
+            doomed = [.. names.Where(IsObsolete).Order(StringComparer.Ordinal)];
             _damaged.RemoveAll(damage => doomed.Contains(damage.File));
         }
 
-        foreach (var name in doomed.Where(_disk.Exists))
-            _disk.Delete(name);
-        if (doomed.Count > 0)
+        foreach (var name in doomed)
+            _disk.TryDelete(name);
+        if (doomed.Length > 0)
             _disk.SyncDirectory();
+
+        bool IsObsolete(string name) =>
+            SnapshotName.TryParse(name, "", out var index, out var term)
+                ? index < mark.Index && Find(index, term) is null
+            : SnapshotName.TryParse(name, SnapshotName.BeingReceived, out index, out _)
+                ? index <= mark.Index && name != _receiving
+            : SnapshotName.TryParse(name, SnapshotName.BeingWritten, out index, out _) && index < mark.Index
+                && name != _writing;
     }
 
     /// <summary>

@@ -129,7 +129,7 @@ internal sealed class SnapshotWriter : Stream
         {
             _isOver = true;
             _file.Dispose();
-            _disk.Delete(_name);
+            _disk.TryDelete(_name);
         }
 
         base.Dispose(disposing);

@@ -8,7 +8,7 @@ internal sealed class SpareSegments : IDisposable
 {
     // A snapshot frees five segments at once with the default sizes. Deleting them and filling new ones with zeros
     // delays the writes of the log. But if disk space is scarce, only two are kept.
-    private const int MaxSpares = 6;
+    public const int MaxSpares = 6;
     private const int MaxSparesIfScarce = 2;
     private const int PlentySegments = 256;
 
@@ -92,6 +92,8 @@ internal sealed class SpareSegments : IDisposable
     /// <exception cref="DiskFullException">There is no disk space.</exception>
     public Spare TakeOversize(long fileBytes)
     {
+        if (_disk.Exists(OversizeName))
+            _disk.Delete(OversizeName);
         var spare = new Spare(OversizeName, _disk.Create(OversizeName), fileBytes, Recycled: false);
         try
         {
@@ -113,6 +115,13 @@ internal sealed class SpareSegments : IDisposable
             _ready.Add(spare with { Recycled = true });
         else
             Remove(spare);
+    }
+
+    /// <summary>A file that another program holds is deleted when its name is needed again.</summary>
+    public void Remove(Spare spare)
+    {
+        spare.File.Dispose();
+        _disk.TryDelete(spare.Name);
     }
 
     /// <summary>
@@ -161,7 +170,7 @@ internal sealed class SpareSegments : IDisposable
     {
         if (_unfinished is null)
         {
-            var name = FreeName() ?? throw new InvariantException("no spare is made while there are enough");
+            var name = FreeName() ?? throw DiskFullException.Held($"{Prefix}*");
             _unfinished = new(name, _disk.Create(name), _segmentBytes, Recycled: false);
             _filled = 0;
         }
@@ -188,14 +197,9 @@ internal sealed class SpareSegments : IDisposable
         _unfinished = null;
     }
 
-    private void Remove(Spare spare)
-    {
-        spare.File.Dispose();
-        _disk.Delete(spare.Name);
-    }
-
-    private string? FreeName() =>
-        Array.Find(Names, name => _unfinished?.Name != name && _ready.TrueForAll(spare => spare.Name != name));
+    private string? FreeName() => Array.Find(Names, name =>
+        _unfinished?.Name != name && _ready.TrueForAll(spare => spare.Name != name)
+        && (!_disk.Exists(name) || _disk.TryDelete(name)));
 }
 
 /// <summary>A file that is ready to become a segment.</summary>

@@ -222,11 +222,8 @@ internal sealed class WriteAheadLog : IDisposable
         {
             while (_segments.TakeOldestBefore(keepFrom) is { } segment)
             {
-                if (!_spares.TryRecycle(segment))
-                {
-                    segment.File.Dispose();
-                    _disk.Delete(segment.Name);
-                }
+                if (!_spares.TryRecycle(segment) && !TryDelete(segment))
+                    break;
 
                 // Starts with the oldest segment, so that the log never has a gap after a crash.
                 _disk.SyncDirectory();
@@ -260,6 +257,24 @@ internal sealed class WriteAheadLog : IDisposable
         _watermark?.Dispose();
         _segments.Dispose();
         _spares.Dispose();
+    }
+
+    /// <summary>A segment that another program holds stays in the log, until a later compaction.</summary>
+    private bool TryDelete(LogSegment oldest)
+    {
+        var isHeld = false;
+        try
+        {
+            isHeld = !_disk.TryDelete(oldest.Name);
+            return !isHeld;
+        }
+        finally
+        {
+            if (isHeld)
+                _segments.PutBack(oldest);
+            else
+                oldest.File.Dispose();
+        }
     }
 
     private void Begin()

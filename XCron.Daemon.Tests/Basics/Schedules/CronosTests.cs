@@ -44,7 +44,7 @@ internal sealed class CronosTests
         [Values("America/New_York", "Europe/Berlin", "Australia/Lord_Howe", "Asia/Shanghai")] string timezone,
         [Values("30 2 * * *", "15 1 * * *", "0 2 * * *", "45 1 * * *", "* * * * *")] string expression)
     {
-        var zone = TimeZoneInfo.FindSystemTimeZoneById(timezone);
+        var zone = DotnetZones.Find(timezone);
         var theirs = CronExpression.Parse(expression);
         var ours = Crontab.Schedule(expression, timezone);
         var at = new DateTime(2025, 1, 1, 0, 0, 0, DateTimeKind.Utc);

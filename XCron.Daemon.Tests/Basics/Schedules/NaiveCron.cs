@@ -123,7 +123,7 @@ internal sealed class NaiveCron
     {
         public ZoneWalk(string timezone, DateTime from, DateTime to, int step)
         {
-            var zone = TimeZoneInfo.FindSystemTimeZoneById(timezone);
+            var zone = DotnetZones.Find(timezone);
             Timezone = timezone;
             Step = step;
             Start = (from.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerSecond;

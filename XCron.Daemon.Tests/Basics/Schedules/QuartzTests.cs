@@ -50,7 +50,7 @@ internal sealed class QuartzTests
         Description = "xcron follows the clock through the repeated hour")]
     public void Known_differences(string expression, string timezone, string after, string ours, string theirs)
     {
-        var quartz = new CronExpression(expression) { TimeZone = TimeZoneInfo.FindSystemTimeZoneById(timezone) };
+        var quartz = new CronExpression(expression) { TimeZone = DotnetZones.Find(timezone) };
 
         using (Assert.EnterMultipleScope())
         {

@@ -137,7 +137,7 @@ internal sealed class WorkRuleTests
     private static List<long> NaiveRuns(
         ScheduleParse.Parsed parsed, DayOff dayOff, int[] positions, Func<DateOnly, bool> isWorking)
     {
-        var zone = TimeZoneInfo.FindSystemTimeZoneById(parsed.Timezone);
+        var zone = DotnetZones.Find(parsed.Timezone);
         SortedSet<long> runs = [];
         var (dueMs, endMs) = (Crontab.Ms("2025-09-01"), Crontab.Ms("2029-03-01"));
         while ((dueMs = parsed.Schedule.NextAfter(dueMs)) < endMs)

@@ -14,7 +14,7 @@ internal sealed class ZoneClockTests
     public void Segments_hold_the_zones_offset_from_end_to_end_without_holes(string timezone)
     {
         const int Seed = 3;
-        var zone = TimeZoneInfo.FindSystemTimeZoneById(timezone);
+        var zone = DotnetZones.Find(timezone);
         var clock = ZoneCatalog.FindConfigured(timezone)!.Clock;
         var random = new Random(Seed);
         var from = DateTimeOffset.Parse("1969-12-30T00:00Z").ToUnixTimeSeconds();

@@ -14,6 +14,23 @@ internal sealed class ApplyCommandTests : SharedNode
     private string Url => $"{Node.HttpAddress}/job";
 
     [Test]
+    public async Task Output_writes_a_whole_file_and_one_that_a_shell_has_garbled_is_refused()
+    {
+        await SucceedAsync(Shell, "apply", Save("tasks.toml", Toml("out", "a") + "title = \"日结\""), "--yes");
+        var path = Save("listed.toml", "old");
+
+        var failed = await Shell.RunAsync("list", "--toml", "--type", "once", "--output", path);
+        Assert.That((failed.Output, await File.ReadAllTextAsync(path)), Is.EqualTo(("", "old")));
+        var listed = await SucceedAsync(Shell, "list", "--toml", "--prefix", "out/", "--output", path);
+        await SucceedAsync(Shell, "apply", path, "--check");
+
+        var garbled = Encoding.Latin1.GetString(await File.ReadAllBytesAsync(path));
+        var refused = await Shell.RunAsync("apply", Save("garbled.toml", garbled), "--yes");
+        Assert.That(listed.Output, Is.Empty);
+        Assert.That(refused.Errors, Does.Contain("is garbled").And.Contain("--output"));
+    }
+
+    [Test]
     public async Task The_plan_shows_what_changes_and_the_cluster_becomes_the_file()
     {
         var shell = Shell with { Variables = new() { ["TOKEN"] = "hunter2" } };

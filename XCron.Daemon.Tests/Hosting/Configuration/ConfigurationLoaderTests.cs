@@ -268,7 +268,7 @@ internal sealed class ConfigurationLoaderTests
     {
         using var configuration = new LoadedConfiguration();
         var nameless = TimeZoneInfo.CreateCustomTimeZone("Local", TimeSpan.FromHours(8), "local", "local");
-        var shanghai = TimeZoneInfo.FindSystemTimeZoneById("Asia/Shanghai");
+        var shanghai = TimeZoneInfo.CreateCustomTimeZone("Asia/Shanghai", TimeSpan.FromHours(8), null, null);
 
         var found = (ConfigurationOutcome.Run)configuration.LoadOn(shanghai);
         var lost = (ConfigurationOutcome.Refused)configuration.LoadOn(nameless);

@@ -76,16 +76,27 @@ internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger lo
         return true;
     }
 
-    /// <summary>Deletes all but the newest backups.</summary>
+    /// <summary>Deletes all but the newest backups. One that somebody holds open does not keep the others.</summary>
     public async Task PruneAsync(int keep, BackupDeadline deadline)
     {
-        while (_names.Count > keep)
+        IOException? first = null;
+        foreach (var name in _names.SkipLast(keep).ToList())
         {
             deadline.Token.ThrowIfCancellationRequested();
             deadline.NoteProgress();
-            await store.DeleteAsync(_names[0].ToString(), deadline.Token);
-            _names.RemoveAt(0);
+            try
+            {
+                await store.DeleteAsync(name.ToString(), deadline.Token);
+                _names.Remove(name);
+            }
+            catch (IOException failure) when (store is DirectoryStore)
+            {
+                first ??= failure;
+            }
         }
+
+        if (first is not null)
+            throw first;
     }
 
     public void Dispose() => store.Dispose();

@@ -68,7 +68,7 @@ internal static class ChangeNote
         }
         catch (JsonException exception)
         {
-            errorAfterNote = found is null ? null : StrictJson.NotJson(exception);
+            errorAfterNote = found is null ? null : StrictJson.NotJson(exception, body);
         }
 
         return found;

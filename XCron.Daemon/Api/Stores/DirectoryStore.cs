@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
+using XCron.Daemon.Basics.Files;
 using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Api.Stores;
@@ -14,17 +15,13 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
     private const string Unfinished = ".partial";
     private const int MiB = 1024 * 1024;
     private const long MaxReserveBytes = 1024 * MiB;
-    private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;
 
     /// <summary>Each part is flushed by itself, so the log never waits behind a large flush.</summary>
     public int PartBytes => MiB;
 
     public Task<IReadOnlyList<StoredFile>> ListAsync(string prefix, CancellationToken cancellationToken)
     {
-        if (OperatingSystem.IsWindows())
-            Directory.CreateDirectory(directory);
-        else
-            Directory.CreateDirectory(directory, Private | UnixFileMode.UserExecute);
+        PrivateFiles.CreateFolder(directory);
         return Task.FromResult(List(directory, prefix));
     }
 
@@ -46,14 +43,9 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
     public Task<IBackupUpload> BeginAsync(string name, CancellationToken cancellationToken)
     {
         // With WriteThrough a write fails if the disk does. Flush(true) can hide that (dotnet/runtime#124722).
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew, Access = FileAccess.Write, Options = FileOptions.WriteThrough, BufferSize = 0,
-        };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = Private;
-        var file = new FileStream(Path.Join(directory, $".{name}{Unfinished}"), options);
-        return Task.FromResult<IBackupUpload>(new Upload(this, file, Path.Join(directory, name)));
+        var temporary = Path.Join(directory, $".{name}{Unfinished}");
+        var file = PrivateFiles.Create(temporary, FileOptions.WriteThrough);
+        return Task.FromResult<IBackupUpload>(new Upload(this, file, temporary, Path.Join(directory, name)));
     }
 
     public Task DeleteAsync(string name, CancellationToken cancellationToken)
@@ -66,19 +58,15 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
     {
     }
 
-    /// <summary>Windows needs the drive letter. Other systems accept any directory that exists.</summary>
-    private static DriveInfo DiskOf(string path) => new(OperatingSystem.IsWindows() ? Path.GetPathRoot(path)! : path);
-
     [LibraryImport("libc", EntryPoint = "open", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);
 
     private void RequireSpace(int bytes)
     {
         // Some network file systems report no size. Two disks of exactly the same size count as one, which is safe.
-        var disk = DiskOf(directory);
-        var (total, free) = (disk.TotalSize, disk.AvailableFreeSpace);
+        var (total, free) = DiskSpace.Of(directory);
         var reserve = Math.Min(total / 10, MaxReserveBytes)
-            + (total == DiskOf(logDirectory).TotalSize ? logReserveBytes() : 0);
+            + (total == DiskSpace.Of(logDirectory).TotalBytes ? logReserveBytes() : 0);
         if (total > 0 && free - bytes < reserve)
             throw new IOException($"the disk is too full; a backup must leave {reserve / MiB} MiB free");
     }
@@ -93,11 +81,10 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
     }
 
     /// <summary>Its calls block, because the asynchronous ones would block the thread pool instead.</summary>
-    private sealed class Upload(DirectoryStore store, FileStream file, string target) : IBackupUpload
+    private sealed class Upload(DirectoryStore store, FileStream file, string temporary, string target) : IBackupUpload
     {
         private const int ReadBytes = 64 * 1024;
 
-        private readonly string _temporary = file.Name;
         private ContentHash _written = new();
 
         public Task AddAsync(ArraySegment<byte> part, BackupDeadline deadline)
@@ -112,7 +99,7 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
         {
             file.Dispose();
             var (read, piece) = (new ContentHash(), new byte[ReadBytes]);
-            using (var stored = File.OpenRead(_temporary))
+            using (var stored = File.OpenRead(temporary))
             {
                 while (!cancellationToken.IsCancellationRequested && stored.Read(piece) is > 0 and var count)
                     read.Append(piece.AsSpan(0, count));
@@ -121,7 +108,7 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
             cancellationToken.ThrowIfCancellationRequested();
             if (read.Value != _written.Value)
                 throw new IOException("the file differs from what was written");
-            File.Move(_temporary, target, overwrite: true);
+            File.Move(temporary, target, overwrite: true);
             store.SyncNames();
             return Task.CompletedTask;
         }
@@ -129,7 +116,7 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
         public ValueTask DisposeAsync()
         {
             file.Dispose();
-            File.Delete(_temporary);
+            File.Delete(temporary);
             return ValueTask.CompletedTask;
         }
     }

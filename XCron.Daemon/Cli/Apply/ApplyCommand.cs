@@ -32,7 +32,7 @@ internal static class ApplyCommand
                 + "variable of the environment.",
             Examples =
             [
-                "xcron list --toml > tasks.toml     # start from the tasks that exist",
+                "xcron list --toml --output tasks.toml    # start from the tasks that exist",
                 "xcron apply tasks.toml",
                 "xcron apply tasks.toml --check     # in CI: has anything drifted?",
                 "xcron apply tasks.toml --prune --yes",

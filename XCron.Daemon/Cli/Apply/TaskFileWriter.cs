@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Cli.Files;
 
 namespace XCron.Daemon.Cli.Apply;
 
@@ -44,7 +45,7 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         var pausedByFile = await FindPausedByFileAsync(tasks);
         foreach (var task in tasks)
             AddTask(task, pausedByFile.Contains(task.TaskId));
-        cli.Terminal.WriteRaw(Encoding.UTF8.GetBytes(Head(set, tasks) + _items));
+        cli.Terminal.WriteRaw(Encoding.UTF8.GetBytes(EncodingCheck.AddTo(Head(set, tasks) + _items)));
 
         if (!filters.Contains(("type", "1")) && await ListAsync(filters, type: "2", limit: 1) is not [])
             cli.Terminal.Warn("apply takes only periodic tasks, so the file lacks the one-time tasks");

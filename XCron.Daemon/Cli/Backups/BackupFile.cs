@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Files;
 using XCron.Daemon.Basics.Formats.Input;
 using XCron.Daemon.Basics.Formats.Json;
 
@@ -32,20 +33,10 @@ internal static class BackupFile
     {
         var target = TargetOf(path);
         var temporary = Path.Join(Path.GetDirectoryName(target), $".xcron-backup-{Guid.NewGuid():N}.tmp");
-
-        // With WriteThrough a write fails if the disk does. Flush(true) can hide that (dotnet/runtime#124722).
-        var options = new FileStreamOptions
-        {
-            Mode = FileMode.CreateNew,
-            Access = FileAccess.Write,
-            Options = FileOptions.WriteThrough,
-            BufferSize = BufferBytes,
-        };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
         try
         {
-            await using (var file = new FileStream(temporary, options))
+            // With WriteThrough a write fails if the disk does. Flush(true) can hide that (dotnet/runtime#124722).
+            await using (var file = PrivateFiles.Create(temporary, FileOptions.WriteThrough, BufferBytes))
             {
                 var isCompressed = path.EndsWith(".gz", StringComparison.OrdinalIgnoreCase);
                 await using var gzip = isCompressed ? new GZipStream(file, CompressionLevel.Optimal) : null;

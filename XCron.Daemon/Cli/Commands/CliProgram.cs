@@ -37,8 +37,15 @@ internal static class CliProgram
                 return wantsHelp ? ExitCode.Ok : ExitCode.Usage;
             }
 
-            using var invocation = new Invocation(parsed, shell, interrupt);
-            return await command.Run(invocation);
+            return command.Options.Contains(OutputFile.Option) && parsed.GetValue(OutputFile.Option) is { } path
+                ? await OutputFile.WriteAsync(path, file => InvokeAsync(shell with { Terminal = terminal.Into(file) }))
+                : await InvokeAsync(shell);
+
+            async Task<int> InvokeAsync(Shell own)
+            {
+                using var invocation = new Invocation(parsed, own, interrupt);
+                return await command.Run(invocation);
+            }
         }
         catch (OperationCanceledException) when (interrupt.IsCancellationRequested)
         {

@@ -48,6 +48,7 @@ internal static class HistoryCommand
         [
             Task, TaskFilters.NamePart, Status, Since, Until, EndedSince, EndedUntil, TaskFilters.Prefix,
             TaskFilters.Type, TaskFilters.Family, TaskFilters.Queue, TaskFilters.UrlPrefix, Limit, AsCsv, ForExcel,
+            OutputFile.Option,
         ],
         Remarks = "The nodes keep these rows for 30 days by default, also after their task is gone.",
         Examples =
@@ -55,7 +56,7 @@ internal static class HistoryCommand
             "xcron history order/1001/cancel",
             "xcron history --search 1001",
             "xcron history --status failed --since 7d",
-            "xcron history --prefix pay/ --ended-since 2026-12-21 --excel > pay.csv",
+            "xcron history --prefix pay/ --ended-since 7d --excel --output pay.csv",
         ],
     };
 

@@ -22,7 +22,7 @@ internal static class ListCommand
 
     public static readonly CliCommand Command = new("list", "List tasks", RunAsync)
     {
-        Takes = [.. TaskFilters.All, Order, Limit, Toml, Secrets],
+        Takes = [.. TaskFilters.All, Order, Limit, Toml, Secrets, OutputFile.Option],
         Remarks = "On a terminal, it shows the periodic tasks and then one row for each family of one-time tasks. With "
             + "--family, --search, --type, --order or --limit, it lists the tasks themselves.",
         Examples =
@@ -32,7 +32,7 @@ internal static class ListCommand
             "xcron list --family 'order/*/cancel' --failing",
             "xcron list --order next_run -n 10",
             "xcron list --state paused --json | jq -r '.tasks[].name'",
-            "xcron list --prefix pay/ --toml > pay.toml",
+            "xcron list --prefix pay/ --toml --output pay.toml",
         ],
     };
 

@@ -21,6 +21,12 @@ internal sealed partial class TomlFile
     public static FileValue.Table Read(string text, List<FileProblem> errors)
     {
         var (file, root) = (new TomlFile(text), new FileValue.Table(0));
+        if (EncodingCheck.FindDamage(text) is { } damage)
+        {
+            errors.Add(damage);
+            return root;
+        }
+
         DocumentSyntax document;
         try
         {

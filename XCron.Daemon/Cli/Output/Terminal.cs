@@ -42,6 +42,15 @@ internal sealed class Terminal(Stream input, Stream output, Stream errors, TimeP
 
     public Stream Input => input;
 
+    /// <summary>The same terminal, but its output goes to a file.</summary>
+    public Terminal Into(Stream file) => new(input, file, errors, time)
+    {
+        ErrorWidth = ErrorWidth,
+        IsInputTerminal = IsInputTerminal,
+        AllowsColor = AllowsColor,
+        AllowsProgress = false,
+    };
+
     /// <summary>Writes one line to the output.</summary>
     public void Line(params ReadOnlySpan<Styled> pieces) => WriteRaw(Encoding.UTF8.GetBytes(Render(pieces, Width)));
 

@@ -5,6 +5,9 @@ internal sealed record CommandLine
 {
     private const string Check = "--check-conf";
 
+    private static readonly Dictionary<string, string> Probes =
+        new() { ["--check-live"] = "livez", ["--check-ready"] = "readyz" };
+
     public CommandLineAsk Ask { get; private init; }
 
     /// <summary>The file given with --conf, or null.</summary>
@@ -12,6 +15,9 @@ internal sealed record CommandLine
 
     /// <summary>Whether to check the configuration as a start would, and then end.</summary>
     public bool OnlyChecks { get; private init; }
+
+    /// <summary>The path of monitor_port at which to ask a running node, or null.</summary>
+    public string? ProbePath { get; private init; }
 
     public IReadOnlyList<Setting> Settings { get; private init; } = [];
 
@@ -27,7 +33,7 @@ internal sealed record CommandLine
             var argument = arguments[i];
             if (AskOf(argument) is { } ask)
                 return new CommandLine { Ask = ask };
-            if (argument == Check)
+            if (argument == Check || Probes.ContainsKey(argument))
                 continue;
             if (!argument.StartsWith("--", StringComparison.Ordinal) && argument.Split('=')[0] != "-conf")
             {
@@ -62,6 +68,7 @@ internal sealed record CommandLine
         return new CommandLine
         {
             ConfPath = confPath, OnlyChecks = arguments.Contains(Check), Settings = settings, Errors = errors,
+            ProbePath = arguments.Select(Probes.GetValueOrDefault).LastOrDefault(static path => path is not null),
         };
     }
 

@@ -60,6 +60,10 @@ internal static class ConfigurationLoader
             values.Take(setting);
 
         errors.AddRange(values.Errors);
+
+        // A file that was changed for the worse must not make the running node look unhealthy.
+        if (commandLine is { ProbePath: { } path, Errors.Count: 0 })
+            return new ConfigurationOutcome.Probe(values.Get(Settings.Bind), values.Get(Settings.MonitorPort), path);
         if (errors.Count == 0)
             errors.AddRange(OptionsRules.Broken(values));
         if (errors.Count == 0 && recover is null)
@@ -205,6 +209,9 @@ internal abstract record ConfigurationOutcome
 
     /// <summary>Show or recover the data of a node that is not running. Nothing is started.</summary>
     internal sealed record Recover(XCronOptions Options, RecoverAsk Ask) : ConfigurationOutcome;
+
+    /// <summary>Ask the running node at this path of its monitor_port. Nothing is started.</summary>
+    internal sealed record Probe(IPAddress Bind, int Port, string Path) : ConfigurationOutcome;
 
     /// <summary>Print a text, such as --help, to standard output. Nothing is started.</summary>
     internal sealed record Print(string Text) : ConfigurationOutcome;

@@ -75,6 +75,9 @@ internal sealed class RawValue
 
     public static RawValue OfText(string text) => new(Quote(text), text: text);
 
+    /// <summary>TOML has a variable only within a string, also where it stands for a number.</summary>
+    public static RawValue OfVariable(string text) => new(Quote(text), text, number: text.Trim());
+
     public static RawValue OfNumber(string number) => new(number, number: number);
 
     public static RawValue OfList(IReadOnlyList<RawValue> items) => new($"[{string.Join(", ", items)}]", items: items);
@@ -94,7 +97,7 @@ internal sealed class RawValue
 }
 
 /// <summary>The settings of a TOML file with their line numbers.</summary>
-internal sealed class TomlSettings
+internal sealed partial class TomlSettings
 {
     private const int MaxErrors = 20;
 
@@ -122,6 +125,18 @@ internal sealed class TomlSettings
     public static TomlSettings Read(string fileName, string text, IReadOnlyDictionary<string, string> variables)
     {
         var read = new TomlSettings(fileName, variables);
+
+        // The parser would name an escape, or silently read the \t of "C:\temp" as a tab.
+        foreach (var (index, _) in text.Split('\n').Index().Where(static one => WindowsPath().IsMatch(one.Item)))
+        {
+            read._errors.Add(
+                $"{fileName}:{index + 1}: within double quotes, a backslash begins an escape. Write a path in single "
+                + @"quotes, such as 'C:\xcron\data'.");
+        }
+
+        if (read._errors.Count > 0)
+            return read;
+
         DocumentSyntax document;
         try
         {
@@ -148,6 +163,10 @@ internal sealed class TomlSettings
             read.Add(table);
         return read;
     }
+
+    /// <summary>A value in double quotes that begins like C:\x or \\nas\x, with a single backslash.</summary>
+    [GeneratedRegex("""^\s*[\w.]+\s*=\s*"([A-Za-z]:|\\\\[\w.$-]+)\\(?!\\)""")]
+    private static partial Regex WindowsPath();
 
     private void Add(TableSyntaxBase table)
     {
@@ -222,6 +241,7 @@ internal sealed class TomlSettings
 
     private RawValue ValueOf(ValueSyntax value, string path) => value switch
     {
+        StringValueSyntax text when Variables.IsOne(text.Value ?? "") => RawValue.OfVariable(Expand(text, path)),
         StringValueSyntax text => RawValue.OfText(Expand(text, path)),
         IntegerValueSyntax whole => RawValue.OfNumber(whole.Value.ToString(CultureInfo.InvariantCulture)),
         FloatValueSyntax number => RawValue.OfNumber(number.Value.ToString("R", CultureInfo.InvariantCulture)),

@@ -1,11 +1,14 @@
 using System.Globalization;
+using System.Runtime.Versioning;
+using Microsoft.Extensions.Hosting.WindowsServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
 using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Node.Diagnostics;
 
-/// <summary>Writes the log to standard output: one line per message, with the time in UTC.</summary>
+/// <summary>Writes the log to standard output: one line per message, with the time in UTC. A service of
+/// Windows writes to the event log instead.</summary>
 internal static class ConsoleLogging
 {
     /// <summary>Below this level, the libraries log every step of every request.</summary>
@@ -29,7 +32,11 @@ internal static class ConsoleLogging
             logging.AddFilter("Microsoft.Extensions.Hosting.Internal.Host", LogLevel.None);
         }
 
-        if (isJson)
+        if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
+        {
+            AddEventLog(logging);
+        }
+        else if (isJson)
         {
             logging.AddJsonConsole(static json =>
                 (json.UseUtcTimestamp, json.TimestampFormat) = (true, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'"));
@@ -46,6 +53,11 @@ internal static class ConsoleLogging
         logging.Services.Configure<ConsoleLoggerOptions>(
             static console => console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite);
     }
+
+    /// <summary>If nobody has registered the source, the events have the source "Application".</summary>
+    [SupportedOSPlatform("windows")]
+    public static void AddEventLog(ILoggingBuilder logging) =>
+        logging.AddEventLog(static events => events.SourceName = "xcron");
 
     private static LogLevel Higher(LogLevel level) => level > LibraryLevel ? level : LibraryLevel;
 }

@@ -212,6 +212,12 @@ internal static partial class DaemonTrace
     [LoggerMessage(521, LogLevel.Warning, "The file {Name} of the history is set aside: {Reason}")]
     public static partial void HistoryFileSetAside(this ILogger logger, string name, string reason);
 
+    [LoggerMessage(526, LogLevel.Warning, "The history no longer needs {File}, and will remove it later: {Why}")]
+    public static partial void HistoryFileStays(this ILogger logger, string file, string why);
+
+    [LoggerMessage(527, LogLevel.Error, "{Text}")]
+    public static partial void ServiceError(this ILogger logger, string? text);
+
     [LoggerMessage(525, LogLevel.Warning,
         "{Setting} is only {Seconds} seconds. A number means seconds, and m means minutes, so write days as \"30d\"")]
     public static partial void RetentionIsShort(this ILogger logger, string setting, double seconds);

@@ -1,4 +1,5 @@
 using System.Globalization;
+using XCron.Daemon.Basics.Files;
 
 namespace XCron.Daemon.Node.Diagnostics;
 
@@ -97,10 +98,8 @@ internal sealed class MachineReader(string dataDirectory, string procDirectory =
     {
         try
         {
-            // Windows needs the drive letter. Other systems accept any directory that exists.
-            var place = OperatingSystem.IsWindows() ? Path.GetPathRoot(dataDirectory)! : Existing(dataDirectory);
-            var drive = new DriveInfo(place);
-            return (drive.TotalSize, drive.AvailableFreeSpace);
+            var (totalBytes, freeBytes) = DiskSpace.Of(Existing(dataDirectory));
+            return (totalBytes, freeBytes);
         }
         catch (Exception exception) when (exception is IOException or UnauthorizedAccessException or ArgumentException)
         {

@@ -30,6 +30,9 @@ internal sealed class HistoryShelf(
 
     // The files that get more pieces: the newest, and the one that a gap is being filled into.
     private readonly HashSet<string> _open = new(StringComparer.Ordinal);
+
+    // Files that no longer count, and what to do with each when no other program holds it any more.
+    private readonly Dictionary<string, Action<string>> _leaving = new(StringComparer.Ordinal);
     private string _written = "";
     private long _allowedBytes = options.MaxBytes;
     private long _expiryCreditMs;
@@ -85,7 +88,7 @@ internal sealed class HistoryShelf(
         }
 
         // The next piece is wanted only if it fits.
-        Expire(store.List());
+        Expire(List());
     }
 
     /// <summary>The gaps that end after this time, and whose rows would fit. The newest comes first.</summary>
@@ -103,13 +106,13 @@ internal sealed class HistoryShelf(
         Replace(name, null);
         logger.HistoryFileSetAside(name, why);
         _condition = _condition with { DamagedAt = time.GetTimestamp() };
-        store.SetAside(name);
+        Leave(name, store.SetAside);
     }
 
     /// <summary>Looks for new and lost files, deletes what has expired, and seals what is finished.</summary>
     public void Tidy()
     {
-        var listed = store.List();
+        var listed = List();
         foreach (var gone in _coverage.Files.ExceptBy(listed.Select(static one => one.Name), static file => file.Name))
         {
             Delete(gone.Name);
@@ -132,7 +135,7 @@ internal sealed class HistoryShelf(
     {
         if (store.Open(name) is not { } file)
         {
-            store.Delete(name);
+            Leave(name, store.Delete);
             return;
         }
 
@@ -229,8 +232,30 @@ internal sealed class HistoryShelf(
 
     private void Delete(string name)
     {
-        store.Delete(name);
+        Leave(name, store.Delete);
         Replace(name, null);
+    }
+
+    private IReadOnlyList<ListedFile> List()
+    {
+        foreach (var (name, remove) in _leaving.ToList())
+            Leave(name, remove);
+        return [.. store.List().Where(one => !_leaving.ContainsKey(one.Name))];
+    }
+
+    /// <summary>On Windows, a file cannot be deleted or renamed while a viewer or a copy tool reads it.</summary>
+    private void Leave(string name, Action<string> remove)
+    {
+        try
+        {
+            remove(name);
+            _leaving.Remove(name);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            if (_leaving.TryAdd(name, remove))
+                logger.HistoryFileStays(name, failure.Message);
+        }
     }
 
     private void Replace(string name, HistoryFile? file)

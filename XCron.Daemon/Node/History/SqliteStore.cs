@@ -1,4 +1,5 @@
 using System.Globalization;
+using XCron.Daemon.Basics.Files;
 using XCron.Proto.History;
 
 namespace XCron.Daemon.Node.History;
@@ -50,16 +51,13 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
 
     public (long TotalBytes, long FreeBytes) MeasureDisk()
     {
-        var drive = new DriveInfo(directory);
-        return (drive.TotalSize, drive.AvailableFreeSpace);
+        var (totalBytes, freeBytes) = DiskSpace.Of(directory);
+        return (totalBytes, freeBytes);
     }
 
     public IReadOnlyList<ListedFile> List()
     {
-        const UnixFileMode OwnerOnly = UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute;
-        var folder = OperatingSystem.IsWindows()
-            ? Directory.CreateDirectory(directory)
-            : Directory.CreateDirectory(directory, OwnerOnly);
+        var folder = PrivateFiles.CreateFolder(directory);
         var files = folder.GetFiles().ToDictionary(static file => file.Name, StringComparer.Ordinal);
         return
         [
@@ -201,13 +199,7 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
     }
 
     /// <summary>SQLite would let everybody read the file. It gives the parts of a file the same mode.</summary>
-    private void CreateEmpty(string name)
-    {
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows())
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        new FileStream(PathOf(name), options).Dispose();
-    }
+    private void CreateEmpty(string name) => PrivateFiles.Create(PathOf(name)).Dispose();
 
     private HistoryFile Write(HistoryFile file, Func<SqliteDatabase, HistoryFile> write)
     {

@@ -264,8 +264,17 @@ internal ref struct StrictJson
         return false;
     }
 
-    public static ApiError NotJson(JsonException exception)
+    public static ApiError NotJson(JsonException exception, ReadOnlySpan<byte> body)
     {
+        var hasLostQuotes = body.TrimStart(" \t\r\n'"u8).StartsWith("{"u8) && body.Contains((byte)':')
+            && !body.Contains((byte)'"');
+        if (hasLostQuotes || body.StartsWith("'{"u8))
+        {
+            return ApiError.BadRequest(
+                "the body is not JSON, because a shell seems to have changed its quotes. Windows PowerShell and cmd do "
+                + "that to curl. Use Invoke-RestMethod, or put the body into a file and send it with -d \"@FILE\"");
+        }
+
         // The message of the reader ends with the position, which is already reported. Its advice is for programmers.
         var message = exception.Message.Replace(
             " which is not supported in this mode. Change the reader options", "", StringComparison.Ordinal);
@@ -316,7 +325,7 @@ internal ref struct StrictJson
         }
         catch (JsonException exception)
         {
-            return Fail(NotJson(exception));
+            return Fail(NotJson(exception, _json.Span));
         }
     }
 
