@@ -50,6 +50,7 @@ internal sealed class ScheduleFormatTests
     [TestCase("0 0 L * *", 1040)]
     [TestCase("@every 14d", 1040)]
     [TestCase("quartz(0 0 9 ? * 2-6)", 1040)]
+    [Platform(Exclude = "Win", Reason = "0.2 knows only time zones that have a file.")]
     public async Task New_syntax_waits_until_every_node_can_run_it(string format, int code)
     {
         var host = new ApiHost(state: ApiHost.NewState(ClusterVersion.V02));

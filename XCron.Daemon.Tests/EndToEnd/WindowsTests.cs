@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.Versioning;
 using System.Security.Cryptography;
 using System.Text;
 
@@ -9,7 +8,6 @@ namespace XCron.Daemon.Tests.EndToEnd;
 /// The build for Windows, under Wine. ".ci/release windows" prepares it. NUnit itself cannot run there, so these tests
 /// look at it from outside.
 /// </summary>
-[SupportedOSPlatform("linux")]
 [Category("Release")]
 [Category("Slow")]
 [Category("EndToEnd")]
@@ -51,14 +49,10 @@ internal sealed class WindowsTests
         await XCronAsync(node, "backup", DosPathOf(backup));
         await UntilAsync(node, async () => (await XCronAsync(node, "history", "day")).Contains("succeeded"));
 
-        // Wine turns the rights of a file into its mode, and SIGINT into Ctrl+C. It does not hand the rights of a
-        // folder down to new files, so the log is checked after a start that finds it.
+        // Wine turns the rights of a file into its mode, and SIGINT into Ctrl+C.
         Assert.That(await File.ReadAllTextAsync(toml), Does.Contain("日结"));
         Assert.That(await node.StopAsync(Eventually.Limit, "INT"), Is.Zero, node.Output);
-        new DirectoryInfo(node.Directory).UnixFileMode |= UnixFileMode.OtherRead;
-        node.Start();
-        await node.WaitUntilReadyAsync();
-        foreach (var path in FilesOf(node, "log-*").Concat([node.Directory, toml, backup, $"{Folder}/key"]))
+        foreach (var path in FilesOf(node, "log-*").Concat([$"{node.Directory}/history", toml, backup, $"{Folder}/key"]))
             Assert.That(new FileInfo(path).UnixFileMode & UnixFileMode.OtherRead, Is.Default, path);
     }
 

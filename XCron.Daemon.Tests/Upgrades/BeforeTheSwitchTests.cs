@@ -23,6 +23,7 @@ internal sealed class BeforeTheSwitchTests
     [TestCase(ClusterVersion.V04)]
     [TestCase(ClusterVersion.V05)]
     [TestCase(ClusterVersion.V06)]
+    [Platform(Exclude = "Win", Reason = "0.2 knows only time zones that have a file.")]
     public async Task A_create_gets_1040_exactly_if_the_release_cannot_read_it(ClusterVersion version)
     {
         var host = HostOf(version);
@@ -81,6 +82,7 @@ internal sealed class BeforeTheSwitchTests
     [TestCase(Yearly + ""","keep_runs":50""")]
     [TestCase(""" "type":2,"format":"1700000000" """)]
     [TestCase(Yearly + ""","end_at":"1700000000" """)]
+    [Platform(Exclude = "Win", Reason = "0.2 knows only time zones that have a file.")]
     public async Task A_line_that_0_2_would_refuse_gets_1040_by_itself_and_also_in_a_dry_run(string task)
     {
         var file = $"{LineOf(1, Yearly)}\n{LineOf(2, task)}\n{LineOf(3, Yearly)}";
@@ -146,6 +148,7 @@ internal sealed class BeforeTheSwitchTests
     }
 
     [Test]
+    [Platform(Exclude = "Win", Reason = "0.2 knows only time zones that have a file.")]
     public async Task An_export_has_only_states_that_0_2_imports_and_a_backup_keeps_them()
     {
         var line = LineOf(1, Yearly)[..^1] + """

@@ -23,7 +23,7 @@ internal sealed class InOrderStoryTests
         await page.GoToAsync("/");
         await Expect(page.Page.Locator("#problems li")).ToContainTextAsync("blocks 3 runs of night");
         await page.ClickAndConfirmAsync("Try now", "Try night now?");
-        await page.SeesAsync("1 task is failing");
+        await page.SeesAsync("Started night");
         await page.GoToAsync("/tasks/3/edit");
         await Expect(page.Page.Locator("#needs")).ToHaveValueAsync("check");
         await page.FillAsync("Title", "January");

@@ -123,7 +123,7 @@ internal sealed class NaiveCron
     {
         public ZoneWalk(string timezone, DateTime from, DateTime to, int step)
         {
-            var zone = DotnetZones.Find(timezone);
+            var offsetAt = DotnetZones.OffsetsOf(timezone);
             Timezone = timezone;
             Step = step;
             Start = (from.Ticks - DateTime.UnixEpoch.Ticks) / TimeSpan.TicksPerSecond;
@@ -131,7 +131,7 @@ internal sealed class NaiveCron
             for (var i = 0; i < Shown.Length; i++)
             {
                 var moment = DateTime.SpecifyKind(from.AddSeconds((double)i * step), DateTimeKind.Utc);
-                var offset = (long)zone.GetUtcOffset(moment).TotalSeconds;
+                var offset = (long)offsetAt(moment).TotalSeconds;
                 Shown[i] = new Shown(Start + (long)i * step + offset);
             }
         }

@@ -292,7 +292,9 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
         }
 
         var (copied, kept) = ((await node.ReadAsync()).Rows.Count, (await full.ReadAsync()).Rows.Count);
-        Assert.That(copied, Is.AtLeast(0.9 * kept), $"of {kept}");
+
+        // Only whole files expire, so two nodes can differ by one of the seven that a full history has.
+        Assert.That(copied, Is.AtLeast(kept * 6 / 7), $"of {kept}");
         Assert.That((string?[])[node.Trouble, full.Trouble], Is.All.EqualTo(FindingKinds.HistoryShort));
         Assert.That(node.Station.Reach, Is.LessThan(TimeSpan.FromSeconds(turns * 10)));
     }

@@ -234,6 +234,7 @@ internal sealed class BackupTests
     }
 
     [Test]
+    [Platform(Exclude = "Win", Reason = "0.2 knows only time zones that have a file.")]
     public async Task Until_all_nodes_are_upgraded_only_what_0_2_can_store_is_imported()
     {
         var state = ApiHost.NewState(ClusterVersion.V02);
