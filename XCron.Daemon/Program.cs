@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using Microsoft.Extensions.Hosting.WindowsServices;
 using XCron.Daemon.Cli.Commands;
 using XCron.Daemon.Hosting;
@@ -20,8 +21,15 @@ if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
     return 0;
 }
 
+// Linux drops a signal for which process 1 has no handler, and a node sets its own only when it has opened its data.
+using var terminated = new CancellationTokenSource();
+using var asFirst = Environment.ProcessId != 1 ? null : PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+{
+    signal.Cancel = true;
+    terminated.Cancel();
+});
 ConfigurationWatch.SurviveHangUp();
-return await RunAsync(CancellationToken.None);
+return await RunAsync(terminated.Token);
 
 async Task<int> RunAsync(CancellationToken stop)
 {
