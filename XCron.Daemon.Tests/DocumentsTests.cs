@@ -1,9 +1,7 @@
-using System.Reflection;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Api.Http;
 using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.Manual;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests;
@@ -44,74 +42,47 @@ internal sealed partial class DocumentsTests
         }
     }
 
-    [TestCase("docs/reference/configuration.md")]
-    [TestCase("docs/zh/reference/configuration.md")]
-    public void Every_configuration_key_has_a_line_with_its_default(string document)
+    [Test]
+    public void The_reference_is_current([ValueSource(typeof(Reference), nameof(Reference.Names))] string name) =>
+        Assert.That(Read(Reference.PathOf(name)), Is.EqualTo(Reference.TextOf(name)), Reference.HowToWrite);
+
+    [TestCase("docs/README.md")]
+    [TestCase("docs/zh/README.md")]
+    public void The_menu_has_each_page_once(string menu)
     {
-        var text = Read(document);
+        var folder = Path.GetDirectoryName(Path.Combine(Root, menu))!;
+        var listed = MenuEntry().Matches(Read(menu))
+            .Select(entry => Path.GetRelativePath(Root, Path.Combine(folder, entry.Groups[1].Value)).Replace('\\', '/'))
+            .Where(static page => page.StartsWith("docs/", StringComparison.Ordinal));
 
-        // The networks that callbacks never go to are told in words.
-        var missing = Settings.All
-            .Select(static key => $"| `{key.Label}` |{(key.Label is "[callback] deny" ? "" : $" {key.DefaultToml} |")}")
-            .Where(line => !text.Contains($"\n{line}", StringComparison.Ordinal));
+        var written = WrittenPages().Select(page => menu.Contains("/zh/") ? InChinese(page) : page);
 
-        Assert.That(missing, Is.Empty);
+        Assert.That(listed, Is.EquivalentTo(written.Concat(Reference.Names.Select(name => $"docs/reference/{name}"))));
     }
 
-    [TestCase("docs/reference/errors.md")]
-    [TestCase("docs/zh/reference/api.md")]
-    public void Every_error_code_has_a_line_with_its_HTTP_status(string document)
+    [TestCaseSource(nameof(WrittenPages))]
+    public void The_Chinese_page_has_the_same_sections_and_code(string page)
     {
-        var text = Read(document);
+        Assert.That(Shape(InChinese(page)), Is.EqualTo(Shape(page)));
 
-        var missing = typeof(ApiCode).GetFields().Where(static field => field.IsLiteral)
-            .Select(static field => (int)field.GetRawConstantValue()!)
-            .Select(static code => $"| {code} | {ApiCode.HttpStatus(code)}")
-            .Where(line => !text.Contains($"\n{line}", StringComparison.Ordinal));
-
-        Assert.That(missing, Is.Empty);
+        static IEnumerable<string> Shape(string page) => Heading().Matches(Prose(Path.Combine(Root, page)))
+            .Select(static heading => heading.Value.Split(' ')[0])
+            .Concat(CodeBlock().Matches(Read(page)).Where(static block => !block.Value.Contains("```text"))
+                .Select(static block => Regex.Replace(block.Value, @"(^| +)# .*", "", RegexOptions.Multiline)));
     }
 
-    [TestCase("docs/reference/errors.md")]
-    [TestCase("docs/zh/reference/api.md")]
-    public void The_table_of_reasons_has_exactly_those_of_the_code(string document)
-    {
-        var listed = Regex.Matches(Read(document), @"^\| `([a-z_]+)` \| (1\d{3}|\*) \|", RegexOptions.Multiline)
-            .Select(static row => $"{row.Groups[2]} {row.Groups[1]}");
-
-        var known = ApiReason.ByCode.SelectMany(static code => code.Value.Select(reason => $"{code.Key} {reason}"));
-
-        Assert.That(listed, Is.EqualTo(known.Append($"* {ApiReason.LinesRejected}")));
-    }
-
-    [TestCase("README.md")]
-    [TestCase("README_CN.md")]
-    public void Every_call_of_the_API_is_in_the_table_of_calls(string document)
-    {
-        var text = Read(document);
-
-        var missing = Calls().Except([ApiCalls.OpenApi]).Select(static call => $"`{Path.GetFileName(call.Path)}`")
-            .Where(name => !text.Contains(name, StringComparison.Ordinal));
-
-        Assert.That(missing, Is.Empty);
-    }
-
-    [TestCase("docs/reference/api.md", "docs/guides/working-days.md", "docs/guides/queues.md")]
-    [TestCase("docs/zh/reference/api.md")]
-    public void Every_call_of_the_API_is_described_with_its_fields(params string[] pages)
-    {
-        var text = string.Concat(pages.Select(Read));
-        var calls = Calls();
-
-        // A line of an import is for programs: the OpenAPI document describes it.
-        var fields = calls.SelectMany(static call =>
-            call.Query.Names.Concat((call.TakesLines ? null : call.Body)?.Names ?? []).Distinct());
-        var missing = calls.Select(static call => call.Path)
-            .Where(path => !text.Contains(path, StringComparison.Ordinal))
-            .Concat(fields.Where(field => !Regex.IsMatch(text, $"[`\"?&]{field}[`\".=]")));
-
-        Assert.That(missing, Is.Empty);
-    }
+    [TestCase("docs/guides/callbacks.md", "")]
+    [TestCase("docs/guides/credentials.md", "")]
+    [TestCase("docs/guides/orders.md", "")]
+    [TestCase("docs/operate/backup.md", "practise-a-restore")]
+    [TestCase("docs/operate/kubernetes.md", "")]
+    [TestCase("docs/operate/recovery.md", "a-node-went-back-in-time")]
+    [TestCase("docs/operate/security.md", "")]
+    [TestCase("docs/operate/upgrading.md", "")]
+    [TestCase("docs/reference/api.md", "")]
+    [TestCase("docs/reference/errors.md", "")]
+    public void What_released_programs_name_is_still_there(string page, string section) =>
+        Assert.That(Anchors(Path.Combine(Root, page)), Has.Some.StartsWith(section));
 
     [Test]
     public void Every_type_that_the_internals_name_is_in_the_code()
@@ -129,67 +100,54 @@ internal sealed partial class DocumentsTests
     }
 
     [Test]
-    public void Every_metric_has_a_line()
+    public void The_reference_has_every_metric()
     {
-        var text = Read("docs/operate/monitoring.md");
-        var metrics = Metrics();
+        var declared = Sources("XCron.Daemon", "XCron.Raft").Where(static source => source.Contains("Meter"))
+            .SelectMany(static source => Metric().Matches(source)).DistinctBy(static metric => metric.Value).Count();
 
-        Assert.That(metrics, Has.Length.AtLeast(30));
-        Assert.That(
-            metrics.Where(name => !Regex.IsMatch(text, $@"\n\| `{name}(_seconds|_bytes|_total)?[`{{]")), Is.Empty);
+        Assert.That(Reference.Metrics().Count(), Is.EqualTo(declared).And.AtLeast(30));
     }
 
     [TestCase("deploy/monitoring/alerts.yaml")]
     [TestCase("deploy/monitoring/grafana.json")]
     public void Every_metric_that_is_watched_exists(string document)
     {
-        var there = new Regex($"^({string.Join('|', Metrics())})(_seconds|_bytes|_total)?(_bucket|_sum|_count)?$");
+        var names = Reference.Metrics().Select(static metric => metric.Name);
+        var there = new Regex($"^({string.Join('|', names)})(_bucket|_sum|_count)?$");
         var watched = WatchedMetric().Matches(Read(document)).Select(static match => match.Value).Distinct().ToArray();
 
         Assert.That(watched, Has.Length.AtLeast(8));
         Assert.That(watched.Where(name => !there.IsMatch(name)), Is.Empty);
     }
 
-    [TestCase("docs/operate/on-call.md")]
-    [TestCase("docs/zh/operate/on-call.md")]
-    public void Every_alert_has_a_line_that_leads_to_its_steps(string document)
+    [TestCase("docs/operate/problems.md")]
+    [TestCase("docs/zh/operate/problems.md")]
+    public void Every_problem_and_every_rule_has_its_entry(string document)
     {
-        var text = Read(document);
-        var kinds = Enum.GetValues<IncidentKind>().Except([IncidentKind.Unspecified, IncidentKind.Finding])
-            .Select(IncidentNames.Of)
-            .Concat(["data_lost", "restore_unfinished", "ahead_of_clock"])
-            .Concat(["certificate_expiring", "writes_refused", "writes_failing", "node_cloned", "outage"]);
+        var kinds = typeof(FindingKinds).GetFields().Select(static field => (string)field.GetRawConstantValue()!)
+            .Concat(Enum.GetValues<IncidentKind>().Except([IncidentKind.Unspecified, IncidentKind.Finding])
+                .Select(IncidentNames.Of));
         var rules = AlertRule().Matches(Read("deploy/monitoring/alerts.yaml"))
-            .Select(static match => match.Groups["name"].Value).ToArray();
+            .Select(static match => $"`{match.Groups["name"].Value}`").ToArray();
 
-        Assert.That(rules, Is.Not.Empty);
-        Assert.That(
-            kinds.Concat(rules).Where(name => !Regex.IsMatch(text, $@"\| `{name}` \|.*\]\([\w.]*#")), Is.Empty);
+        Assert.That(kinds.Except(Anchors(Path.Combine(Root, document))), Is.Empty);
+        Assert.That(rules, Is.Not.Empty.And.All.Matches<string>(Read(document).Contains));
     }
 
-    /// <summary>All that the code measures, by the names that Prometheus shows, without their units.</summary>
-    private static string[] Metrics() =>
-    [
-        .. Sources()
-            .Where(static source => !source.Contains("[Test]", StringComparison.Ordinal))
-            .Where(static source => source.Contains("Meter", StringComparison.Ordinal))
-            .SelectMany(static source => Metric().Matches(source))
-            .Select(static match => match.Groups["name"].Value.Replace('.', '_')),
-    ];
+    /// <summary>The C# files and projects in these folders, or in all.</summary>
+    public static IEnumerable<string> Sources(params string[] folders) => folders.DefaultIfEmpty("")
+        .SelectMany(static folder =>
+            Directory.EnumerateFiles(Path.Combine(Root, folder), "*.cs*", SearchOption.AllDirectories))
+        .Where(static file => !Path.GetRelativePath(Root, file).Split(Path.DirectorySeparatorChar).Any(IsNoSource))
+        .Select(File.ReadAllText);
 
-    private static ApiCall[] Calls() =>
-    [
-        .. typeof(ApiCalls).GetFields(BindingFlags.Public | BindingFlags.Static)
-            .Select(static field => field.GetValue(null)).OfType<ApiCall>(),
-    ];
+    private static IEnumerable<string> WrittenPages() =>
+        Documents.Where(static page => page.Split('/') is ["docs", not ("zh" or "internals" or "reference"), _]);
+
+    private static string InChinese(string page) => page.Replace("docs/", "docs/zh/");
 
     private static string Read(string document) =>
         File.ReadAllText(Path.Combine(Root, document)).ReplaceLineEndings("\n");
-
-    private static IEnumerable<string> Sources() =>
-        Directory.EnumerateFiles(Root, "*.cs*", SearchOption.AllDirectories)
-            .Where(static file => !Path.GetRelativePath(Root, file).Split(Path.DirectorySeparatorChar).Any(IsNoSource))
-            .Select(File.ReadAllText);
 
     /// <summary>Folders that hold what was built or what a running server wrote.</summary>
     private static bool IsNoSource(string folder) =>
@@ -233,6 +191,9 @@ internal sealed partial class DocumentsTests
 
     [GeneratedRegex("\"(?<name>xcron\\.[a-z_.]+)\",")]
     private static partial Regex Metric();
+
+    [GeneratedRegex(@"^- \[[^\]]+\]\(([^)]+)\)", RegexOptions.Multiline)]
+    private static partial Regex MenuEntry();
 
     [GeneratedRegex(@"\bxcron_[a-z_]+\b")]
     private static partial Regex WatchedMetric();

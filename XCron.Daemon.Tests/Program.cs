@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Fuzzing;
+using XCron.Daemon.Tests.Manual;
 using XCron.Daemon.Tests.Simulation;
 using XCron.Daemon.Tests.Soak;
 using XCron.Daemon.Tests.Upgrades;
@@ -33,6 +34,9 @@ internal static class Program
                 return await command.RunAsync();
             case ["screenshots", var address, var folder]:
                 return await ScreenshotCommand.RunAsync(address, folder);
+            case ["reference"]:
+                Reference.WriteAll();
+                return 0;
             case ["record"] or ["record", _]:
                 await RecordCommand.RunAsync(args.ElementAtOrDefault(1));
                 return 0;
@@ -47,6 +51,7 @@ internal static class Program
                 await Console.Error.WriteLineAsync(SimulateCommand.Usage);
                 await Console.Error.WriteLineAsync(FuzzCommand.Usage);
                 await Console.Error.WriteLineAsync(ScreenshotCommand.Usage);
+                await Console.Error.WriteLineAsync(Reference.Usage);
                 await Console.Error.WriteLineAsync(RecordCommand.Usage);
                 await Console.Error.WriteLineAsync(RecordLogsCommand.Usage);
                 await Console.Error.WriteLineAsync(UpgradeCommand.Usage);

@@ -28,16 +28,14 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("README.md")]
     [TestCase("README_CN.md", Category = "Release")]
     [TestCase("docs/start/quick-start.md", Category = "Slow")]
-    [TestCase("docs/reference/api.md", Category = "Slow")]
-    [TestCase("docs/operate/backup.md", Category = "Slow")]
+    [TestCase("docs/guides/api.md", Category = "Slow")]
     [TestCase("docs/guides/chains.md", Category = "Slow")]
     [TestCase("docs/guides/orders.md", Category = "Slow")]
     [TestCase("docs/guides/prices.md", Category = "Slow")]
+    [TestCase("docs/guides/retries.md", Category = "Slow")]
+    [TestCase("docs/guides/queues.md", Category = "Release")]
+    [TestCase("docs/guides/schedules.md", Category = "Release")]
     [TestCase("docs/start/migrating.md", Category = "Slow")]
-    [TestCase("docs/reference/time-limits.md", Category = "Slow")]
-    [TestCase("docs/zh/start/migrating.md", Category = "Release")]
-    [TestCase("docs/zh/start/quick-start.md", Category = "Release")]
-    [TestCase("docs/zh/reference/api.md", Category = "Release")]
     [Platform(Exclude = "Win", Reason = "The documents use bash.")]
     [Category("Slow")]
     [Category("Smoke")]
@@ -111,10 +109,6 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
             await receiver.WaitForExitAsync();
         }
     }
-
-    [Test]
-    public void The_Chinese_page_on_long_jobs_has_the_same_code() =>
-        Assert.That(Blocks("docs/zh/guides/long-jobs.md", "bash"), Is.EqualTo(Blocks(LongJobs, "bash")));
 
     [TestCase("worker.py", "python3", "worker.py")]
     [TestCase("worker.mjs", "node", "worker.mjs")]

@@ -39,7 +39,7 @@ internal sealed class TaskChronicle(TaskId id, int story)
 
     /// <summary>
     /// Runs that a wrong clock started early, and that the task had forgotten when their time really came. They are
-    /// sent again with the same id, as docs/reference/guarantees.md says.
+    /// sent again with the same id, as docs/promises/guarantees.md says.
     /// </summary>
     public HashSet<long> Rewound { get; } = [];
 

@@ -35,7 +35,7 @@ internal sealed partial class ConsoleFilesTests
         ["pages/runs.js", "pages/failures.js", "parts/run-views.js"],
         ["pages/calendar.js", "pages/calendar.css", "texts/upcoming.js"],
         ["pages/services.js", "texts/services.js"],
-        ["pages/manual.js", "pages/manual.css", "parts/markdown.js"],
+        ["pages/manual.js", "pages/manual.css", "parts/markdown.js", "parts/manual-search.js"],
         ["parts/repairs.js", "texts/repairs.js"],
         ["pages/run.js", "texts/run.js"],
         ["pages/named.js"],

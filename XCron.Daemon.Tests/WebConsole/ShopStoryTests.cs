@@ -130,7 +130,7 @@ internal sealed partial class ShopStoryTests
     [TestCase("/calendar", "#upcoming")]
     [TestCase("/services", "#services")]
     [TestCase("/tasks/settlement/paypal", "#attention")]
-    [TestCase("/manual", "article table")]
+    [TestCase("/manual/problems", "article table")]
     [Order(1)]
     public async Task A_page_fits_a_phone_in_Chinese(string path, string content)
     {
@@ -160,11 +160,34 @@ internal sealed partial class ShopStoryTests
     public async Task The_manual_is_one_click_away_and_its_links_work()
     {
         await _tab.ClickAsync("Manual");
-        await Find("article a[href$='/guides/console.md']").First.ClickAsync();
+        await Find("#manual-menu a", "The console").ClickAsync();
 
         await Expect(Find("h1")).ToHaveTextAsync("The console");
         await Expect(Find("article")).Not.ToContainTextAsync(Markup());
         await Expect(Find("article img").First).ToHaveJSPropertyAsync("naturalWidth", 1280);
+    }
+
+    [Test]
+    public async Task The_manual_is_searched_and_shows_its_programs()
+    {
+        await _tab.ClickAsync("Manual");
+        await Find("#manual-search").FillAsync("CHECKOUT program");
+        await Find("article a", "Run it").First.ClickAsync();
+        await Expect(Find("h1")).ToHaveTextAsync("Orders that expire");
+
+        await Find("article a", "Checkout.java").ClickAsync();
+
+        await Expect(Find("article pre")).ToContainTextAsync("scheduleInTransaction");
+    }
+
+    [Test]
+    public async Task A_problem_leads_to_its_entry_in_the_manual()
+    {
+        await Find("#problems summary").First.ClickAsync();
+        await Find("#problems a", "Read about it").First.ClickAsync();
+
+        await Expect(Find("h1")).ToHaveTextAsync("Problems");
+        await Expect(Find($"h3{new Uri(_tab.Page.Url).Fragment}")).ToBeInViewportAsync();
     }
 
     [GeneratedRegex(@"\]\(|\*\*|`")]

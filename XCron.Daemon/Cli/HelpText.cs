@@ -20,8 +20,7 @@ internal static class HelpText
             terminal.Line(line);
 
         Heading("Usage");
-        string[] arguments = command.Subcommands.Count > 0 ? ["COMMAND"] : [.. command.Arguments.Select(UsageOf)];
-        terminal.Line($"  {string.Join(' ', [PathOf(command), .. arguments, "[OPTIONS]"])}");
+        terminal.Line($"  {UsageOf(command)}");
         Section("Commands", command.Subcommands, each => each.Name);
         Section("Arguments", command.Arguments.Where(each => each.Description is not null), each => each.Name);
         Section("Options", isRoot ? [] : command.Options, UsageOf);
@@ -48,15 +47,21 @@ internal static class HelpText
         }
     }
 
+    public static string UsageOf(Command command)
+    {
+        string[] arguments = command.Subcommands.Count > 0 ? ["COMMAND"] : [.. command.Arguments.Select(UsageOf)];
+        return string.Join(' ', [PathOf(command), .. arguments, "[OPTIONS]"]);
+    }
+
+    public static string UsageOf(Option option)
+    {
+        var names = string.Join(", ", [.. option.Aliases, option.Name]);
+        return option.ValueType == typeof(bool) ? names : $"{names} {option.HelpName ?? "VALUE"}";
+    }
+
     private static string UsageOf(Argument argument)
     {
         var name = argument.Arity.MaximumNumberOfValues > 1 ? $"{argument.Name}..." : argument.Name;
         return argument.Arity.MinimumNumberOfValues == 0 ? $"[{name}]" : name;
-    }
-
-    private static string UsageOf(Option option)
-    {
-        var names = string.Join(", ", [.. option.Aliases, option.Name]);
-        return option.ValueType == typeof(bool) ? names : $"{names} {option.HelpName ?? "VALUE"}";
     }
 }

@@ -89,7 +89,7 @@ internal sealed partial class ConsoleFiles
         ".css" => "text/css; charset=utf-8",
         ".svg" => "image/svg+xml",
         ".png" => "image/png",
-        ".md" => "text/plain; charset=utf-8",
+        _ when name.StartsWith(Manual, StringComparison.Ordinal) => "text/plain; charset=utf-8",
         var other => throw new NotSupportedException($"The console has no content type for {other} ({name})."),
     };
 

@@ -123,7 +123,7 @@ internal sealed partial class PackageTests
     public void The_readme_points_only_to_what_a_reader_of_the_package_has()
     {
         Assert.That(_package.Readme, Does.Not.Match(@"\]\((?!https://|#)"), "a relative link is dead in a gallery");
-        Assert.That(_package.Files, Does.Contain("docs/guides/raft-library.md"));
+        Assert.That(_package.Files, Does.Contain("GUIDE.md"));
     }
 
     [Test]

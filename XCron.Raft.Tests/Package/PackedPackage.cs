@@ -39,7 +39,7 @@ internal sealed class PackedPackage : IDisposable
 
     public string Readme => Encoding.UTF8.GetString(Bytes(_package, "README.md"));
 
-    public string Guide => Encoding.UTF8.GetString(Bytes(_package, "docs/guides/raft-library.md"));
+    public string Guide => Encoding.UTF8.GetString(Bytes(_package, "GUIDE.md"));
 
     /// <summary>Full names of the types that a stranger sees.</summary>
     public string[] PublicTypes

@@ -102,6 +102,8 @@ internal static class OpenApiDocument
         json.WriteStartObject(call.Method.ToLowerInvariant());
         json.WriteString("operationId"u8, call.Path[(call.Path.LastIndexOf('/') + 1)..]);
         json.WriteString("summary"u8, call.Summary);
+        if (CallRemarks.Of(call) is { } remarks)
+            json.WriteString("description"u8, remarks);
         json.WriteString("x-xcron-role"u8, call.Role.Name());
         if (call.Query.Fields.Count > 0)
             WriteParameters(json, call.Query, "query");

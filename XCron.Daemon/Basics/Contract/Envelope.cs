@@ -50,7 +50,13 @@ internal static class ResponseTexts
     public const string ExistingState = "With existing: the state of that task, as in queryTask.";
     public const string Replaced = "True if if_exists has changed or replaced a task with this name.";
     public const string Reason = "The error as a stable word for programs.";
-    public const string ErrorKind = "The error as a stable word without its values, such as http_500 or timeout.";
+
+    public const string ErrorKind = "The error as a stable word. For the response: http_ and the status, expect, "
+        + "bad_response. For the connection: timeout, connection_refused, connection_reset, connection_closed, dns, "
+        + "unreachable, tls, proxy, token, not_allowed, node. For a long job: job_failed, job_silent, job_timeout, "
+        + "no_report. For a run that did not start: misfire, overlap, deadline, end_at, calendar, paused, dismissed, "
+        + "predecessor, schedule_changed, restore, not_started. Also in_doubt and other. Later versions can add words.";
+
     public const string ErrorText = "The error in Chinese, if Accept-Language asks for it and the text differs.";
     public const string Leader = "The leader's address; null while there is none.";
     public const string Term = "The newest term of Raft that this node knows.";

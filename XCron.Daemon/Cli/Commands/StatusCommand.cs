@@ -7,6 +7,8 @@ namespace XCron.Daemon.Cli.Commands;
 
 internal static class StatusCommand
 {
+    private const string ProblemsPage = "/manual/problems";
+
     // On a terminal, everything fits one screen.
     private const int MaxShownProblems = 7;
     private const int MaxShownInFull = 3;
@@ -56,7 +58,10 @@ internal static class StatusCommand
         terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-"), isBrief))]);
         await OlderStatus.ShowAsync(cli, health, problems);
         terminal.Line();
-        terminal.Pairs([.. FactsOf(cli, health).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);
+        var entries = shown.Where(static problem => problem.CausedBy is null).Select(static problem => problem.Kind)
+            .Distinct().Select(kind => (Label: "manual", Text: $"{cli.Api.Node.TrimEnd('/')}{ProblemsPage}#{kind}"));
+        terminal.Pairs(
+            [.. entries.Concat(FactsOf(cli, health)).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);
     }
 
     private static IEnumerable<(Styled, Styled)> LinesOf(Invocation cli, Finding found, Styled mark, bool isBrief)

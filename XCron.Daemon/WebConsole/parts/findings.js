@@ -71,7 +71,10 @@ export function problemOf(status, finding, href, list) {
     key: [kind, name ?? root?.task_id ?? root?.name ?? tasks?.[0]?.task_id, peer, isNotice,
       ...actions.map(step => step.action)].join(' '),
     title: describe({ ...finding, name: name ?? root?.name }, href),
-    details: drawDetails(finding, [...consequences.map(other => h('p', {}, '↳ ', describe(other))), list]),
+    details: drawDetails(finding, [
+      ...consequences.map(other => h('p', {}, '↳ ', describe(other))), list,
+      h('p', {}, h('a', { href: `/manual/problems#${kind}` }, text.manual.entry)),
+    ]),
     isNotice,
   };
 }

@@ -45,7 +45,7 @@ export function drawMarkdown(source, resolve) {
 }
 
 /** As GitHub makes it. @param {string} title */
-const anchorOf = title => title.toLowerCase().replace(/[^\p{L}\p{N}_ -]/gu, '').replaceAll(' ', '-');
+export const anchorOf = title => title.toLowerCase().replace(/[^\p{L}\p{N}_ -]/gu, '').replaceAll(' ', '-');
 
 /** @param {string[]} lines @param {(text: string) => Content} inline */
 function drawTable([head, , ...rows], inline) {

@@ -326,6 +326,10 @@ export const chinese = {
   manual: {
     title: '手册',
     missing: '手册中没有这一页。',
+    entry: '查看手册中的说明',
+    search: '搜索手册',
+    nothing: '没有页面同时包含这些词。',
+    contents: '目录',
   },
 
   calendars: {

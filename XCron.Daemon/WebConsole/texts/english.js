@@ -335,6 +335,10 @@ export const english = {
   manual: {
     title: 'Manual',
     missing: 'The manual has no such page.',
+    entry: 'Read about it in the manual',
+    search: 'Search the manual',
+    nothing: 'No page has all of these words.',
+    contents: 'Contents',
   },
 
   calendars: {

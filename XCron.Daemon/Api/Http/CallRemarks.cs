@@ -1,0 +1,81 @@
+namespace XCron.Daemon.Api.Http;
+
+/// <summary>What a caller must know about a call beyond its fields. OpenAPI and the reference show it.</summary>
+internal static class CallRemarks
+{
+    /// <summary>Null if the summary and the fields say all.</summary>
+    public static string? Of(ApiCall call) => Path.GetFileName(call.Path) switch
+    {
+        "createTask" =>
+            "The task is on disk when you get the response. If the name exists with the same content, you get that "
+            + "task. With other content you get error 1040, unless you ask to replace it. A replace updates a periodic "
+            + "or waiting task, which keeps its id. It makes a new task in place of one that has finished or has "
+            + "another type. A time in the past must be within completed_retention.",
+        "createTasks" => "All are written together. Tasks that replace others are written after the rest.",
+        "updateTask" =>
+            "null resets a field to its default, so let your JSON library leave out the fields that you have not set. "
+            + "To rename a task, send its id and the new name. A new schedule applies from now on. A new URL, headers, "
+            + "timeout or retry settings apply from the next attempt, but a run that has started keeps its body.",
+        "deleteTask" => "It is refused if the task has followers, or if a worker may have one of its long jobs.",
+        "pauseTask" =>
+            "A run that has started goes on with its retries, unless the task has in_order or retry.for. A later pause "
+            + "or resume replaces until.",
+        "resumeTask" => "misfire decides about the runs that were due during the pause.",
+        "changeTasks" =>
+            "It needs at least one filter. It writes 500 tasks at a time, and goes on if you disconnect. After an "
+            + "error, data says how far it got, and you can send it again. To change only what a person has seen, make "
+            + "a dry run with list_ids, and send its task_ids. retry sends unresolved runs with their own ids. dismiss "
+            + "ends the failures of one-time tasks, and with until those of periodic tasks too.",
+        "apply" =>
+            "All changes are made, or none. An option that you leave out gets its default. prune never deletes queues "
+            + "or calendars. A task that has finished stays in its set, so no apply starts it again.",
+        "runTask" =>
+            "It also works on a paused or finished task. Without scheduled_time and again, each call is another run "
+            + "with a new id. A run with its own body replaces no other run, and keeps that body for its retries.",
+        "retryRun" =>
+            "The run gets max_attempts more attempts, with the present definition of its task. A run that waits for a "
+            + "retry gets that attempt now. Nothing is sent if the run has succeeded. A dismissed or forgotten run is "
+            + "sent with a warning, so let a script set unless_settled.",
+        "dismissRun" =>
+            "Afterwards, only a call that names the run sends it again. The dismissal stops further attempts only if "
+            + "the task has in_order or retry.for. Otherwise the response warns.",
+        "backfill" =>
+            "It leaves out runs that are dismissed, and without again those that have succeeded or are forgotten. It "
+            + "ignores start_at, deadline and needs. The same request continues a backfill that has stopped.",
+        "runFailed" =>
+            "Send same_id after a failure. Without it, each run gets a new id, and the service does the work again. A "
+            + "run whose work may be done is then refused, unless you select it by error or run_ids.",
+        "cancelRun" => "A request in progress goes on, but its response is ignored. A one-time task ends as failed.",
+        "reportRun" =>
+            "A report with a valid token and status always counts. Other mistakes get a warning. Decide by stop and "
+            + "code in the body, because a proxy can answer 404 while no node is ready.",
+        "setQueue" => "It changes only the fields that you send. null removes a limit.",
+        "setCalendar" => "It replaces all dates of the calendar. After the response, no run starts by the old ones.",
+        "queryTask" =>
+            "A finished task is removed after completed_retention, unless it has followers, a set or unresolved runs.",
+        "listFamilies" =>
+            "An id is a word of digits, a word of at least 8 characters with a digit, or a UUID. A task without a name "
+            + "goes by its URL. The call reads all tasks, so do not poll it each second if you have millions.",
+        "listRuns" =>
+            "A task remembers keep_runs runs. The cluster remembers its latest 10,000 runs, and as many failed ones. "
+            + "If complete is false, a run that is missing may have taken place.",
+        "listHistory" =>
+            "After a second, a search returns what it has found, so a page can be empty although more follow. If "
+            + "complete is false, give a since after complete_since before you conclude that something has not "
+            + "happened.",
+        "export" =>
+            "An export is no backup. It has no queues, calendars, past runs or end marker, and an import skips most "
+            + "finished tasks.",
+        "backup" =>
+            "The first line has the format and its version. Each further line has a change, a queue, a calendar, a "
+            + "failed run or a task. The last line counts them. The file has the secrets in the headers of callbacks.",
+        "import" => "Tasks keep their ids. It writes the lines as they arrive, so check them with dry_run first.",
+        "removePeer" =>
+            "It waits for the callbacks of that node. It is refused unless most of the remaining voters are up.",
+        "events" =>
+            "The events are run, task, cluster and stats. After the event reset, load your data again: there were more "
+            + "than 50 a second, or you read too slowly. If it has wait, leave that many seconds between two loads.",
+        "testCallback" => "It is a real request. Nothing is stored, and it waits for at most 30 s.",
+        _ => null,
+    };
+}
