@@ -37,6 +37,7 @@ internal sealed class StatusCommandTests : CommandFixture
         Assert.That(all.Output.Split('\n'), Has.Length.LessThanOrEqualTo(24));
         Assert.That(all.Lines.Select(Cells.Count), Has.All.LessThanOrEqualTo(80));
         Assert.That(own.Output, Does.Contain("pay/settle failed: HTTP 500").And.Not.Contain("shop/"));
+        Assert.That(own.Output, Does.Match(@"manual +http://[\d.:]+/manual/problems#tasks_failing\n"));
         Assert.That(json.GetProperty("ok").GetBoolean(), Is.False);
         Assert.That(
             json.GetProperty("problems").EnumerateArray().Select(problem => problem.GetProperty("kind").GetString()),

@@ -39,8 +39,8 @@ internal sealed class WindowsTests
     public async Task A_node_calls_back_keeps_its_files_private_and_stops_at_Ctrl_C()
     {
         await using var receiver = await CallbackReceiver.StartAsync();
-        var node = await StartAsync("--auth.local_key_file", DosPathOf($"{Folder}/key"));
-        var (toml, backup) = ($"{Folder}/任务.toml", $"{Folder}/备份.jsonl");
+        var (key, toml, backup) = ($"{Folder}/key", $"{Folder}/任务.toml", $"{Folder}/备份.jsonl");
+        var node = await StartAsync("--auth.local_key_file", DosPathOf(key));
 
         await XCronAsync(
             node, "create", "day", "0 1 * * *", receiver.Url, "--timezone", "Asia/Shanghai", "--title", "日结");
@@ -52,7 +52,7 @@ internal sealed class WindowsTests
         // Wine turns the rights of a file into its mode, and SIGINT into Ctrl+C.
         Assert.That(await File.ReadAllTextAsync(toml), Does.Contain("日结"));
         Assert.That(await node.StopAsync(Eventually.Limit, "INT"), Is.Zero, node.Output);
-        foreach (var path in FilesOf(node, "log-*").Concat([$"{node.Directory}/history", toml, backup, $"{Folder}/key"]))
+        foreach (var path in FilesOf(node, "log-*").Concat([$"{node.Directory}/history", toml, backup, key]))
             Assert.That(new FileInfo(path).UnixFileMode & UnixFileMode.OtherRead, Is.Default, path);
     }
 

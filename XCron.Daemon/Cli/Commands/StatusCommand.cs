@@ -58,8 +58,8 @@ internal static class StatusCommand
         terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-"), isBrief))]);
         await OlderStatus.ShowAsync(cli, health, problems);
         terminal.Line();
-        var entries = shown.Where(static problem => problem.CausedBy is null).Select(static problem => problem.Kind)
-            .Distinct().Select(kind => (Label: "manual", Text: $"{cli.Api.Node.TrimEnd('/')}{ProblemsPage}#{kind}"));
+        var anchors = isBrief ? [""] : causes.Select(place => $"#{problems[place].Kind}").Distinct();
+        var entries = anchors.Select(anchor => (Label: "manual", Text: cli.Api.Node + ProblemsPage + anchor));
         terminal.Pairs(
             [.. entries.Concat(FactsOf(cli, health)).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);
     }
