@@ -98,8 +98,11 @@ internal sealed class CallsPage(MarkdownPage page)
             lines.AddRange(isNew ? LinesOf(heading, $"{path}.", field.Inner) : []);
         }
 
-        foreach (var same in byHome.Where(same => same.Key != heading))
-            lines.Add([string.Join(", ", same.Select(one => $"`{parent}{one.Name}`")), $"As in {LinkTo(same.Key)}."]);
+        lines.AddRange(
+            from same in byHome
+            where same.Key != heading
+            let names = string.Join(", ", same.Select(field => $"`{parent}{field.Name}`"))
+            select (string[])["also", $"{names}, as in {LinkTo(same.Key)}."]);
         return lines;
     }
 

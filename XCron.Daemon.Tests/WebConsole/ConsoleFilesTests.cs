@@ -80,6 +80,13 @@ internal sealed partial class ConsoleFilesTests
         Assert.That(answer.Response.StatusCode, Is.EqualTo(404));
     }
 
+    [TestCase("docs/images/life.svg", "image/svg+xml")]
+    [TestCase("docs/examples/worker.py", "text/plain; charset=utf-8")]
+    [TestCase("docs/examples/csharp/Orders.cs", "text/plain; charset=utf-8")]
+    [TestCase("docs/internals/raft.md", null)]
+    public async Task The_manual_has_its_pictures_and_programs_but_no_internals(string file, string? type) =>
+        Assert.That((await GetAsync($"/console/0/manual/{file}")).Response.ContentType, Is.EqualTo(type));
+
     [TestCase("/cluster", "*/*", 404)]
     [TestCase("/tasks/1001", "", 404)]
     [TestCase("/", "application/json", 404)]
