@@ -1,5 +1,6 @@
 using System.Data;
 using System.Data.Common;
+using System.Diagnostics.CodeAnalysis;
 
 namespace XCron.Client;
 
@@ -9,6 +10,7 @@ namespace XCron.Client;
 /// <param name="servers">The cluster.</param>
 /// <param name="unread">Learns what the relay reads.</param>
 /// <param name="time">The clock.</param>
+[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds nothing.")]
 internal sealed class OutboxRelay(
     Func<DbConnection> connect, string? application, Servers servers, UnreadDatabases unread, TimeProvider time)
 {

@@ -25,7 +25,7 @@ internal sealed class WindowsService(Func<CancellationToken, Task<int>> run) : S
     {
         // A service starts in System32, and nobody reads its standard streams.
         Environment.CurrentDirectory = AppContext.BaseDirectory;
-        using var loggers = LoggerFactory.Create(ConsoleLogging.AddEventLog);
+        using var loggers = LoggerFactory.Create(WindowsEvents.AddTo);
         await using var errors = new ErrorEvents(loggers.CreateLogger(DaemonTrace.Category));
         Console.SetError(errors);
         using var service = new WindowsService(run) { ServiceName = "xcron", CanShutdown = true, AutoLog = false };
@@ -33,7 +33,9 @@ internal sealed class WindowsService(Func<CancellationToken, Task<int>> run) : S
         await service._running;
     }
 
-    protected override void OnStart(string[] args) => _running = Task.Run(RunToEndAsync);
+    /// <summary>The start waits until it has all threads of the pool, so it cannot run on one of them.</summary>
+    protected override void OnStart(string[] args) => _running = Task.Factory.StartNew(
+        RunToEndAsync, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).Unwrap();
 
     protected override void OnStop()
     {

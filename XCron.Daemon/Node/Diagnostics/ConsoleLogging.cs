@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.Versioning;
 using Microsoft.Extensions.Hosting.WindowsServices;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Logging.Console;
@@ -34,7 +33,7 @@ internal static class ConsoleLogging
 
         if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
         {
-            AddEventLog(logging);
+            WindowsEvents.AddTo(logging);
         }
         else if (isJson)
         {
@@ -53,11 +52,6 @@ internal static class ConsoleLogging
         logging.Services.Configure<ConsoleLoggerOptions>(
             static console => console.QueueFullMode = ConsoleLoggerQueueFullMode.DropWrite);
     }
-
-    /// <summary>If nobody has registered the source, the events have the source "Application".</summary>
-    [SupportedOSPlatform("windows")]
-    public static void AddEventLog(ILoggingBuilder logging) =>
-        logging.AddEventLog(static events => events.SourceName = "xcron");
 
     private static LogLevel Higher(LogLevel level) => level > LibraryLevel ? level : LibraryLevel;
 }
