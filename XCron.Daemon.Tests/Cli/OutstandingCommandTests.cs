@@ -29,7 +29,7 @@ internal sealed class OutstandingCommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That((status.Exit, unclear.Exit, wrong.Exit), Is.EqualTo((1, ExitCode.Usage, 1)));
-        Assert.That(status.Output, Does.Contain("3 runs are outstanding").And.Match("settle .*skipped"));
+        Assert.That(status.Output, Does.Contain("3 runs of pay/settle are outstanding").And.Contain("was skipped"));
         Assert.That(listed.Lines[^1], Does.Match("^2020-01-03 08:00:00 +pay/settle +skipped .*work not_started"));
         Assert.That((one.Exit, madeUp.Exit, last.Exit), Is.EqualTo((0, 0, 0)), one.Errors + madeUp.Errors);
         Assert.That(last.Output, Does.Contain("2020-01-03 08:00:00 +08:00. Still outstanding: 0."));

@@ -145,7 +145,7 @@ internal sealed partial class ShopStoryTests
     [Test]
     public async Task All_failed_orders_are_retried_with_two_clicks()
     {
-        await Find("#problems li", Orders).GetByText("Retry all").ClickAsync();
+        await Find("#problems li", Orders).GetByText("Retry all", new() { Exact = true }).ClickAsync();
         await _tab.ConfirmAsync("Retry 60 runs?");
 
         await _tab.SeesAsync("Retrying 60 runs");

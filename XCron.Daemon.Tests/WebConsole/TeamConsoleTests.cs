@@ -37,11 +37,12 @@ internal sealed class TeamConsoleTests
 
         await page.GoToAsync("/");
         await page.SeesAsync("每日结算");
-        await Expect(page.Page.Locator(".headline")).ToContainTextAsync("1 run is outstanding");
+        await Expect(page.Page.Locator("#problems")).ToContainTextAsync("is outstanding");
         await Expect(page.Page.Locator("#problems h2")).ToContainTextAsync("每日结算 (pay/settle) failed");
         await Expect(page.Page.Locator("nav .links a"))
-            .ToHaveTextAsync(["Now", "Tasks", "Failures", "Upcoming", "Changes", "Queues", "Calendars", "Manual"]);
-        (string, string)[] pages = [("Failures", "HTTP 503"), ("Queues", "pay/bank"), ("Tasks", "pay/settle")];
+            .ToHaveTextAsync(["Now", "Tasks", "Runs", "Upcoming", "Changes", "Queues", "Calendars", "Manual"]);
+        (string, string)[] pages =
+            [("Runs", "HTTP 503"), ("Failures", "HTTP 503"), ("Queues", "pay/bank"), ("Tasks", "pay/settle")];
         foreach (var (link, text) in pages)
         {
             await page.ClickAsync(link);

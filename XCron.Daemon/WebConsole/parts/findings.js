@@ -73,7 +73,7 @@ export function problemOf(status, finding, href, list) {
     title: describe({ ...finding, name: name ?? root?.name }, href),
     details: drawDetails(finding, [
       ...consequences.map(other => h('p', {}, '↳ ', describe(other))), list,
-      h('p', {}, h('a', { class: 'name', href: `/manual/problems#${kind}` }, text.manual.entry)),
+      h('p', {}, h('a', { class: 'link', href: `/manual/problems#${kind}` }, text.manual.entry)),
     ]),
     isNotice,
   };
