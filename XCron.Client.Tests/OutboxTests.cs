@@ -445,7 +445,7 @@ internal sealed class OutboxTests(string kind)
 
     private static Task<string[]> UntilLoggedAsync(Shop shop, string text) => Shop.EventuallyAsync(
         () => Task.FromResult(shop.Log.Warnings.ToArray()),
-        lines => lines.Count(line => line.Contains(text)) == 1,
+        lines => lines.Count(line => line.StartsWith("The outbox has a problem") && line.Contains(text)) == 1,
         static lines => string.Join('\n', lines));
 
     private Task DeleteAsync(Shop shop, string name) =>
