@@ -6,6 +6,7 @@ using XCron.Daemon.Node.Firing.Station;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.EndToEnd;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Firing;
@@ -77,7 +78,7 @@ internal sealed class FiringStationTests
         station.StartTiming();
         await watch.All.Task.WaitAsync(token);
 
-        Assert.That(station.Figures.AttemptsWaiting + station.Figures.Overdue, Is.GreaterThan(1000));
+        await FiguresShowAsync(station, static figures => figures.AttemptsWaiting + figures.Overdue > 1000);
     }
 
     [Test]
@@ -111,11 +112,12 @@ internal sealed class FiringStationTests
         station.StartTiming();
         await watch.All.Task.WaitAsync(token);
 
+        // The rest is not claimed.
+        await FiguresShowAsync(station, static figures => figures.Overdue > Slow - 1000);
         using (Assert.EnterMultipleScope())
         {
             Assert.That(most, Is.InRange(1, new FiringOptions().MaxPerHost));
             Assert.That(station.Figures.AttemptsWaiting, Is.AtMost(2 * new FiringOptions().MaxPerHost));
-            Assert.That(station.Figures.Overdue, Is.GreaterThan(Slow - 1000), "the rest is not claimed");
         }
     }
 
@@ -154,6 +156,10 @@ internal sealed class FiringStationTests
         for (var seen = Volatile.Read(ref most); seen < value;)
             seen = Interlocked.CompareExchange(ref most, value, seen) == seen ? value : Volatile.Read(ref most);
     }
+
+    /// <summary>The timing loop shows its figures at the end of a turn. The runs of that turn can end earlier.</summary>
+    private static Task FiguresShowAsync(FiringStation station, Func<FiringFigures, bool> holds) =>
+        Eventually.HoldsAsync(() => Task.FromResult(holds(station.Figures)), () => $"{station.Figures}");
 
     private static FiringStation Station(MemoryLog log, IFiringMetrics metrics, FakeTarget target)
     {
