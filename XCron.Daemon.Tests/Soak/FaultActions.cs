@@ -141,7 +141,6 @@ internal sealed class FaultActions(SoakCluster cluster, SoakApi api, FaultLog lo
     public async Task FillMemoryAsync(int index, double seconds, CancellationToken stop)
     {
         var end = log.Begin(FaultKind.MemoryFull, index, $"{seconds:0.0} s");
-        cluster.WasMemoryFull = true;
         cluster.Nodes[index].HasLittleMemory = true;
         await StopAsync(index, 0, stop);
         await SoakTime.Delay(seconds, stop);

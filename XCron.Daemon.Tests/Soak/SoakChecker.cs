@@ -24,6 +24,9 @@ internal sealed class SoakChecker(IReadOnlyCollection<FaultWindow> windows)
     /// <summary>The other members learn within this time that one of them has enough memory again.</summary>
     private const long MemoryNewsMs = 2000;
 
+    /// <summary>A retention can end this much early by the true clock. See also <see cref="IsSweptEarly"/>.</summary>
+    private const long ClocksApartMs = 5000;
+
     private static readonly FaultKind[] Excuses =
     [
         FaultKind.Kill, FaultKind.KillAll, FaultKind.Wipe, FaultKind.Pause, FaultKind.Cut, FaultKind.Slow,
@@ -120,16 +123,19 @@ internal sealed class SoakChecker(IReadOnlyCollection<FaultWindow> windows)
 
     private void CheckThere(TaskStory story, int sent)
     {
-        var isMissed = story.WasMissed || (story.Deleted == Ending.Missing && !MayBeSweptBeforeDelete(story));
-        if (!isMissed || IsSweptEarly(story, sent))
+        var keptUntilMs = story.LastDueMs + (long)SoakCluster.Retention.TotalMilliseconds - ClocksApartMs;
+        var hasQueryMissed = story.MissedMs != 0 && story.MissedMs <= keptUntilMs
+            && !MayHaveMadeRoom(story, story.MissedMs);
+        var hasDeleteMissed = story.Deleted == Ending.Missing && !MayHaveMadeRoom(story, story.DeletedMs);
+        if (!(hasQueryMissed || hasDeleteMissed) || IsSweptEarly(story, sent))
             return;
 
         _lost++;
         Find(story, "was acknowledged, and an answer said that there is no such task");
     }
 
-    /// <summary>Full memory removes a finished task early, so a delete after its last run may not find it.</summary>
-    private bool MayBeSweptBeforeDelete(TaskStory story)
+    /// <summary>Full memory removes a finished task early, so a call after its last run may not find it.</summary>
+    private bool MayHaveMadeRoom(TaskStory story, long answerMs)
     {
         var successesMs = story.Calls.Where(call => call.IsOk).GroupBy(call => call.ScheduledMs)
             .Select(run => run.Min(call => call.ArrivedMs)).ToArray();
@@ -137,8 +143,8 @@ internal sealed class SoakChecker(IReadOnlyCollection<FaultWindow> windows)
             return false;
 
         var fromMs = successesMs.Max() + (story.HasName ? NameKeptMs : 0);
-        return fromMs <= story.DeletedMs && windows.Any(window =>
-            window.Kind == FaultKind.MemoryFull && window.Touches(fromMs - MemoryNewsMs, story.DeletedMs));
+        return fromMs <= answerMs && windows.Any(window =>
+            window.Kind == FaultKind.MemoryFull && window.Touches(fromMs - MemoryNewsMs, answerMs));
     }
 
     private void CheckDue(TaskStory story, int sent)

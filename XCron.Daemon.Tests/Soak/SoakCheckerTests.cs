@@ -74,7 +74,7 @@ internal sealed class SoakCheckerTests
     public void A_task_that_an_answer_does_not_know_is_lost()
     {
         var story = Story;
-        story.WasMissed = true;
+        story.MissedMs = DueMs + 2500;
 
         Assert.That(Check(story, [Call(DueMs)]).Lost, Is.EqualTo(1));
     }
@@ -84,7 +84,7 @@ internal sealed class SoakCheckerTests
     {
         var ahead = new FaultWindow(FaultKind.Skew, 0, DueMs + 2000, DueMs + 9000) { AheadMs = 3_600_000 };
         var story = Story;
-        story.WasMissed = true;
+        story.MissedMs = DueMs + 2500;
         story.CompletedMs = 0;
 
         using (Assert.EnterMultipleScope())
@@ -92,6 +92,28 @@ internal sealed class SoakCheckerTests
             Assert.That(Check(story, [Call(DueMs)], ahead).Findings, Is.Empty);
             Assert.That(Check(story, [], ahead).Lost, Is.EqualTo(2), "missed, and never called");
             Assert.That(Check(story, [Call(DueMs)], ahead with { AheadMs = 2000 }).Lost, Is.EqualTo(1));
+        }
+    }
+
+    [Test]
+    public void A_query_may_miss_a_finished_task_after_its_retention_or_while_memory_is_full()
+    {
+        var full = new FaultWindow(FaultKind.MemoryFull, 0, DueMs - 9000, DueMs + 4000);
+        var retentionMs = (long)SoakCluster.Retention.TotalMilliseconds;
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(LostIfMissedAt(DueMs + retentionMs), Is.Zero);
+            Assert.That(LostIfMissedAt(DueMs + 500, full), Is.Zero);
+            Assert.That(LostIfMissedAt(DueMs + 500, full with { ToMs = DueMs - 3000 }), Is.EqualTo(1), "long before");
+            Assert.That(LostIfMissedAt(DueMs + 2, full), Is.EqualTo(1), "before its run");
+        }
+
+        int LostIfMissedAt(long missedMs, params FaultWindow[] windows)
+        {
+            var story = Story;
+            story.MissedMs = missedMs;
+            return Check(story, [Call(DueMs + 3)], windows).Lost;
         }
     }
 

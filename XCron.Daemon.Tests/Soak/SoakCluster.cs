@@ -13,7 +13,6 @@ internal sealed class SoakCluster : IAsyncDisposable
     private readonly SmallDisk?[] _disks = new SmallDisk?[Count];
     private readonly PeerNetwork _network;
     private volatile int _fullDisks;
-    private bool _wasMemoryFull;
 
     public SoakCluster(string server, string folder, int seed)
     {
@@ -49,13 +48,6 @@ internal sealed class SoakCluster : IAsyncDisposable
     public bool HasSmallDisks => _disks[0] is not null;
 
     public bool IsSomeDiskFull => _fullDisks > 0;
-
-    /// <summary>Finished tasks may have been swept before their retention was over.</summary>
-    public bool WasMemoryFull
-    {
-        get => Volatile.Read(ref _wasMemoryFull);
-        set => Volatile.Write(ref _wasMemoryFull, value);
-    }
 
     /// <summary>Mounts the disks where that is allowed.</summary>
     public async Task MountAsync()

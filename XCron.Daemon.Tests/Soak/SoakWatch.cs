@@ -74,6 +74,6 @@ internal sealed class SoakWatch(SoakCluster cluster, SoakWorkload workload, Task
     private static bool IsOpen(TaskStory story)
     {
         lock (story)
-            return story is { IsWanted: true, CompletedMs: 0, WasMissed: false };
+            return story is { IsWanted: true, CompletedMs: 0, MissedMs: 0 };
     }
 }

@@ -173,12 +173,14 @@ internal sealed class SoakWorkload(
         }
     }
 
-    private void NoteMissing(TaskStory story)
+    /// <summary>The checker judges whether the task may have been removed by then.</summary>
+    private static void NoteMissing(TaskStory story)
     {
-        if (!story.MayBeSwept(SoakTime.NowMs, cluster.WasMemoryFull))
-            story.WasMissed |= story.DeleteAskedMs == 0;
-        else if (story.Calls.Any(call => call.IsOk) && story.CompletedMs == 0)
-            story.CompletedMs = SoakTime.NowMs;
+        if (story.DeleteAskedMs != 0 || story.MissedMs != 0)
+            return;
+        story.MissedMs = SoakTime.NowMs;
+        if (story.Calls.Any(call => call.IsOk) && story.CompletedMs == 0)
+            story.CompletedMs = story.MissedMs;
     }
 
     private async Task<SoakAnswer> AskAsync(

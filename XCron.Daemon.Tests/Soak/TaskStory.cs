@@ -63,12 +63,8 @@ internal sealed class TaskStory
     /// <summary>When an answer said first that it was completed; 0: none did.</summary>
     public long CompletedMs { get; set; }
 
-    /// <summary>An answer did not know the task, though it was acknowledged, not deleted and not swept.</summary>
-    public bool WasMissed { get; set; }
-
-    /// <summary>It was over for so long that it may have been swept; at once, where memory was full.</summary>
-    public bool MayBeSwept(long nowMs, bool wasMemoryFull) =>
-        nowMs - LastDueMs > (wasMemoryFull ? 0 : SoakCluster.Retention.TotalMilliseconds - 5000);
+    /// <summary>When a query first did not know the task, though no delete was sent; 0: none did.</summary>
+    public long MissedMs { get; set; }
 
     public List<TaskCall> Calls { get; } = [];
 
