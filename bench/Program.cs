@@ -28,6 +28,8 @@ switch (args)
         return await OutboxProfile.RunAsync(options);
     case ["checkouts", .. var options]:
         return await CheckoutProfile.RunAsync(options);
+    case ["counts"]:
+        return await CountsProfile.RunAsync();
     case ["layers", .. var options]:
         return await LayersProfile.RunAsync(options);
     case ["bystanders", .. var options]:
