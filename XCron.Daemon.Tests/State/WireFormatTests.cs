@@ -17,7 +17,10 @@ internal sealed class WireFormatTests
                 var reader = new WireReader(message);
 
                 Assert.That(reader.ReadVarint(), Is.EqualTo(number));
-                Assert.That(reader.AtEnd, Is.EqualTo(bytesAfterIt == 0));
+                Assert.That(reader.Rest.Length, Is.EqualTo(bytesAfterIt));
+                reader = new WireReader(message);
+                reader.Skip(WireTag.Of(1, WireTag.Varint));
+                Assert.That(reader.Rest.Length, Is.EqualTo(bytesAfterIt));
             }
         }
     }
@@ -29,5 +32,7 @@ internal sealed class WireFormatTests
         message.AsSpan().Fill(0x80);
 
         Assert.That(() => new WireReader(message).ReadVarint(), Throws.TypeOf<InvalidDataException>());
+        Assert.That(
+            () => new WireReader(message).Skip(WireTag.Of(1, WireTag.Varint)), Throws.TypeOf<InvalidDataException>());
     }
 }

@@ -43,6 +43,9 @@ internal sealed class BodyField(string name, int number) : TaskField(
     public static Wording? Warning(EncodedDefinition definition)
     {
         const uint HeadersTag = (TaskDefinition.HeadersFieldNumber << 3) | WireTag.Bytes;
+        if (!definition.Bytes.Contains((byte)HeadersTag))
+            return null;
+
         for (var reader = new WireReader(definition.Bytes); !reader.AtEnd;)
         {
             var tag = reader.ReadTag();

@@ -101,7 +101,7 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     /// <summary>Null for a task without a calendar.</summary>
     public CalendarTerms? Calendar =>
-        BytesAt(DefinitionTag.Calendar) is [_, ..] name
+        Type != TaskType.OneShot && BytesAt(DefinitionTag.Calendar) is [_, ..] name
             ? new CalendarTerms(
                 Encoding.UTF8.GetString(name),
                 (DayOff)NumberAt(DefinitionTag.DayOff),
@@ -269,13 +269,15 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     /// <summary>
     /// Most questions are about options that the task does not have. Their tags have two bytes, and a search for these
-    /// is faster than reading all fields, unless it has to pass a large body.
+    /// is faster than reading all fields, unless it has to pass a large body. The first byte is no ASCII, and is rare.
     /// </summary>
     private bool SurelyLacks(uint tag)
     {
         const int MaxSearchedBytes = 1024;
-        return tag >= 0x80 && Bytes.Length <= MaxSearchedBytes
-            && Bytes.IndexOf([(byte)(tag | 0x80), (byte)(tag >> 7)]) < 0;
+        if (tag < 0x80 || Bytes.Length > MaxSearchedBytes)
+            return false;
+        var first = Bytes.IndexOf((byte)(tag | 0x80));
+        return first < 0 || Bytes[first..].IndexOf([(byte)(tag | 0x80), (byte)(tag >> 7)]) < 0;
     }
 }
 

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.CompilerServices;
 
@@ -59,23 +60,54 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     public void Skip(uint tag)
     {
         if ((tag & 7) == WireTag.Varint)
-            ReadVarint();
+            _rest = _rest[LengthOfVarint(_rest)..];
         else
             Take((tag & 7) == WireTag.Bytes ? ReadVarint() : FixedBytesOf(tag));
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static int LengthOfVarint(ReadOnlySpan<byte> bytes)
+    {
+        for (var i = 0; i < bytes.Length && i < MaxVarintBytes; i++)
+        {
+            if (bytes[i] < 0x80)
+                return i + 1;
+        }
+
+        throw NoEnd();
+    }
+
     private static (ulong Value, int Length) DecodeVarint(ReadOnlySpan<byte> bytes)
     {
-        // Each byte has 7 bits of the number. The first byte below 0x80 is the last one.
-        var value = 0UL;
-        for (var i = 0; i < bytes.Length && i < MaxVarintBytes; i++)
+        // Each byte has 7 bits of the number. The first byte below 0x80 is the last one. Times and ids are long, so
+        // the first eight bytes are read at once if there are that many.
+        var (value, i) = (0UL, 0);
+        if (BinaryPrimitives.TryReadUInt64LittleEndian(bytes, out var word))
+        {
+            var lastBytes = ~word & 0x8080_8080_8080_8080;
+            var untilFirstLast = lastBytes ^ (lastBytes - 1);
+            (value, i) = (JoinSevens(word & untilFirstLast), sizeof(ulong));
+            if (lastBytes != 0)
+                return (value, (int)((uint)BitOperations.TrailingZeroCount(lastBytes) / 8) + 1);
+        }
+
+        for (; i < bytes.Length && i < MaxVarintBytes; i++)
         {
             value |= (ulong)(bytes[i] & 0x7f) << (7 * i);
             if (bytes[i] < 0x80)
                 return (value, i + 1);
         }
 
-        throw new InvalidDataException("A number has no end.");
+        throw NoEnd();
+    }
+
+    /// <summary>Drops the highest bit of each byte, and closes the gaps: in pairs, in fours, then all.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static ulong JoinSevens(ulong word)
+    {
+        word = (word & 0x007f_007f_007f_007f) | ((word & 0x7f00_7f00_7f00_7f00) >> 1);
+        word = (word & 0x0000_3fff_0000_3fff) | ((word & 0x3fff_0000_3fff_0000) >> 2);
+        return (word & 0x0000_0000_0fff_ffff) | ((word & 0x0fff_ffff_0000_0000) >> 4);
     }
 
     private static ulong FixedBytesOf(uint tag) => (tag & 7) switch
@@ -84,6 +116,8 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
         WireTag.Fixed32 => sizeof(uint),
         _ => throw new InvalidDataException($"Field {tag >> 3} has the unknown wire type {tag & 7}."),
     };
+
+    private static InvalidDataException NoEnd() => new("A number has no end.");
 
     private static InvalidDataException NoTag(ulong tag) => new($"{tag} is no tag of a field.");
 
@@ -112,7 +146,7 @@ internal ref struct WireWriter(Span<byte> destination)
 
     public int Written { get; private set; }
 
-    public static int SizeOfVarint(ulong value) => (BitOperations.Log2(value | 1) / 7) + 1;
+    public static int SizeOfVarint(ulong value) => value < 0x80 ? 1 : (BitOperations.Log2(value) / 7) + 1;
 
     /// <summary>For fields with a number below 16, whose tag has one byte.</summary>
     public static int SizeOfNumber(ulong value) => value == 0 ? 0 : 1 + SizeOfVarint(value);
@@ -162,7 +196,16 @@ internal ref struct WireWriter(Span<byte> destination)
         Written += bytes.Length;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void WriteVarint(ulong value)
+    {
+        if (value < 0x80)
+            _destination[Written++] = (byte)value;
+        else
+            WriteLongVarint(value);
+    }
+
+    private void WriteLongVarint(ulong value)
     {
         var room = _destination[Written..];
         var length = 0;

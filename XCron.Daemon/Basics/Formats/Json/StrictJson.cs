@@ -153,7 +153,14 @@ internal ref struct StrictJson
     public bool IsNumber(out decimal value)
     {
         value = 0;
-        return Scalar(out var text) && Utf8Parser.TryParse(text.Span, out value, out var read) && read == text.Length;
+        if (!Scalar(out var text))
+            return false;
+
+        // Every create has a type, and the parser of decimals is slow.
+        if (text.Span is not [>= (byte)'0' and <= (byte)'9' and var digit])
+            return Utf8Parser.TryParse(text.Span, out value, out var read) && read == text.Length;
+        value = digit - '0';
+        return true;
     }
 
     public bool Integer(FieldTable table, int field, int least, int most, out int value)
