@@ -34,7 +34,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     private long _applied;
 
-    // The sum over all shards, made once for each batch. The API reads it for every task that it accepts.
+    // The sum after the last batch. The API reads it for every task that it accepts.
     private long _taskBytes;
 
     /// <param name="ids">Gives ids to new tasks.</param>

@@ -69,10 +69,10 @@ internal sealed class FramePages(QueueTable queues)
     }
 
     /// <summary>Moves a frame to the page that is being written. Returns its new place.</summary>
-    public uint Move(uint place)
+    public uint Move(uint place, ReadOnlySpan<byte> stored)
     {
-        var moved = Append(BytesAt(place));
-        Drop(place);
+        var moved = Append(stored);
+        DropFrame(place, stored.Length);
         return moved;
     }
 
@@ -80,18 +80,9 @@ internal sealed class FramePages(QueueTable queues)
     public void Drop(uint place)
     {
         if (place >= FirstLarge)
-        {
             DropLarge((int)(place - FirstLarge));
-            return;
-        }
-
-        var number = (int)(place >> OffsetBits);
-        var page = _pages[number]!;
-        var bytes = BytesAt(place).Length;
-        page.Live -= bytes;
-        _live -= bytes;
-        if (page.Live == 0 && number != _open)
-            Free(number);
+        else
+            DropFrame(place, BytesAt(place).Length);
     }
 
     /// <summary>
@@ -119,14 +110,14 @@ internal sealed class FramePages(QueueTable queues)
     }
 
     /// <summary>Enumerates the frames of a page, including outdated ones. Start with an offset of 0.</summary>
-    public bool Next(int number, ref int offset, out uint place, out TaskId id)
+    public bool Next(int number, ref int offset, out uint place, out ReadOnlySpan<byte> stored)
     {
-        (place, id) = (((uint)number << OffsetBits) | (uint)offset, default);
+        place = ((uint)number << OffsetBits) | (uint)offset;
+        stored = default;
         if (_pages[number] is not { } page || offset == page.Written)
             return false;
 
-        var stored = page.FrameAt(offset);
-        id = PackedFrame.IsPacked(stored) ? PackedFrame.IdOf(stored) : TaskFrame.IdOf(stored);
+        stored = page.FrameAt(offset);
         offset += stored.Length;
         return true;
     }
@@ -167,6 +158,16 @@ internal sealed class FramePages(QueueTable queues)
         _large[number] = task;
         Bytes += task.MemoryBytes;
         return FirstLarge + (uint)number;
+    }
+
+    private void DropFrame(uint place, int bytes)
+    {
+        var number = (int)(place >> OffsetBits);
+        var page = _pages[number]!;
+        page.Live -= bytes;
+        _live -= bytes;
+        if (page.Live == 0 && number != _open)
+            Free(number);
     }
 
     private void DropLarge(int number)

@@ -17,6 +17,9 @@ internal sealed class NameIndex
     private readonly TaskStore _tasks;
     private readonly Part[] _parts = new Part[PartCount];
 
+    // The sum over all parts. A part never shrinks.
+    private long _bytes;
+
     public NameIndex(TaskStore tasks)
     {
         _tasks = tasks;
@@ -25,16 +28,7 @@ internal sealed class NameIndex
     }
 
     /// <summary>The memory that it takes.</summary>
-    public long Bytes
-    {
-        get
-        {
-            var bytes = 0L;
-            foreach (var part in _parts)
-                bytes += Volatile.Read(ref part.Bytes);
-            return bytes;
-        }
-    }
+    public long Bytes => Volatile.Read(ref _bytes);
 
     public TaskId? Find(ReadOnlySpan<byte> name)
     {
@@ -54,8 +48,9 @@ internal sealed class NameIndex
         {
             if (Find(part, hash, name) is { } holder)
                 return holder;
+            var ofOthers = _bytes - part.Ids.Bytes;
             part.Ids.Add(hash, id);
-            Volatile.Write(ref part.Bytes, part.Ids.Bytes);
+            Volatile.Write(ref _bytes, ofOthers + part.Ids.Bytes);
             return null;
         }
     }
@@ -98,8 +93,6 @@ internal sealed class NameIndex
 
     private sealed class Part
     {
-        public long Bytes;
-
         public Lock Lock { get; } = new();
 
         public HashIndex Ids { get; } = new();

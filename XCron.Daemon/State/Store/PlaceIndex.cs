@@ -22,7 +22,7 @@ internal sealed class PlaceIndex
 
     // The entries of a block from the one that was found last, or none after an entry was added or removed. A change
     // finds its task twice, and a burst takes the tasks in the order of their ids. Both then need no search.
-    private ArraySegment<Entry> _near = ArraySegment<Entry>.Empty;
+    private ArraySegment<Entry> _near;
 
     public int Count { get; private set; }
 
@@ -30,7 +30,7 @@ internal sealed class PlaceIndex
     public long Bytes { get; private set; }
 
     /// <summary>The id of the last task, or 0.</summary>
-    public TaskId Last => _blocks.Count == 0 ? default : _blocks[^1].Entries[_blocks[^1].Count - 1].Task;
+    public TaskId Last => _blocks is [.., var last] ? last.Entries[last.Count - 1].Task : default;
 
     /// <summary>The task's place, or <see cref="None"/>.</summary>
     public uint Find(TaskId id)
@@ -50,7 +50,7 @@ internal sealed class PlaceIndex
             return before;
         }
 
-        _near = ArraySegment<Entry>.Empty;
+        _near = default;
         var number = Math.Max(0, BlockOf(id));
         if (_blocks.Count == 0)
             _blocks.Add(new Block());
@@ -77,7 +77,7 @@ internal sealed class PlaceIndex
         if (position < 0)
             return None;
 
-        _near = ArraySegment<Entry>.Empty;
+        _near = default;
         var place = _blocks[number].Entries[position].Place;
         _blocks[number].RemoveAt(position);
         Count--;
@@ -150,6 +150,8 @@ internal sealed class PlaceIndex
             return ref _near.AsSpan()[0];
         if (_near is [_, var next, ..] && next.Task == id)
             return ref (_near = _near.Slice(1)).AsSpan()[0];
+        if (id.Value > Last.Value)
+            return ref Unsafe.NullRef<Entry>();
 
         var number = BlockOf(id);
         var position = number < 0 ? -1 : _blocks[number].Find(id);
@@ -256,7 +258,8 @@ internal sealed class PlaceIndex
         public long Insert(int position, in Entry entry)
         {
             var grown = Reserve(Count + 1);
-            _entries.AsSpan(position, Count - position).CopyTo(_entries.AsSpan(position + 1));
+            if (position < Count)
+                _entries.AsSpan(position, Count - position).CopyTo(_entries.AsSpan(position + 1));
             _entries[position] = entry;
             Count++;
             return grown;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 
@@ -156,6 +157,7 @@ internal readonly ref struct TaskFrame
     }
 
     /// <summary>The message in the first frame.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<byte> MessageOf(ReadOnlySpan<byte> frames)
     {
         var length = 0;

@@ -15,10 +15,13 @@ internal sealed class TaskStore
     // Volatile: read by the applier for each change, and replaced when a freeze ends. Almost always empty.
     private volatile FrozenTasks[] _freezes = [];
 
+    // The sum over all shards. Written by the applier, read by any thread.
+    private long _shardBytes;
+
     public TaskStore()
     {
         for (var shard = 0; shard < _shards.Length; shard++)
-            _shards[shard] = new TaskShard(new ShardId(shard), Queues);
+            _shards[shard] = new TaskShard(new ShardId(shard), this);
         Names = new NameIndex(this);
     }
 
@@ -40,16 +43,7 @@ internal sealed class TaskStore
     }
 
     /// <summary>The memory of all tasks, including names and indexes.</summary>
-    public long Bytes
-    {
-        get
-        {
-            var bytes = Names.Bytes;
-            foreach (var shard in _shards)
-                bytes += shard.Bytes;
-            return bytes;
-        }
-    }
+    public long Bytes => Names.Bytes + Volatile.Read(ref _shardBytes);
 
     public TaskRecord? Find(TaskId id) => ShardOf(id).Find(id);
 
@@ -100,25 +94,27 @@ internal sealed class TaskStore
             _freezes = [.. _freezes.Where(other => other != freeze)];
     }
 
+    /// <summary>For a shard whose memory has changed.</summary>
+    public void CountBytes(long more) => Volatile.Write(ref _shardBytes, _shardBytes + more);
+
     private TaskShard ShardOf(TaskId id) => _shards[ShardId.Of(id).Value];
 }
 
 /// <summary>One of the 256 shards with its lock. Creates records when they are needed.</summary>
-internal sealed class TaskShard(ShardId shard, QueueTable queues)
+internal sealed class TaskShard(ShardId shard, TaskStore store)
 {
     private readonly Lock _lock = new();
     private readonly PlaceIndex _places = new();
-    private readonly FramePages _pages = new(queues);
+    private readonly FramePages _pages = new(store.Queues);
     private readonly ClaimedRecords _claimed = new();
 
     // Written under the lock, read without it.
     private int _count;
+
+    // What the store has counted for this shard.
     private long _bytes;
 
     public int Count => Volatile.Read(ref _count);
-
-    /// <summary>The memory that it takes.</summary>
-    public long Bytes => Volatile.Read(ref _bytes);
 
     public TaskRecord? Find(TaskId id)
     {
@@ -249,17 +245,20 @@ internal sealed class TaskShard(ShardId shard, QueueTable queues)
     /// <summary>Moves all frames that are in use out of a page, so that the page can be freed.</summary>
     private void Clear(int page)
     {
-        for (var offset = 0; _pages.Next(page, ref offset, out var place, out var id);)
+        for (var offset = 0; _pages.Next(page, ref offset, out var place, out var stored);)
         {
             // Only frames in the index are in use. Others are old versions of a task, or belong to a deleted one.
+            var id = PackedFrame.IsPacked(stored) ? PackedFrame.IdOf(stored) : TaskFrame.IdOf(stored);
             if (_places.Find(id) == place)
-                _places.Move(id, _pages.Move(place));
+                _places.Move(id, _pages.Move(place, stored));
         }
     }
 
     private void ShowFigures()
     {
         Volatile.Write(ref _count, _places.Count);
-        Volatile.Write(ref _bytes, _places.Bytes + _pages.Bytes);
+        var bytes = _places.Bytes + _pages.Bytes;
+        store.CountBytes(bytes - _bytes);
+        _bytes = bytes;
     }
 }
