@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
@@ -29,7 +30,7 @@ internal static class DebtPlanner
         }
         else if (claim.Action == ClaimAction.Replan)
         {
-            var kept = ledger with { NextOwedMs = 0, Debts = ledger.Debts.RemoveAll(debt => IsReplanned(task, debt)) };
+            var kept = ledger with { NextOwedMs = 0, Debts = KeptByReplan(task, ledger) };
             var replanned = task with { NextDueMs = claim.NextDueMs, Ledger = kept };
             claim.Owed = Name(replanned, DuePlanner.DueTimesOf(task, terms, schedule), nowMs) ?? new OwedTimes();
             if (claim.Missed > 0)
@@ -127,6 +128,9 @@ internal static class DebtPlanner
                 yield return even.FirstMs + (index * even.StepMs);
         }
     }
+
+    private static ImmutableArray<Debt> KeptByReplan(TaskRecord task, Ledger ledger) =>
+        ledger.Debts.RemoveAll(debt => IsReplanned(task, debt));
 
     /// <summary>Whether a change of the calendar replaces a debt, because no run has begun for it.</summary>
     public static bool IsReplanned(TaskRecord task, Debt debt) =>

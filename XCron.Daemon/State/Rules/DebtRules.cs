@@ -26,9 +26,11 @@ internal static class DebtRules
             return task.Ledger is null ? task : task with { Ledger = null };
         if (task.Ledger is not { } ledger)
             return task with { Ledger = new Ledger { Terms = terms, FreeUntilMs = sinceMs } };
-        if (ledger.Terms == terms)
-            return task;
+        return ledger.Terms == terms ? task : ChangeTerms(task, ledger, terms);
+    }
 
+    private static TaskRecord ChangeTerms(TaskRecord task, Ledger ledger, WatchTerms terms)
+    {
         // The deadlines of a follower were set by its predecessor.
         var debts = ledger.Debts.Select(debt => debt.State == DebtState.InTime && !task.IsFollower
             ? debt with { DeadlineMs = debt.ScheduledMs + terms.WithinMs }
@@ -165,10 +167,11 @@ internal static class DebtRules
             : IDebtModel.Of(ledger).DeadlineOf(ledger, run, nextDueMs);
 
     /// <summary>Brings the ledger up to date with the runs that a rule has just ended.</summary>
-    public static TaskRecord Carry(TaskRecord task, ClusterVersion version)
+    public static TaskRecord Carry(TaskRecord task, ClusterVersion version) =>
+        task.Ledger is { } ledger ? CarryWatched(task, ledger, version) : task;
+
+    private static TaskRecord CarryWatched(TaskRecord task, Ledger ledger, ClusterVersion version)
     {
-        if (task.Ledger is not { } ledger)
-            return task;
         foreach (var run in task.JustEnded)
         {
             if (!run.HasOwnBody)

@@ -46,11 +46,11 @@ internal static class MarkRules
     };
 
     /// <summary>Marks the runs that a rule has just opened, and the times that it has skipped.</summary>
-    public static TaskRecord Carry(TaskRecord before, TaskRecord after, ClusterVersion version)
-    {
-        if (after.Ledger is not { } ledger)
-            return after;
+    public static TaskRecord Carry(TaskRecord before, TaskRecord after, ClusterVersion version) =>
+        after.Ledger is { } ledger ? CarryWatched(before, after, ledger, version) : after;
 
+    private static TaskRecord CarryWatched(TaskRecord before, TaskRecord after, Ledger ledger, ClusterVersion version)
+    {
         after = after with
         {
             Runs = after.Runs.Map(run => before.Runs.Find(run.Sequence) is null

@@ -9,11 +9,11 @@ namespace XCron.Daemon.State.Rules;
 internal static class OrderRules
 {
     /// <summary>After any change: a pause holds the runs that go on for ever, and their failures count.</summary>
-    public static TaskRecord Carry(TaskRecord before, TaskRecord after)
-    {
-        if (after is not { Runs.IsEmpty: false, Ordering.HasEndlessRetries: true })
-            return after;
+    public static TaskRecord Carry(TaskRecord before, TaskRecord after) =>
+        after is { Runs.IsEmpty: false, Ordering.HasEndlessRetries: true } ? CarryInOrder(before, after) : after;
 
+    private static TaskRecord CarryInOrder(TaskRecord before, TaskRecord after)
+    {
         // A run that a person has asked for during the pause gets one attempt.
         var wasHolding = before is { Phase: TaskPhase.Paused, Ordering.HasEndlessRetries: true };
         var failure = FindFailure(before, after);

@@ -36,7 +36,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     /// <summary>All but <see cref="First"/>.</summary>
     public ReadOnlySpan<OpenRun> Others => IsEmpty ? [] : All.AsSpan(1);
 
-    public int Count => All.Length;
+    public int Count => _runs?.Length ?? 0;
 
     public bool IsEmpty => Count == 0;
 
@@ -49,7 +49,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 
     public bool HasOwnBody => Array.Exists(All, static run => run.HasOwnBody);
 
-    public bool HasFailure => Array.Exists(All, static run => run.Marks.HasFlag(RunMarks.HadFailed));
+    public bool HasFailure => !IsEmpty && Array.Exists(All, static run => run.Marks.HasFlag(RunMarks.HadFailed));
 
     public OpenRun? OfBackfill => Array.Find(All, static run => run.IsOfBackfill);
 

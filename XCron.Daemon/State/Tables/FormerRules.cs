@@ -16,11 +16,11 @@ internal static class FormerRules
         version.Has(Rule.EveryEndIsPassedOn) ? ended : ended[Math.Max(0, ended.Length - task.Definition.KeptRuns)..];
 
     /// <summary>Only the ledger shows what 0.4 has dismissed. When a watch ends, the runs take that over.</summary>
-    public static TaskRecord KeepDismissalsOf04(TaskRecord before, TaskRecord after, FailureLog failures)
-    {
-        if (before.Ledger is not { Terms.OnlyLatest: false } || after.IsWatched)
-            return after;
+    public static TaskRecord KeepDismissalsOf04(TaskRecord before, TaskRecord after, FailureLog failures) =>
+        before.Ledger is { Terms.OnlyLatest: false } && !after.IsWatched ? MarkSettled(before, after, failures) : after;
 
+    private static TaskRecord MarkSettled(TaskRecord before, TaskRecord after, FailureLog failures)
+    {
         var account = new TaskAccount(before, failures, ClusterVersion.V07);
         var settled =
             account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null });
