@@ -33,12 +33,14 @@ internal sealed class ApiEndpoints
     private readonly ConcurrentDictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes = new();
     private readonly StatsOperation _stats;
     private readonly Authors _authors;
+    private readonly RequestIds _requestIds;
     private readonly ApiError _unknownPath;
 
     public ApiEndpoints(ApiParts parts)
     {
         ArgumentNullException.ThrowIfNull(parts);
         _authors = new Authors(parts.State, parts.Keys, parts.Budget);
+        _requestIds = new RequestIds(parts.State.Time);
         _parts = parts = parts with { State = parts.State with { Replica = _authors } };
         _stats = new StatsOperation(parts.State, parts.Settings, parts.Runs, parts.Cluster, parts.Rates);
         Reports = new ReportThrottle(parts.State.Replica, parts.State.Time);
@@ -71,7 +73,7 @@ internal sealed class ApiEndpoints
 
     public async Task HandleAsync(HttpContext context)
     {
-        var requestId = NewRequestId();
+        var requestId = _requestIds.Next();
         var request = context.Request;
         var route = _routes.GetValueOrDefault(request.Path.Value ?? "");
         try
@@ -120,7 +122,7 @@ internal sealed class ApiEndpoints
         // With HTTP/2, the web server would log a warning about this header for each request.
         if (!HttpProtocol.IsHttp2(context.Request.Protocol))
             context.Response.Headers.Connection = "close";
-        await ResponseWriter.ErrorAsync(context, NewRequestId(), TooManyConnections);
+        await ResponseWriter.ErrorAsync(context, _requestIds.Next(), TooManyConnections);
         _parts.Observers.RequestFinished("other", context.Response.StatusCode);
     }
 
@@ -151,9 +153,6 @@ internal sealed class ApiEndpoints
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         return _parts.TimeSettled.IsCompleted;
     }
-
-    /// <summary>Sorts by time.</summary>
-    private Guid NewRequestId() => Guid.CreateVersion7(_parts.State.Time.GetUtcNow());
 
     private static bool IsClientGone(HttpContext context, Exception exception) => exception switch
     {

@@ -158,9 +158,13 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         if (client is null)
             return null;
         var address = client.IsIPv4MappedToIPv6 ? client.MapToIPv4() : client;
-        return NearNetworks.Any(network => network.Contains(address))
-            ? null
-            : new ApiError(ApiCode.NotAllowed, NodeRefusals.PublicAddress(address));
+        foreach (var network in NearNetworks)
+        {
+            if (network.Contains(address))
+                return null;
+        }
+
+        return new ApiError(ApiCode.NotAllowed, NodeRefusals.PublicAddress(address));
     }
 
     private static string? BearerOf(IHeaderDictionary headers)

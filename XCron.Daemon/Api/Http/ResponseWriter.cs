@@ -1,7 +1,10 @@
 using System.Buffers;
+using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State;
 
@@ -44,16 +47,16 @@ internal static class ResponseWriter
     public static Task CreatedAsync(HttpContext context, Guid requestId, TaskId task)
     {
         const int MaxBytes = 160;
-        const int UuidBytes = 36;
+        var uuid = HexText.Of(requestId);
         Span<byte> json = stackalloc byte[MaxBytes];
         var length = Put(json, 0, "{\"uuid\":\""u8);
-        requestId.TryFormat(json[length..], out _);
-        length = Put(json, length + UuidBytes, "\",\"code\":0,\"data\":{\"task_id\":\""u8);
+        Ascii.FromUtf16(uuid, json[length..], out _);
+        length = Put(json, length + uuid.Length, "\",\"code\":0,\"data\":{\"task_id\":\""u8);
         task.Value.TryFormat(json[length..], out var digits);
         length = Put(json, length + digits, "\"}}"u8);
 
         context.Response.StatusCode = StatusCodes.Status200OK;
-        Describe(context.Response.Headers, requestId, length);
+        Describe(context.Response.Headers, uuid, length);
         var start = context.Response.StartAsync();
         if (!start.IsCompletedSuccessfully)
             return WriteStartedAsync(start, context.Response, json[..length].ToArray());
@@ -101,7 +104,7 @@ internal static class ResponseWriter
             Code = error.Code,
             Reason = error.Reason,
             Message = message,
-            Field = error.Text.Field,
+            Field = isChinese ? error.Text.Field : Wording.FieldIn(forForm),
             FormMessage = forForm == message ? null : forForm,
             Data = data,
         };
@@ -136,7 +139,7 @@ internal static class ResponseWriter
         HttpContext context, Guid requestId, int httpStatus, ReadOnlyMemory<byte>[] json)
     {
         context.Response.StatusCode = httpStatus;
-        Describe(context.Response.Headers, requestId, json.Sum(static part => part.Length));
+        Describe(context.Response.Headers, HexText.Of(requestId), json.Sum(static part => part.Length));
         context.Response.Headers.CacheControl = "no-store";
         await context.Response.StartAsync();
         foreach (var part in json)
@@ -150,11 +153,11 @@ internal static class ResponseWriter
         }
     }
 
-    private static void Describe(IHeaderDictionary headers, Guid requestId, int length)
+    private static void Describe(IHeaderDictionary headers, string requestId, int length)
     {
         headers.ContentType = "application/json";
         headers.ContentLength = length;
-        headers[RequestIdHeader] = requestId.ToString();
+        headers[RequestIdHeader] = requestId;
     }
 
     /// <remarks>

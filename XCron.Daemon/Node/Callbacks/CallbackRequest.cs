@@ -59,14 +59,14 @@ internal static class CallbackRequest
         headers.TryAddWithoutValidation("webhook-timestamp", timestamp);
         foreach (var header in definition.Headers)
             Add(request, header.Name, header.Value);
-        if (!headers.NonValidated.Contains("User-Agent"))
+        if (!Has(definition, "User-Agent"))
             headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
-        if (!headers.NonValidated.Contains("Accept"))
+        if (!Has(definition, "Accept"))
             headers.TryAddWithoutValidation("Accept", "*/*");
-        if (!headers.NonValidated.Contains("traceparent"))
+        if (!Has(definition, "traceparent"))
             headers.TryAddWithoutValidation("traceparent", traceParent);
-        if (method != HttpMethod.Get && !request.Content!.Headers.NonValidated.Contains("Content-Type"))
-            request.Content.Headers.TryAddWithoutValidation("Content-Type", contentType);
+        if (method != HttpMethod.Get && !Has(definition, "Content-Type"))
+            request.Content!.Headers.TryAddWithoutValidation("Content-Type", contentType);
         Signatures.Add(request, runId, timestamp, method == HttpMethod.Get ? [] : body.Span, options.SigningSecrets);
         return request;
     }
@@ -103,6 +103,17 @@ internal static class CallbackRequest
         return milliseconds == 0
             ? seconds.ToString(CultureInfo.InvariantCulture)
             : string.Create(CultureInfo.InvariantCulture, $"{seconds}.{milliseconds:000}");
+    }
+
+    private static bool Has(TaskDefinition definition, string header)
+    {
+        for (var i = 0; i < definition.Headers.Count; i++)
+        {
+            if (header.Equals(definition.Headers[i].Name, StringComparison.OrdinalIgnoreCase))
+                return true;
+        }
+
+        return false;
     }
 
     /// <summary>.NET would send the dot at the end of a name.</summary>

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
@@ -81,7 +82,7 @@ internal static class RunTrace
         Span<byte> trace = stackalloc byte[TraceIdBytes];
         Span<char> digits = stackalloc char[2 * TraceIdBytes];
         WriteTraceId(task, runSequence, trace);
-        Convert.TryToHexStringLower(trace, digits, out _);
+        HexText.Write(trace, digits);
         return $"00-{digits}-{digits[TraceIdBytes..]}-01";
     }
 

@@ -36,8 +36,9 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     public bool NeedsAuthor =>
         _replacing is not null || (Command.Count > 0 && new CreateCommand(Command).NeedsAuthor());
 
-    /// <summary>Whether a later step may have to read the task again.</summary>
-    public static bool NeedsJson(in TaskDraft task, ApiError? error) => error?.MayBeRepeatedCreate ?? Replaces(in task);
+    /// <summary>Whether a later step may have to read the task again. It would find the task by its name.</summary>
+    public static bool NeedsJson(in TaskDraft task, ApiError? error) =>
+        task.IsSet(TaskFields.Name) && (error?.MayBeRepeatedCreate ?? Replaces(in task));
 
     /// <param name="task">The next task of the request.</param>
     /// <param name="error">Null if the task is in the command.</param>

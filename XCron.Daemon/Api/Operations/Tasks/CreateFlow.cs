@@ -23,7 +23,8 @@ internal sealed class CreateFlow(
     /// <summary>Reads the only task of a batch. Returns false if it has dry_run and this flow would write.</summary>
     public bool TryRead(ReadOnlyMemory<byte> json, CreateBatch batch)
     {
-        var (task, nowMs) = (new TaskDraft(), state.NowMs);
+        var nowMs = state.NowMs;
+        var task = new TaskDraft();
         var error = TaskJson.Read(json, ref task);
         if (error is null && task.IsSet(TaskFields.DryRun) && !isDryRun)
             return false;

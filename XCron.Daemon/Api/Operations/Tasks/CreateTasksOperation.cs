@@ -117,18 +117,25 @@ internal sealed class CreateTasksOperation(
         const int MaxResultBytes = 48;
         if (outcomes.Length == 0 || !Array.TrueForAll(outcomes, static outcome => outcome.IsPlain))
             return null;
-        var json = new ArrayBufferWriter<byte>(MaxResultBytes * (outcomes.Length + 1));
+        var json = new byte[MaxResultBytes * (outcomes.Length + 1)];
+        var length = 0;
         foreach (var outcome in outcomes)
         {
-            json.Write(json.WrittenCount == 0 ? "{\"results\":["u8 : ","u8);
-            json.Write("{\"code\":0,\"task_id\":\""u8);
-            outcome.Task.Value.TryFormat(json.GetSpan(), out var digits);
-            json.Advance(digits);
-            json.Write("\"}"u8);
+            Put(length == 0 ? """{"results":[{"code":0,"task_id":"""u8 : """},{"code":0,"task_id":"""u8);
+            json[length++] = (byte)'"';
+            outcome.Task.Value.TryFormat(json.AsSpan(length), out var digits);
+            length += digits;
+            json[length++] = (byte)'"';
         }
 
-        json.Write("]}"u8);
-        return new RawJson(json.WrittenMemory);
+        Put("}]}"u8);
+        return new RawJson(json.AsMemory(0, length));
+
+        void Put(ReadOnlySpan<byte> text)
+        {
+            text.CopyTo(json.AsSpan(length));
+            length += text.Length;
+        }
     }
 
     private static CreateManyResponse ResponseOf(CreateOutcome[] outcomes)

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using System.Text.RegularExpressions;
 
 namespace XCron.Daemon.Basics.Messages.Errors;
 
@@ -14,12 +13,12 @@ namespace XCron.Daemon.Basics.Messages.Errors;
 /// <param name="chinese">The same in Chinese.</param>
 /// <param name="values">A value that is a wording is written for the same reader.</param>
 [JsonConverter(typeof(WordingConverter))]
-internal sealed partial class Wording(string english, string chinese, params object?[] values) : IEquatable<Wording>
+internal sealed class Wording(string english, string chinese, params object?[] values) : IEquatable<Wording>
 {
     public string English => Write(isChinese: false);
 
     /// <summary>The path of the first field that the text names, or null.</summary>
-    public string? Field => Write(isChinese: false, isForForm: true).Split('«', '»') is [_, var path, ..] ? path : null;
+    public string? Field => FieldIn(Write(isChinese: false, isForForm: true));
 
     /// <summary>
     /// A text that is not in a catalogue is the same for all readers. To list such texts, mark this [Obsolete].
@@ -38,18 +37,27 @@ internal sealed partial class Wording(string english, string chinese, params obj
         return new(string.Join(englishSeparator, positions), string.Join(chineseSeparator, positions), all);
     }
 
+    /// <summary>The <see cref="Field"/> of a text that was written for a form.</summary>
+    public static string? FieldIn(string forForm) => forForm.Split(['«', '»'], 3) is [_, var path, ..] ? path : null;
+
     /// <summary>For a form, paths keep their marks, so that the form can put its labels there.</summary>
     public string Write(bool isChinese, bool isForForm = false)
     {
-        var template = (isForForm ? OnlyForPrograms() : Marks()).Replace(isChinese ? chinese : english, "");
-        return string.Format(CultureInfo.InvariantCulture, template, Array.ConvertAll(values, value => value switch
+        var template = isChinese ? chinese : english;
+        var written = new object?[values.Length];
+        for (var i = 0; i < values.Length; i++)
         {
-            Wording part => part.Write(isChinese, isForForm),
+            written[i] = values[i] switch
+            {
+                Wording part => part.Write(isChinese, isForForm),
 
-            // What a user wrote must not look like a path.
-            string text when isForForm => text.Replace('«', '‹').Replace('»', '›'),
-            _ => value,
-        }));
+                // What a user wrote must not look like a path.
+                string text when isForForm => text.Replace('«', '‹').Replace('»', '›'),
+                var value => value,
+            };
+        }
+
+        return string.Format(CultureInfo.InvariantCulture, isForForm ? ForForm(template) : Unmarked(template), written);
     }
 
     public bool Equals(Wording? other) => English == other?.English;
@@ -60,11 +68,15 @@ internal sealed partial class Wording(string english, string chinese, params obj
 
     public override string ToString() => English;
 
-    [GeneratedRegex("[«»⟦⟧]")]
-    private static partial Regex Marks();
+    private static string Unmarked(string template) =>
+        template.AsSpan().ContainsAny("«»⟦⟧") ? string.Concat(template.Split(['«', '»', '⟦', '⟧'])) : template;
 
-    [GeneratedRegex("⟦[^⟧]*⟧")]
-    private static partial Regex OnlyForPrograms();
+    private static string ForForm(string template)
+    {
+        while (template.IndexOf('⟦') is >= 0 and var start && template.IndexOf('⟧', start) is >= 0 and var end)
+            template = template.Remove(start, end + 1 - start);
+        return template;
+    }
 }
 
 /// <summary>In JSON, a wording is a string in one language.</summary>
