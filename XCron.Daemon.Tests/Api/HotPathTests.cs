@@ -39,8 +39,8 @@ internal sealed class HotPathTests
     }
 
     /// <summary>The whole call, from its JSON through the state to the response.</summary>
-    [TestCase("""  "type":2,"format":"1900000000"  """, 800)]
-    [TestCase("""  "type":1,"format":"0 0 9 * * 1-5","timezone":"Asia/Shanghai"  """, 1300)]
+    [TestCase("""  "type":2,"format":"1900000000"  """, 700)]
+    [TestCase("""  "type":1,"format":"0 0 9 * * 1-5","timezone":"Asia/Shanghai"  """, 1150)]
     public async Task A_create_in_a_batch_keeps_its_budget_of_allocations(string schedule, int budgetBytes)
     {
         var host = new ApiHost(state: ApiHost.NewState());

@@ -53,7 +53,9 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     public CalendarTable Calendars => calendars ?? state.Tasks.Calendars;
 
     private long DefaultRetryForMs =>
-        state.Tasks.Version.Has(Rule.RetryWindows) ? (long)settings.DefaultRetryFor.TotalMilliseconds : 0;
+        settings.DefaultRetryFor != TimeSpan.Zero && state.Tasks.Version.Has(Rule.RetryWindows)
+            ? (long)settings.DefaultRetryFor.TotalMilliseconds
+            : 0;
 
     /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
     public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>

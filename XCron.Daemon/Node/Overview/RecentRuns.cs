@@ -99,6 +99,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     public void TaskChanged(TaskId id, TaskRecord? record)
     {
+        // A task that was just created is in none of the lists.
+        if (record is { Revision: 1, IsNew: true })
+            return;
         lock (_lock)
         {
             NoteOpen(id, record);

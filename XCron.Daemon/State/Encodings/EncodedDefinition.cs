@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
 using Google.Protobuf;
@@ -23,8 +24,13 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     public bool IsEmpty => Bytes.IsEmpty;
 
     /// <remarks>A create asks a dozen times, and this is the first field.</remarks>
-    public TaskType Type =>
-        (TaskType)(Bytes is [(byte)DefinitionTag.Type, < 0x80 and var type, ..] ? type : NumberAt(DefinitionTag.Type));
+    public TaskType Type
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => Bytes is [(byte)DefinitionTag.Type, < 0x80 and var type, ..]
+            ? (TaskType)type
+            : (TaskType)NumberAt(DefinitionTag.Type);
+    }
 
     /// <summary>Empty if the task has none.</summary>
     public string Name => Encoding.UTF8.GetString(Utf8Name);
