@@ -163,9 +163,10 @@ internal ref struct FieldParser
     /// <summary>Adds the values. Those above the highest one go on from the lowest.</summary>
     private void Add(int first, int last, int step)
     {
+        var isYear = _spec == FieldSpec.Year;
         for (var value = first; value <= last; value += step)
         {
-            if (_spec == FieldSpec.Year)
+            if (isYear)
                 (_values.Years ??= []).Add(value);
             else
                 _values.Set |= 1UL << BitOf(value > _spec.High ? value - _spec.High - 1 + _spec.Low : value);

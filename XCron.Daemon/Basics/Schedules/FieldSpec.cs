@@ -27,10 +27,11 @@ internal sealed class FieldSpec
 
     /// <summary>0 and 7 are both Sunday.</summary>
     public static FieldSpec DayOfWeek { get; } = new(
-        new("day-of-week", "星期"), 0, 7, "sun", "mon", "tue", "wed", "thu", "fri", "sat");
+        new("day-of-week", "星期"), 0, 7, "sun", "mon", "tue", "wed", "thu", "fri", "sat") { IsDayOfWeek = true };
 
     /// <summary>As Quartz and AWS number the weekdays: 1 is Sunday.</summary>
-    public static FieldSpec DayOfWeekFromOne { get; } = new(DayOfWeek.Label, 1, 7, DayOfWeek.Names);
+    public static FieldSpec DayOfWeekFromOne { get; } =
+        new(DayOfWeek.Label, 1, 7, DayOfWeek.Names) { IsDayOfWeek = true };
 
     public static FieldSpec Year { get; } = new(new("year", "年份"), 1970, 2199);
 
@@ -45,7 +46,7 @@ internal sealed class FieldSpec
     /// <summary>The names of the values, beginning with <see cref="Low"/>; empty if they have no names.</summary>
     public string[] Names { get; }
 
-    public bool IsDayOfWeek => this == DayOfWeek || this == DayOfWeekFromOne;
+    public bool IsDayOfWeek { get; private init; }
 
     /// <summary>The last value for "N/s". For weekdays, this is Saturday, because 7 is the same as 0.</summary>
     public int LastDistinct => this == DayOfWeek ? 6 : High;
