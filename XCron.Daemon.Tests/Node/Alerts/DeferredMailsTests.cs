@@ -1,5 +1,8 @@
+using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.State;
+using XCron.Daemon.Tests.EndToEnd;
 using XCron.Daemon.Tests.Node.Firing;
 
 namespace XCron.Daemon.Tests.Node.Alerts;
@@ -31,5 +34,66 @@ internal sealed class DeferredMailsTests
                 notice.Mail.Deferred!(["full@a.test"]);
             return Task.FromResult(new CallbackAnswer { IsOk = sent.Count == 1 || sent.Count > refusals });
         }
+    }
+
+    [Test]
+    public async Task A_node_sends_the_mail_again_by_itself_and_keeps_watching_while_the_server_hangs()
+    {
+        using var stopping = new CancellationTokenSource();
+        var (clock, log, looks) = (new SkippingClock(), new MemoryLog(), 0);
+        var retried = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var figures = new NodeFigures
+        {
+            OldestOverdueMs = () =>
+            {
+                Interlocked.Increment(ref looks);
+                return 0;
+            },
+            FreeDiskShare = static () => null,
+            Members = static () => [new MemberHealth(new(1), "a:1", IsUp: true)],
+        };
+        Assert.That(AlertAddress.TryParse("smtp://mail.test?from=x@a.test&to=full@a.test,ops@a.test", out var address));
+        var self = new OwnerSession(new(1), 1);
+        log.AssignAll(self);
+        var station = new AlertStation(
+            log.Tasks, new MemoryProposer(log), self, new AlertOptions { To = [address!] }, figures, SendAsync, clock,
+            NullLogger.Instance);
+
+        await station.TestAsync(address!, stopping.Token);
+        var running = station.RunAsync(TimeSpan.FromMilliseconds(1), stopping.Token);
+        await ThreeLooksAsync();
+        Assert.That(retried.Task.IsCompleted, Is.False, "five minutes have not passed");
+        clock.Skip(TimeSpan.FromMinutes(5));
+        await retried.Task.WaitAsync(Eventually.Limit);
+        await ThreeLooksAsync();
+        await stopping.CancelAsync();
+        await running;
+
+        Task ThreeLooksAsync()
+        {
+            var enough = Volatile.Read(ref looks) + 3;
+            return Eventually.HoldsAsync(() => Task.FromResult(Volatile.Read(ref looks) >= enough), () => $"{looks}");
+        }
+
+        async Task<CallbackAnswer> SendAsync(Notice notice, CancellationToken cancellationToken)
+        {
+            if (notice.Mail!.Recipients is not ["full@a.test"])
+                notice.Mail.Deferred!(["full@a.test"]);
+            else if (retried.TrySetResult())
+                await Task.Delay(Timeout.InfiniteTimeSpan, clock, cancellationToken);
+            return new CallbackAnswer { IsOk = true };
+        }
+    }
+
+    /// <summary>Its timers are real, but time passes only in <see cref="Skip"/>.</summary>
+    private sealed class SkippingClock : TimeProvider
+    {
+        private long _ticks;
+
+        public override long TimestampFrequency => TimeSpan.TicksPerSecond;
+
+        public override long GetTimestamp() => Interlocked.Read(ref _ticks);
+
+        public void Skip(TimeSpan time) => Interlocked.Add(ref _ticks, time.Ticks);
     }
 }
