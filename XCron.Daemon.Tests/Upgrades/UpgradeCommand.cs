@@ -33,6 +33,7 @@ internal static class UpgradeCommand
         await daemons.StartThreeAsync(
             static _ => UpgradeSteps.SmallLog, (daemon, _) => daemon.Program = old.Program);
         await daemons[0].WaitForVersionAsync(old.Version);
+        await using var orders = old.Version.Has(Rule.RetryWindows) ? await WaitingOrders.BeginAsync(daemons[0]) : null;
         using var end = new CancellationTokenSource();
         var creating = Task.WhenAll(
             Enumerable.Range(0, Clients).Select(client => CreateAsync(daemons, client, receiver.Url, end.Token)));
@@ -44,6 +45,7 @@ internal static class UpgradeCommand
         await receiver.WaitForAsync(ids.Length, Limit);
         Assert.That(receiver.Callbacks.Select(static callback => callback.TaskId).Order(), Is.EqualTo(ids));
         Console.WriteLine($"{ids.Length} tasks were created meanwhile, and each was called once");
+        await (orders?.FinishAsync(daemons[0]) ?? Task.CompletedTask);
         if (old.Version < ClusterVersions.Newest)
             await RefuseOldNodesAsync(daemons, old);
     }
