@@ -1,4 +1,4 @@
-# Builds all files for a tag such as v0.7.0, and puts them into a draft of a release. It publishes to no registry.
+# Builds all files for a tag such as v0.8.0, and puts them into a draft of a release. It publishes to no registry.
 # This workflow has never run on GitHub. It has only been checked with actionlint.
 name: release
 
