@@ -1,4 +1,5 @@
 using XCron.Daemon.Tests.Basics.Schedules;
+using XCron.Daemon.Tests.Upgrades;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 
@@ -77,6 +78,15 @@ internal sealed class SlimMachineTests : DaemonFixture
             () => Daemons[0].Output);
         var waiting = await Daemons[2].GetAsync($"/xcron/queryTask?task_id={encrypted}");
         Assert.That(waiting.GetProperty("data").GetProperty("state").GetString(), Is.EqualTo("running"));
+
+        // Each of these calls computes a hash.
+        await Daemons[0].CallAsync("setCalendar", """{"name":"office","off":["2027-01-01"]}""");
+        await Daemons[0].CallAsync("apply", $$"""
+            {"set":"a","tasks":[{"name":"night","format":"0 1 * * *","done_within":3600,
+                                 "callback":{"url":"{{Receiver.Url}}"} }]}
+            """);
+        await Daemons[0].CallAsync(
+            "backfill", $$"""{"name":"night","since":{{now - 200_000}},"until":{{now - 100_000}},"dry_run":true}""");
 
         // After 10 s, a node would read the root certificates.
         await Task.Delay(TimeSpan.FromSeconds(11), TimeProvider.System);

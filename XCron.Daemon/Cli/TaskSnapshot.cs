@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using System.Text;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli;
 
@@ -20,7 +20,7 @@ internal sealed class TaskSnapshot(Listing<TaskResponse> tasks, HashSet<UInt128>
         var options = task.Options.OrderBy(option => option.Key, StringComparer.Ordinal)
             .Select(option => $"{option.Key}={option.Value.Parse().GetRawText()}");
         var text = $"{task.TaskId}\n{task.Format}\n{task.Paused}\n{string.Join('\n', options)}";
-        return BinaryPrimitives.ReadUInt128LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(text)));
+        return BinaryPrimitives.ReadUInt128LittleEndian(ManagedSha256.Of(Encoding.UTF8.GetBytes(text)));
     }
 
     /// <summary>Whether each task that matches now is in the snapshot, unedited.</summary>

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -51,7 +51,7 @@ internal static class StoredFindings
                 or FindingKinds.AheadOfClock => found.Kind,
             _ => $"{found.Kind} {found.Name}",
         };
-        return BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(Encoding.UTF8.GetBytes(share + subject)));
+        return BinaryPrimitives.ReadUInt64LittleEndian(ManagedSha256.Of(Encoding.UTF8.GetBytes(share + subject)));
     }
 
     /// <summary>The name of the incidents that are only for the address with this hash.</summary>

@@ -1,6 +1,6 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using Google.Protobuf;
+using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Proto.Tasks;
@@ -33,7 +33,7 @@ internal sealed class StoredCalendar
 
     /// <summary>Never 0, and small enough for the numbers of JSON.</summary>
     public static long HashOf(ReadOnlySpan<byte> bytes) =>
-        1 + (long)(BinaryPrimitives.ReadUInt64LittleEndian(SHA256.HashData(bytes)) >> 12);
+        1 + (long)(BinaryPrimitives.ReadUInt64LittleEndian(ManagedSha256.Of(bytes)) >> 12);
 
     /// <summary>About how much memory a calendar takes: each date is in its message and in a set.</summary>
     public static long BytesOf(CalendarMessage message) => 512 + (32L * (message.Off.Count + message.On.Count));

@@ -1,4 +1,3 @@
-using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Api.Definitions;
@@ -169,20 +168,20 @@ internal sealed class ApplyPlan : IDisposable
     /// </summary>
     public string FingerprintOf(ApplyRequest request)
     {
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        hash.AppendData(Encoding.UTF8.GetBytes($"{request.Set} {request.Prunes} {request.Adopts}"));
+        var hash = new ManagedSha256();
+        hash.Add(Encoding.UTF8.GetBytes($"{request.Set} {request.Prunes} {request.Adopts}"));
         foreach (var item in request.Calendars.Concat(request.Queues).Concat(request.Tasks))
-            hash.AppendData(item.Span);
+            hash.Add(item.Span);
 
         // The size of the set also counts tasks that the key does not see. The others each have an expectation.
         foreach (var expected in Batch.Expected.Where(static expected => expected.Set.Length == 0))
         {
             var isPaused = expected.Task is not "" and var name
                 && State.Tasks.FindByName(name) is { Phase: TaskPhase.Paused };
-            hash.AppendData([.. expected.ToByteArray(), isPaused ? (byte)1 : (byte)0]);
+            hash.Add([.. expected.ToByteArray(), isPaused ? (byte)1 : (byte)0]);
         }
 
-        return Convert.ToHexStringLower(hash.GetHashAndReset(), 0, FingerprintBytes);
+        return Convert.ToHexStringLower(hash.Finish(), 0, FingerprintBytes);
     }
 
     public void Dispose() => Values.Dispose();

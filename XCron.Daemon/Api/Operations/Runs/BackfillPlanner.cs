@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
@@ -326,10 +326,10 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     /// <summary>Scheduled runs outside the range do not change it. An edit of a step does.</summary>
     private ulong HashOf(Backfill backfill)
     {
-        using var hash = IncrementalHash.CreateHash(HashAlgorithmName.SHA256);
-        hash.AppendData(backfill.ToByteArray());
-        _steps.ForEach(step => hash.AppendData(step.Task.DefinitionBytes));
-        return BinaryPrimitives.ReadUInt64LittleEndian(hash.GetHashAndReset());
+        var hash = new ManagedSha256();
+        hash.Add(backfill.ToByteArray());
+        _steps.ForEach(step => hash.Add(step.Task.DefinitionBytes));
+        return BinaryPrimitives.ReadUInt64LittleEndian(hash.Finish());
     }
 
     /// <summary>What a step gets for a time. All but the first leave it out.</summary>
