@@ -1,5 +1,6 @@
 using XCron.Daemon.Cli;
 using XCron.Daemon.Tests.Cli;
+using XCron.Daemon.Tests.Upgrades;
 
 namespace XCron.Daemon.Tests.EndToEnd;
 
@@ -150,12 +151,16 @@ internal sealed class SeatTests : DaemonFixture
     [Category("Release")]
     public async Task The_old_volume_of_a_replaced_node_says_how_to_rejoin()
     {
-        var (a, _, c) = await StartThreeAsync();
+        var (a, b, c) = await StartThreeAsync();
         var (old, id) = (await SaveAsync(c), await IdOfAsync(a, c));
         await c.KillAsync();
         DaemonGroup.ReplaceFiles(c.Directory, from: null);
         c.Start();
         await a.UntilMembersAsync(members => members.All(one => one.Id != id && one.IsVoter) && members.Length == 3);
+
+        // For some seconds, the leader that has removed a node still sends to it, and would find it gone back in time.
+        var next = (await Daemons.LeaderAsync(a)).Leader == a ? b : a;
+        await next.CallAsync("transferLeader", $$"""{"host":"{{next.Address}}"}""");
         await c.KillAsync();
 
         DaemonGroup.ReplaceFiles(c.Directory, old);
