@@ -6,7 +6,7 @@ using XCron.Raft;
 
 namespace bench.Counts;
 
-/// <summary>Stands in for the Raft node of a cluster of one. It applies each command at once, and stores none.</summary>
+/// <summary>Stands in for a single Raft node. It applies each command at once, and stores none.</summary>
 internal sealed class InstantLog : ILocalNode, IPeerDialer
 {
     private static readonly NodeId Id = new(1);

@@ -157,7 +157,7 @@ internal sealed class FiringStationTests
             seen = Interlocked.CompareExchange(ref most, value, seen) == seen ? value : Volatile.Read(ref most);
     }
 
-    /// <summary>The timing loop shows its figures at the end of a turn. The runs of that turn can end earlier.</summary>
+    /// <summary>The timing loop shows its figures at the end of a turn. Its runs can end before that.</summary>
     private static Task FiguresShowAsync(FiringStation station, Func<FiringFigures, bool> holds) =>
         Eventually.HoldsAsync(() => Task.FromResult(holds(station.Figures)), () => $"{station.Figures}");
 
