@@ -1,5 +1,7 @@
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.State.Commands;
 using XCron.Daemon.Tests.Node.Firing;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -109,6 +111,31 @@ internal sealed class CorrectedClockTests
         Assert.That(gaps.Contain(rightMs + 5000 - HourMs), Is.False);
         gaps.NoteClaim(rightMs + HourMs);
         Assert.That(gaps.Contain(rightMs + 5000), Is.True, "a clock that is ahead leaves one");
+    }
+
+    [Test]
+    public void Deadlines_are_watched_again_after_another_node_has_judged_them_by_a_clock_that_is_ahead()
+    {
+        var cluster = SimulatedCluster.Form(5, nodes: 1);
+        var task = cluster.Create("*/10 * * * * *", 1, ""","done_within":5,"paused":true""");
+        cluster.GoOn(2000);
+        var (node, rightMs) = (cluster.Leader.Process!, cluster.NowMs);
+        var aheadMs = (rightMs + HourMs) / 10_000 * 10_000;
+        var watch = new WatchTask
+        {
+            TaskId = task.TaskId.Value,
+            Revision = node.State.Find(task.TaskId)!.Revision,
+            Owed = new() { Times = { new EvenTimes { FirstMs = aheadMs } } },
+            NextOwedMs = aheadMs + 10_000,
+        };
+
+        var command = TaskCommands.EncodeWatch(new() { NowMs = aheadMs, Tasks = { watch } });
+        node.Context.Do(() => _ = node.Raft.ProposeAsync(command).AsTask());
+        cluster.GoOn(60_000);
+
+        var owed = node.State.Find(task.TaskId)!.Ledger!.Debts.Select(static debt => debt.ScheduledMs).ToArray();
+        Assert.That(owed.Count(timeMs => timeMs > rightMs), Is.InRange(5, 6));
+        Assert.That(owed, Is.All.AtMost(cluster.NowMs));
     }
 
     public static void Set(SimulatedCluster cluster, long aheadMs, bool isDown = false)

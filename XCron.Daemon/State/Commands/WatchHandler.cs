@@ -11,6 +11,7 @@ internal static class WatchHandler
     /// <summary>Returns Changed if a task has changed since it was read. Its times are then not named.</summary>
     public static ApplyResult Apply(StateTables tables, WatchDebts command)
     {
+        tables.Observers.DeadlinesJudged(command.NowMs);
         var code = ResultCode.Ok;
         foreach (var watch in command.Tasks)
         {

@@ -102,6 +102,16 @@ internal interface IStateObserver
     {
     }
 
+    /// <summary>A node has judged the deadlines of watched tasks by a clock that showed this time.</summary>
+    void DeadlinesJudged(long nowMs)
+    {
+    }
+
+    /// <summary>The cluster version is higher now.</summary>
+    void VersionRaised()
+    {
+    }
+
     /// <summary>Tasks from a backup or an export are about to be added.</summary>
     void Restoring()
     {
@@ -254,6 +264,18 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.CalendarChanged(name);
+    }
+
+    public void DeadlinesJudged(long nowMs)
+    {
+        foreach (var observer in _observers)
+            observer.DeadlinesJudged(nowMs);
+    }
+
+    public void VersionRaised()
+    {
+        foreach (var observer in _observers)
+            observer.VersionRaised();
     }
 
     public void Restoring()

@@ -108,6 +108,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Chains.AdoptAll();
         if (Begins(Rule.Journal) && Tasks.Count + Queues.Count + Calendars.Count > 0)
             Journal.NoteForgotten();
+        if (version > former)
+            observers.VersionRaised();
         return new ApplyResult(ResultCode.Ok);
 
         bool Begins(Rule rule) => !former.Has(rule) && version.Has(rule);

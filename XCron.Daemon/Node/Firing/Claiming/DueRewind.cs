@@ -42,6 +42,20 @@ internal sealed class DueRewind(
         _signal.Set();
     }
 
+    /// <summary>A clock that is ahead moves the ledgers of all nodes' tasks, also if it claims nothing.</summary>
+    public void DeadlinesJudged(long judgedMs)
+    {
+        if (judgedMs - NowMs >= ClaimGaps.LeastMs)
+            ClockSetBack(judgedMs);
+    }
+
+    /// <summary>An older version may have left ledgers ahead of the clock.</summary>
+    public void VersionRaised()
+    {
+        if (Gaps.Contain(NowMs))
+            _signal.Set();
+    }
+
     public void OwnersChanged() => _signal.Set();
 
     public void StateReplaced() => Gaps.SkipTo(NowMs);

@@ -318,6 +318,10 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     /// <summary>The new limits may allow more runs.</summary>
     public void QueueChanged() => _timingInbox.Nudge();
 
+    public void DeadlinesJudged(long nowMs) => _rewind.DeadlinesJudged(nowMs);
+
+    public void VersionRaised() => _rewind.VersionRaised();
+
     public void Restoring() => Timing.Outage.EndsNow();
 
     public void StateReplacing() => _timingInbox.ExpectReload();
