@@ -35,8 +35,13 @@ internal sealed class AgreementChecks(History history, List<RepairModel> models,
     private static (long TimeMs, string Repair) RepairOf(JsonElement row) =>
         (DebtAnswerChecks.MsOf(row, "scheduled_time"), row.GetProperty("repair").GetString()!);
 
+    /// <summary>A time for which xcron advises no retry is still unsettled. Its row says why, in a caution.</summary>
     private static List<(long TimeMs, string Repair)> RepairsIn(ClientOperation list) =>
-        [.. list.Data.GetProperty("runs").EnumerateArray().Select(RepairOf).Where(static row => row.Repair != "none")];
+    [
+        .. list.Data.GetProperty("runs").EnumerateArray()
+            .Where(static row => RepairOf(row).Repair != "none" || row.TryGetProperty("caution", out _))
+            .Select(RepairOf),
+    ];
 
     /// <summary>Null unless all requests were answered, and the task has not changed meanwhile.</summary>
     private RepairModel? During(string name, params ClientOperation[] requests)

@@ -16,6 +16,9 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
     private readonly HashSet<(TaskId, long ScheduledMs)> _succeeded = [];
     private readonly Dictionary<(TaskId, long Sequence), long> _openedMs = [];
 
+    // Of the rows that a task has dropped, it knows only the latest end. It may have done any time until then.
+    private readonly Dictionary<TaskId, long> _forgottenUntilMs = [];
+
     // The earlier release kept no rows for missed times.
     private readonly long _rowsSinceMs = history.Steps[0].Version >= ClusterVersion.V04
         ? 0
@@ -56,6 +59,9 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
         verdict.Count("dismissed", (int)step.Dismissed);
 
         var known = before.Rows.Select(KeyOf).ToList();
+        foreach (var dropped in before.Rows.ExceptBy(task.Rows.Select(KeyOf), KeyOf)
+            .Where(row => !RunsOf(task).Any(run => run.Sequence == row.Sequence)))
+            _forgottenUntilMs[task.Id] = Math.Max(_forgottenUntilMs.GetValueOrDefault(task.Id), dropped.EndMs);
         var usedMs = 0L;
         foreach (var run in task.Open.ExceptBy(before.Open.Select(static run => run.Sequence), run => run.Sequence))
         {
@@ -118,8 +124,9 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
 
         // It has forgotten runs as late as this time, so it owes the time instead, as guarantees.md says.
         bool IsLeftToPerson() => task.Owed.Contains(row.ScheduledMs) && !predecessor.Owed.Contains(row.ScheduledMs)
-            && _openedMs.Keys.Any(opened => opened.Item1 == follower && opened.Sequence >= row.ScheduledMs
-                && !RunsOf(task).Any(run => run.Sequence == opened.Sequence));
+            && (_forgottenUntilMs.GetValueOrDefault(follower) >= row.ScheduledMs
+                || _openedMs.Keys.Any(opened => opened.Item1 == follower && opened.Sequence >= row.ScheduledMs
+                    && !RunsOf(task).Any(run => run.Sequence == opened.Sequence)));
     }
 
     /// <summary>Each due time up to the given one has had a run or a row, or is the next to get one.</summary>
