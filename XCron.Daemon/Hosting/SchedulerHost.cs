@@ -48,7 +48,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Dialer = _raft,
             Peer = peer,
             Clock = clock,
-            Incarnation = NewIncarnation(),
+            Incarnation = RandomBits.Next() | 1, // never 0
             Random = new Random(Guid.NewGuid().GetHashCode()),
             CallbackTls = tls.Callback,
             LocalKey = LocalKey.Write(options),
@@ -155,11 +155,4 @@ internal sealed class SchedulerHost : IAsyncDisposable
 
     private Task RefreshIssuerAsync() =>
         Scheduler.ApiParts.Keys.SignIn?.Tokens.Keys.KeepFreshAsync().WaitAsync(_stopping.Token) ?? Task.CompletedTask;
-
-    /// <summary>A Guid has its bits from the system, without OpenSSL.</summary>
-    private static ulong NewIncarnation()
-    {
-        var bytes = Guid.NewGuid().ToByteArray();
-        return (BitConverter.ToUInt64(bytes) ^ BitConverter.ToUInt64(bytes, 8)) | 1; // never 0
-    }
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Api.Http;
 
@@ -11,8 +12,8 @@ internal sealed class RequestIds(TimeProvider time)
     private const ulong Version = 7UL << 12;
     private const ulong Variant = 1UL << 63;
 
-    private readonly ulong _process = RandomBits() & 0xfff;
-    private ulong _count = RandomBits();
+    private readonly ulong _process = RandomBits.Next() & 0xfff;
+    private ulong _count = RandomBits.Next();
 
     public Guid Next()
     {
@@ -21,12 +22,5 @@ internal sealed class RequestIds(TimeProvider time)
         BinaryPrimitives.WriteUInt64BigEndian(id, (nowMs << 16) | Version | _process);
         BinaryPrimitives.WriteUInt64BigEndian(id[8..], Variant | (Interlocked.Increment(ref _count) & (~0UL >> 2)));
         return new Guid(id, bigEndian: true);
-    }
-
-    /// <summary>Each half of a Guid has a few fixed bits, in different places.</summary>
-    private static ulong RandomBits()
-    {
-        var bytes = Guid.NewGuid().ToByteArray();
-        return BitConverter.ToUInt64(bytes) ^ BitConverter.ToUInt64(bytes, 8);
     }
 }
