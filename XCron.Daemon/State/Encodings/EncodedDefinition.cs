@@ -105,7 +105,7 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>Whether the format is @manual. Such a task has no due times, and never finishes.</summary>
     public bool IsManual => FormatWith("@manual"u8) is { } format && ScheduleParser.IsManual(format);
 
-    /// <summary>Null for a task without a calendar.</summary>
+    /// <summary>Null for a task without a calendar. A one-time task never has one.</summary>
     public CalendarTerms? Calendar =>
         Type != TaskType.OneShot && BytesAt(DefinitionTag.Calendar) is [_, ..] name
             ? new CalendarTerms(
@@ -275,7 +275,8 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     /// <summary>
     /// Most questions are about options that the task does not have. Their tags have two bytes, and a search for these
-    /// is faster than reading all fields, unless it has to pass a large body. The first byte is no ASCII, and is rare.
+    /// is faster than reading all fields, unless it has to pass a large body.
+    /// Most definitions do not even have the first byte, so this searches for that one first.
     /// </summary>
     private bool SurelyLacks(uint tag)
     {

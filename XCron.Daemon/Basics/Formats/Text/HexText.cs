@@ -1,8 +1,8 @@
 namespace XCron.Daemon.Basics.Formats.Text;
 
 /// <summary>
-/// Writes hexadecimal digits for each request and each callback. Those of .NET take ten times as long in a native
-/// build, because they need an instruction that the oldest x64 processors lack.
+/// Writes the hexadecimal ids of requests and callbacks. In a native build, .NET's own methods are several times
+/// slower, because they emulate an instruction that the oldest x64 processors lack.
 /// </summary>
 internal static class HexText
 {

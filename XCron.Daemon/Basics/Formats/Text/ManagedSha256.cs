@@ -3,8 +3,8 @@ using Org.BouncyCastle.Crypto.Digests;
 namespace XCron.Daemon.Basics.Formats.Text;
 
 /// <summary>
-/// The SHA-256 of something that is no secret. On Linux, that of .NET ends the process if libssl is missing, and a node
-/// that encrypts nothing must work without it.
+/// Computes the SHA-256 of data that is not secret. On Linux, .NET's own SHA256 ends the process if libssl is missing.
+/// A node that encrypts nothing must work without that library.
 /// </summary>
 internal sealed class ManagedSha256
 {

@@ -42,7 +42,7 @@ internal sealed class DueRewind(
         _signal.Set();
     }
 
-    /// <summary>A clock that is ahead moves the ledgers of all nodes' tasks, also if it claims nothing.</summary>
+    /// <summary>A node whose clock is ahead can put any task's ledger ahead, without claiming a run.</summary>
     public void DeadlinesJudged(long judgedMs)
     {
         if (judgedMs - NowMs >= ClaimGaps.LeastMs)
