@@ -59,13 +59,13 @@ internal static class CallbackRequest
         headers.TryAddWithoutValidation("webhook-timestamp", timestamp);
         foreach (var header in definition.Headers)
             Add(request, header.Name, header.Value);
-        if (!Has(definition, "User-Agent"))
+        if (!HasHeader(definition, "User-Agent"))
             headers.TryAddWithoutValidation("User-Agent", options.UserAgent);
-        if (!Has(definition, "Accept"))
+        if (!HasHeader(definition, "Accept"))
             headers.TryAddWithoutValidation("Accept", "*/*");
-        if (!Has(definition, "traceparent"))
+        if (!HasHeader(definition, "traceparent"))
             headers.TryAddWithoutValidation("traceparent", traceParent);
-        if (method != HttpMethod.Get && !Has(definition, "Content-Type"))
+        if (method != HttpMethod.Get && !HasHeader(definition, "Content-Type"))
             request.Content!.Headers.TryAddWithoutValidation("Content-Type", contentType);
         Signatures.Add(request, runId, timestamp, method == HttpMethod.Get ? [] : body.Span, options.SigningSecrets);
         return request;
@@ -96,16 +96,7 @@ internal static class CallbackRequest
         return request;
     }
 
-    /// <summary>Unix seconds, with three decimals where there are milliseconds.</summary>
-    public static string UnixSeconds(long unixMs)
-    {
-        var (seconds, milliseconds) = Math.DivRem(unixMs, 1000);
-        return milliseconds == 0
-            ? seconds.ToString(CultureInfo.InvariantCulture)
-            : string.Create(CultureInfo.InvariantCulture, $"{seconds}.{milliseconds:000}");
-    }
-
-    private static bool Has(TaskDefinition definition, string header)
+    public static bool HasHeader(TaskDefinition definition, string header)
     {
         for (var i = 0; i < definition.Headers.Count; i++)
         {
@@ -114,6 +105,15 @@ internal static class CallbackRequest
         }
 
         return false;
+    }
+
+    /// <summary>Unix seconds, with three decimals where there are milliseconds.</summary>
+    public static string UnixSeconds(long unixMs)
+    {
+        var (seconds, milliseconds) = Math.DivRem(unixMs, 1000);
+        return milliseconds == 0
+            ? seconds.ToString(CultureInfo.InvariantCulture)
+            : string.Create(CultureInfo.InvariantCulture, $"{seconds}.{milliseconds:000}");
     }
 
     /// <summary>.NET would send the dot at the end of a name.</summary>

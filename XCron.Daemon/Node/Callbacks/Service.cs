@@ -27,8 +27,8 @@ internal sealed record Service(string Origin, string NamePrefix = "", bool UsesT
     }
 
     /// <summary>A callback with this header of its own gets no token.</summary>
-    public static bool HasAuthorization(TaskDefinition definition) => definition.Headers.Any(
-        static header => header.Name.Equals("Authorization", StringComparison.OrdinalIgnoreCase));
+    public static bool HasAuthorization(TaskDefinition definition) =>
+        CallbackRequest.HasHeader(definition, "Authorization");
 }
 
 /// <summary>This request is not sent. Its handler only opens a connection, and closes it.</summary>
