@@ -106,6 +106,30 @@ internal sealed class DoneOnceTests : IDisposable
         Assert.That((world.DaysOf("next"), await world.OutstandingAsync("&name=next")), Is.EqualTo((sent, owed)));
     }
 
+    [TestCase(1, "")]
+    [TestCase(2, "next 158400 skipped")]
+    public async Task A_follower_owes_an_unknown_day_whose_first_success_is_a_repetition(int day, string owed)
+    {
+        using var world = new JobWorld(ClusterVersion.V06);
+        world.Respond = static call =>
+            Task.FromResult<HttpStatusCode?>(call.DayOf() == 2 ? HttpStatusCode.BadGateway : HttpStatusCode.OK);
+        await world.CreateAsync("job", "0 4 * * *", """ "timezone": "UTC", "retry": {"max_attempts": 1} """);
+        await world.CreateAsync("next", "@after job", "\"keep_runs\": 1");
+        await world.PassHoursAsync(96);
+        await world.OnJobAsync("updateTask", "\"done_within\": 3600");
+        await world.RaiseToAsync(ClusterVersion.V08);
+        await world.PassHoursAsync(24);
+        var first = world.CallsOf("job").Single(call => call.DayOf() == day);
+        world.Calls.Clear();
+        world.Respond = _world.Respond;
+
+        await world.OnJobAsync("runTask", $"\"again\": \"{first.RunId}\"");
+        await world.PassHoursAsync(2);
+
+        Assert.That((world.DaysOf(), world.DaysOf("next")), Is.EqualTo(($"{day}", "")));
+        Assert.That(await world.OutstandingAsync("&name=next"), Is.EqualTo(owed));
+    }
+
     [Test]
     public async Task A_plan_warns_of_an_extra_run_on_one_of_its_days()
     {

@@ -228,4 +228,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>Every problem of status is an incident, and an address with a prefix has incidents of its own.
     /// </summary>
     public static Rule AllProblemsAlert => new(ClusterVersion.V08);
+
+    /// <summary>A follower owes a time that it has forgotten, also if the time first succeeds with a new id.</summary>
+    public static Rule OwedFirstSuccesses => new(ClusterVersion.V08);
 }

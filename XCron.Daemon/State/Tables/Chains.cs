@@ -15,7 +15,7 @@ namespace XCron.Daemon.State.Tables;
 internal sealed class Chains(StateTables tables)
 {
     // The end of a follower's run can be passed on too. A queue instead of recursion, because chains can be long.
-    private readonly Queue<(TaskId Task, FinishedRun Run, bool HadFailed, long DeadlineMs)> _ended = new();
+    private readonly Queue<EndedRun> _ended = new();
     private readonly Queue<(TaskId Task, FinishedRun Skip)> _dismissed = new();
 
     // During a batch: the tasks from which watches are inherited when it ends.
@@ -81,12 +81,7 @@ internal sealed class Chains(StateTables tables)
     }
 
     /// <summary>Notes the end of a run for <see cref="PassOn"/>.</summary>
-    /// <param name="task">A task with followers.</param>
-    /// <param name="run">The run, or skipped due times.</param>
-    /// <param name="hadFailed">Whether the same run had failed before its worker reported success.</param>
-    /// <param name="deadlineMs">That of the debt which the run has paid, or 0.</param>
-    public void RunEnded(TaskId task, FinishedRun run, bool hadFailed, long deadlineMs) =>
-        _ended.Enqueue((task, run, hadFailed, deadlineMs));
+    public void RunEnded(EndedRun ended) => _ended.Enqueue(ended);
 
     /// <summary>
     /// A due time was settled without a success. A night that was booked by hand is not yet reconciled, so the
@@ -125,7 +120,8 @@ internal sealed class Chains(StateTables tables)
         };
 
         // Followers of every end have had their run, as after the late success of a failed run.
-        RunEnded(task.Id, done, hadFailed: true, deadlineMs: task.IsWatched ? nowMs : 0);
+        var repeatsSuccess = time.Latest?.Marks.HasFlag(RunMarks.RepeatsSuccess) == true;
+        RunEnded(new(task.Id, done, HadFailed: true, repeatsSuccess, DeadlineMs: task.IsWatched ? nowMs : 0));
         PassOn();
     }
 
@@ -185,8 +181,10 @@ internal sealed class Chains(StateTables tables)
                 // While the predecessor owed the time, the follower cannot have had it.
                 if (ended.DeadlineMs == 0 && HasForgotten(follower, ended.Run))
                 {
-                    // A repetition by hand leaves its followers as they are.
-                    if (ended.Run.Sequence == ended.Run.ScheduledMs)
+                    var isFirstSuccess = tables.Version.Has(Rule.OwedFirstSuccesses)
+                        ? !ended.RepeatsSuccess
+                        : ended.Run.Sequence == ended.Run.ScheduledMs;
+                    if (isFirstSuccess)
                         Owe(follower, RunEnding.Skipped(ended.Run.ScheduledMs, default, 1, ended.Run.EndMs, 0));
                     continue;
                 }
@@ -339,3 +337,12 @@ internal sealed class Chains(StateTables tables)
     private void SetFollowers(TaskRecord task, ImmutableArray<TaskId> sorted) => tables.Change(
         task, task with { Revision = task.Revision + 1, Links = ChainLinks.OfSorted(task.Predecessor, sorted) });
 }
+
+/// <summary>The end of a run, as its followers hear of it.</summary>
+/// <param name="Task">A task with followers.</param>
+/// <param name="Run">The run, or skipped due times.</param>
+/// <param name="HadFailed">Whether the same run had failed before its worker reported success.</param>
+/// <param name="RepeatsSuccess">Whether its time had succeeded before it began.</param>
+/// <param name="DeadlineMs">That of the debt which the run has paid, or 0.</param>
+internal readonly record struct EndedRun(
+    TaskId Task, FinishedRun Run, bool HadFailed, bool RepeatsSuccess, long DeadlineMs);

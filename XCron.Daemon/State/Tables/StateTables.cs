@@ -305,7 +305,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             observers.RunEnded(before, run);
 
             if (!after.Followers.IsEmpty && ConcernsFollowers(after, run))
-                Chains.RunEnded(after.Id, run, hadFailed, DebtRules.DeadlineOf(owed, run, after.NextDueMs));
+            {
+                // The row of a success has lost this mark.
+                var marks = before.Runs.Find(run.Sequence)?.Marks ?? corrected?.Marks ?? RunMarks.None;
+                var deadlineMs = DebtRules.DeadlineOf(owed, run, after.NextDueMs);
+                Chains.RunEnded(new(after.Id, run, hadFailed, marks.HasFlag(RunMarks.RepeatsSuccess), deadlineMs));
+            }
+
             if (run.Status == RunStatus.Skipped
                 && after is { Ledger.SkipUntilMs: not 0, Ordering.DismissalStopsSending: false })
                 Chains.TimesMissed(before, run);
