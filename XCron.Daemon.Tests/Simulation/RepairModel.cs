@@ -123,7 +123,7 @@ internal sealed record RepairModel(DebtView Task, long AtMs)
         ];
         var settled = Settled.ToBuilder();
         foreach (var timeMs in Task.Owed.Where(IsMeant).Union(runs))
-            settled.TryAdd(timeMs, new(runs.Contains(timeMs) ? SettledBy.Dismissal : SettledBy.Ledger, step.AtMs));
+            settled.TryAdd(timeMs, new(HowSettled(timeMs), step.AtMs));
         return this with
         {
             Settled = settled.ToImmutable(),
@@ -132,7 +132,15 @@ internal sealed record RepairModel(DebtView Task, long AtMs)
         };
 
         bool IsMeant(long timeMs) => dismissal.ScheduledMs <= timeMs && timeMs <= lastMs;
+
+        // A success needs no dismissal. The model has not seen it if it came with a restore.
+        SettledBy HowSettled(long timeMs) => HasSucceeded(timeMs) ? SettledBy.Success
+            : runs.Contains(timeMs) ? SettledBy.Dismissal
+            : SettledBy.Ledger;
     }
+
+    private bool HasSucceeded(long timeMs) => RowsAt(timeMs).MaxBy(static row => row.Sequence)?.Status == RunStatus.Ok
+        && !Array.Exists(Task.Open, run => run.ScheduledMs == timeMs);
 }
 
 internal sealed record Settlement(SettledBy By, long AtMs);
