@@ -98,13 +98,14 @@ internal sealed class RunComparison(
         var account = state.AccountOf(record);
         var (startMs, end) = (old.Zone.StartOf(first), period.After(first));
         var usedMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
-        var untilMs = Math.Min(old.Zone.StartOf(end) - 1, usedMs);
+        var endMs = old.Zone.StartOf(end) - 1;
+        var untilMs = Math.Min(endMs, usedMs);
         var zones = FormerZones(startMs - MaxZoneDifferenceMs);
-        var settled = record.Settled?.Between(startMs - MaxZoneDifferenceMs, schedules.NowMs) ?? [];
+        var settled = record.Settled?.Between(startMs - MaxZoneDifferenceMs, endMs + MaxZoneDifferenceMs) ?? [];
         List<long> times =
         [
             .. from timeMs in account.Times.Union(settled).Order()
-               where startMs - MaxZoneDifferenceMs <= timeMs && timeMs <= Math.Min(usedMs, schedules.NowMs)
+               where startMs - MaxZoneDifferenceMs <= timeMs && IsUsed(timeMs)
                    && (timeMs % 1000 == 0 || old.Due.NextAfter(timeMs - 1) == timeMs)
                let day = (zones.FindLast(one => one.UntilMs >= timeMs).Zone ?? old.Zone).DateOf(timeMs)
                where first <= day && day < end
@@ -117,6 +118,12 @@ internal sealed class RunComparison(
             && record.Settled?.HasForgotten(forgottenMs, forgottenMs) != false
             ? [forgottenMs]
             : times;
+
+        // A future time can have had its run, if this clock is behind or another one was ahead.
+        bool IsUsed(long timeMs) => timeMs <= schedules.NowMs
+            ? timeMs <= usedMs
+            : table.ComingAfter(timeMs - 1) != timeMs
+                && account.At(timeMs) is { Latest: not null } or { Standing: Standing.Succeeded };
     }
 
     /// <summary>A run belongs to its day in the zone that the chain had then. The latest change comes first.</summary>
