@@ -130,6 +130,37 @@ internal sealed class DoneOnceTests : IDisposable
         Assert.That(await world.OutstandingAsync("&name=next"), Is.EqualTo(owed));
     }
 
+    [TestCase(9, 1)]
+    [TestCase(16, 0)]
+    public async Task A_new_hour_warns_of_a_second_run_also_if_the_clock_is_behind_the_first(int hour, int nextDay)
+    {
+        await _world.CreateAsync("job", "0 10 * * *", Watched);
+        await _world.PassHoursAsync(3);
+        _world.Clock.Set(On(0, 8) * 1000);
+
+        var answer = await _world.OnJobAsync("updateTask", $"\"format\": \"0 {hour} * * *\"");
+
+        Assert.That(_world.Tasks.FindByName("job")!.NextDueMs, Is.EqualTo(On(nextDay, hour) * 1000));
+        Assert.That($"{answer}".Contains("runs a second time"), Is.EqualTo(nextDay == 0));
+    }
+
+    [TestCase(0, "2 3")]
+    [TestCase(72, "3 4 5 6")]
+    public async Task A_dismissed_night_stays_so_if_the_schedule_drops_it_and_is_rolled_back(int hours, string sent)
+    {
+        await _world.CreateAsync("job", "0 4 * * *", InOrder);
+        await _world.CreateAsync("next", "@after job");
+        await _world.OnJobAsync("dismissRun", $"\"scheduled_time\": {On(1, 4)}, \"skip\": true");
+        await _world.OnJobAsync("updateTask", """ "format": "0 4 * * MON" """);
+        await _world.PassHoursAsync(hours);
+
+        await _world.OnJobAsync("updateTask", """ "format": "0 4 * * *" """);
+        await _world.PassHoursAsync(72);
+
+        Assert.That((_world.DaysOf(), await _world.OutstandingAsync()), Is.EqualTo((sent, "")));
+        Assert.That(_world.Tasks.FindByName("job")!.Ledger!.Debts, Is.Empty);
+    }
+
     [Test]
     public async Task A_plan_warns_of_an_extra_run_on_one_of_its_days()
     {

@@ -231,4 +231,8 @@ internal readonly record struct Rule(ClusterVersion Since)
 
     /// <summary>A follower owes a time that it has forgotten, also if the time first succeeds with a new id.</summary>
     public static Rule OwedFirstSuccesses => new(ClusterVersion.V08);
+
+    /// <summary>A future time stays dismissed if one change of the schedule removes it and another brings it back.
+    /// </summary>
+    public static Rule DismissalsOutlastEdits => new(ClusterVersion.V08);
 }

@@ -232,8 +232,13 @@ internal static class DebtRules
             return false;
 
         var fromMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs;
-        return fromMs == 0 || debt.ScheduledMs < fromMs;
+        var mayComeBack = version.Has(Rule.DismissalsOutlastEdits) && IsOnlyLeftOut(task, debt);
+        return fromMs == 0 || (debt.ScheduledMs < fromMs && !mayComeBack);
     }
+
+    /// <summary>Whether no run has reached this time. Only a new schedule can then have passed it.</summary>
+    private static bool IsOnlyLeftOut(TaskRecord task, Debt debt) => IsUnused(task, debt)
+        && !task.JustEnded.Any(run => run.LastScheduledMs >= debt.ScheduledMs);
 
     private static Ledger Pay(Ledger ledger, FinishedRun success, ClusterVersion version)
     {
