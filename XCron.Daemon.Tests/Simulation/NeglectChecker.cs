@@ -58,7 +58,10 @@ internal sealed class NeglectChecker(NeglectWorkload workload, AlertHook hook, l
         };
     }
 
-    /// <summary>Each problem that every sample of the last minutes has had, with its lowest count in them.</summary>
+    /// <summary>
+    /// Each problem that every sample of the last minutes has had, with its lowest count in them. It is taken from the
+    /// oldest sample, because a later one can name a task that has only just failed.
+    /// </summary>
     private IEnumerable<(long AtMs, string Team, Finding Found, long Least)> FindLasting() =>
         from sample in workload.Samples
         where sample.AtMs - LastsMs >= quietSinceMs
@@ -69,7 +72,7 @@ internal sealed class NeglectChecker(NeglectWorkload workload, AlertHook hook, l
         let same = window.ConvertAll(
             other => Array.Find(other.Problems, one => one.CausedBy is null && KeyOf(one) == KeyOf(found)))
         where window.Count > LastsMs / NeglectWorkload.SampleMs && !same.Contains(null)
-        select (sample.AtMs, sample.Team, found, same.Min(static one => one!.Count));
+        select (sample.AtMs, sample.Team, same[0]!, same.Min(static one => one!.Count));
 
     /// <summary>The count that the address has last heard. Null if it takes the problem for absent.</summary>
     private long? Told(string team, Finding found, long atMs)
