@@ -144,6 +144,21 @@ internal sealed class DoneOnceTests : IDisposable
         Assert.That($"{answer}".Contains("runs a second time"), Is.EqualTo(nextDay == 0));
     }
 
+    [Test]
+    public async Task A_second_run_of_a_day_gets_a_new_warning_when_it_moves()
+    {
+        await _world.CreateAsync("job", "0 9 * * *", Watched);
+        await _world.PassHoursAsync(2);
+
+        var caused = await _world.OnJobAsync("updateTask", """ "format": "0 16 * * *" """);
+        var moved = await _world.OnJobAsync("updateTask", """ "format": "0 18 * * *" """);
+        var ended = await _world.OnJobAsync("updateTask", """ "format": "0 9 * * *" """);
+
+        Assert.That(
+            new[] { caused, moved, ended }.Select(static answer => $"{answer}".Contains("runs a second time")),
+            Is.EqualTo([true, true, false]));
+    }
+
     [TestCase(0, "2 3")]
     [TestCase(72, "3 4 5 6")]
     public async Task A_dismissed_night_stays_so_if_the_schedule_drops_it_and_is_rolled_back(int hours, string sent)

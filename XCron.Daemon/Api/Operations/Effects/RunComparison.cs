@@ -84,7 +84,10 @@ internal sealed class RunComparison(
                 return ChangeWarnings.GapAtPastTime(gap, Format(passedMs, next));
         }
 
-        return had.Count == 0 || coming == 0 || had.Count + coming <= Math.Max(before, usual)
+        // A run too many gets a new warning when it moves. The change may be a failed attempt to take it back.
+        var hasMoved = old.ComingAfter(oldStartMs - 1) != next.ComingAfter(startMs - 1);
+        var accepted = hasMoved ? Math.Min(before, old.Schedule.Count(oldStartMs - 1, oldEndMs)) : before;
+        return had.Count == 0 || coming == 0 || had.Count + coming <= Math.Max(accepted, usual)
             ? null
             : ChangeWarnings.SecondRun(
                 Name, when, Format(next.ComingAfter(startMs - 1), next), Format(had[^1], old), period.After(first));
