@@ -92,9 +92,15 @@ internal sealed class DaysWorkload(SimulationPlan plan, SimulationWorld world)
     private static string DateOf(long day) =>
         DateTime.UnixEpoch.AddDays(day).ToString("yyyy-MM-dd", CultureInfo.InvariantCulture);
 
-    private static bool MayHaveWarned(ClientOperation call, long day) => call.Call == "apply" && (call.IsInDoubt
-        ? day - (call.InvokedMs / DayMs) is 0 or 1
-        : call.IsAcknowledged && $"{call.Data}".Contains($"a second time on {DateOf(day)}", StringComparison.Ordinal));
+    private static bool MayHaveWarned(ClientOperation call, long day)
+    {
+        if (call.Call is not ("apply" or "setCalendar"))
+            return false;
+        var warning = $"a second time on {DateOf(day)}";
+        return call.IsInDoubt
+            ? day - (call.InvokedMs / DayMs) is 0 or 1
+            : call.IsAcknowledged && $"{call.Data}".Contains(warning, StringComparison.Ordinal);
+    }
 
     private void Meddle()
     {
