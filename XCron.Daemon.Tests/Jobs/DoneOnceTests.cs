@@ -145,14 +145,14 @@ internal sealed class DoneOnceTests : IDisposable
     }
 
     [Test]
-    public async Task A_second_run_of_a_day_gets_a_new_warning_when_it_moves()
+    public async Task A_second_run_of_a_week_gets_a_new_warning_when_it_moves_to_another_day()
     {
-        await _world.CreateAsync("job", "0 9 * * *", Watched);
+        await _world.CreateAsync("job", "0 9 * * FRI", Watched);
         await _world.PassHoursAsync(2);
 
-        var caused = await _world.OnJobAsync("updateTask", """ "format": "0 16 * * *" """);
-        var moved = await _world.OnJobAsync("updateTask", """ "format": "0 18 * * *" """);
-        var ended = await _world.OnJobAsync("updateTask", """ "format": "0 9 * * *" """);
+        var caused = await _world.OnJobAsync("updateTask", """ "format": "0 9 * * SAT" """);
+        var moved = await _world.OnJobAsync("updateTask", """ "format": "0 9 * * SUN" """);
+        var ended = await _world.OnJobAsync("updateTask", """ "format": "0 9 * * FRI" """);
 
         Assert.That(
             new[] { caused, moved, ended }.Select(static answer => $"{answer}".Contains("runs a second time")),

@@ -84,8 +84,9 @@ internal sealed class RunComparison(
                 return ChangeWarnings.GapAtPastTime(gap, Format(passedMs, next));
         }
 
-        // A run too many gets a new warning when it moves. The change may be a failed attempt to take it back.
-        var hasMoved = old.ComingAfter(oldStartMs - 1) != next.ComingAfter(startMs - 1);
+        // A run too many gets a new warning on another day. The change may be a failed attempt to take it back.
+        var hasMoved =
+            old.Zone.DateOf(old.ComingAfter(oldStartMs - 1)) != next.Zone.DateOf(next.ComingAfter(startMs - 1));
         var accepted = hasMoved ? Math.Min(before, old.Schedule.Count(oldStartMs - 1, oldEndMs)) : before;
         return had.Count == 0 || coming == 0 || had.Count + coming <= Math.Max(accepted, usual)
             ? null
