@@ -47,7 +47,7 @@ internal static class HistorySearches
         await SearchAsync(reader, "the oldest name", new() { Name = name });
         await SearchAsync(reader, "a page of failures", new() { Status = HistoryStatus.Failed });
         await SearchAsync(reader, "a prefix that no name has", new() { NamePrefix = "pay/" });
-        await SearchAsync(reader, "a part of the oldest name", new() { Part = name[^8..] });
+        await SearchAsync(reader, "a part of the oldest name", new() { Part = name.Split('/')[1] });
         await station.DisposeAsync();
         folder.Delete(recursive: true);
     }
