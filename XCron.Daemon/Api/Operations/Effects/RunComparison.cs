@@ -84,7 +84,7 @@ internal sealed class RunComparison(
                 return ChangeWarnings.GapAtPastTime(gap, Format(passedMs, next));
         }
 
-        // A run too many gets a new warning on another day. The change may be a failed attempt to take it back.
+        // Warn again if a second run moves to another day. The person may have tried to take it back.
         var hasMoved =
             old.Zone.DateOf(old.ComingAfter(oldStartMs - 1)) != next.Zone.DateOf(next.ComingAfter(startMs - 1));
         var accepted = hasMoved ? Math.Min(before, old.Schedule.Count(oldStartMs - 1, oldEndMs)) : before;
