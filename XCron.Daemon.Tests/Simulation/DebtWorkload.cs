@@ -172,7 +172,7 @@ internal sealed class DebtWorkload(SimulationPlan plan, SimulationWorld world)
 
     private void Update(WatchedChain chain)
     {
-        // An apply would then give the name to a new task, and the restore would refuse the old one.
+        // During a restore, an apply would give the name to a new task. The restore would refuse the old one.
         var isBeingRestored = world.History.BackupOf(chain.Name) is not null && Latest(chain.Name).IsGone;
         if (Random.Next(3) == 0 && !isBeingRestored)
             Ask("apply", $$"""{"set":"{{chain.Name}}","adopt":true,"tasks":[{{chain.Body(isWatched: true)}}]}""");

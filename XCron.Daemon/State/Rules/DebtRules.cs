@@ -236,7 +236,7 @@ internal static class DebtRules
         return fromMs == 0 || (debt.ScheduledMs < fromMs && !mayComeBack);
     }
 
-    /// <summary>Whether no run has reached this time. Only a new schedule can then have passed it.</summary>
+    /// <summary>Whether a new schedule has left this time out, and no run has reached it yet.</summary>
     private static bool IsOnlyLeftOut(TaskRecord task, Debt debt) => IsUnused(task, debt)
         && !task.JustEnded.Any(run => run.LastScheduledMs >= debt.ScheduledMs);
 

@@ -123,7 +123,7 @@ internal sealed class RunComparison(
             ? [forgottenMs]
             : times;
 
-        // A future time can have had its run, if this clock is behind or another one was ahead.
+        // If this clock is behind, or another one was ahead, a future time may already have run.
         bool IsUsed(long timeMs) => timeMs <= schedules.NowMs
             ? timeMs <= usedMs
             : table.ComingAfter(timeMs - 1) != timeMs
