@@ -19,6 +19,11 @@ internal sealed class OutboxSqlTests
     }
 
     [Test]
+    public async Task The_statements_for_MySQL_are_those_that_Java_must_equal() => Assert.That(
+        StatementsOf(SqlDialect.MySql),
+        Is.EqualTo(await File.ReadAllLinesAsync(Path.Join(AppContext.BaseDirectory, "outbox-mysql.sql"))));
+
+    [Test]
     public void No_statement_has_a_comment() => Assert.That(
         Enum.GetValues<SqlDialect>().SelectMany(StatementsOf), Has.None.Contains("/*").And.None.Contains("--"));
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Globalization;
 using System.Transactions;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
@@ -419,6 +420,34 @@ internal sealed class OutboxTests(string kind)
         await UntilRowsAsync();
 
         Assert.That(await NamesAsync(shop, "manual/"), Is.EqualTo(["manual/1"]));
+    }
+
+    [Test]
+    public async Task A_pass_reads_few_rows_of_a_backlog_if_the_statistics_are_those_of_an_empty_table()
+    {
+        if (kind != "mariadb")
+            Assert.Ignore("The test uses the counters of MariaDB.");
+        await using var db = new OutboxDatabase(kind, FreePorts.Take(1)[0]);
+        await db.CreateAsync();
+        await db.RunAsync("ALTER TABLE xcron_outbox STATS_AUTO_RECALC = 0");
+        await db.RunAsync(
+            "INSERT INTO xcron_outbox (name, task, created) SELECT seq DIV 2, '{}', 0 FROM seq_1_to_9000");
+        await using var connection = db.Connect();
+        await connection.OpenAsync();
+        var table = new OutboxTable(connection, TimeProvider.System);
+
+        // The first pass makes the database guess how many rows share a name. It keeps that as the backlog shrinks.
+        await table.ClaimAsync(refusedFirst: true, application: null, CancellationToken.None);
+        await db.RunAsync("DELETE FROM xcron_outbox WHERE id <= 5000");
+        var rows = await table.ClaimAsync(refusedFirst: true, application: null, CancellationToken.None);
+
+        var reads = await OutboxDatabase.RunAsync(
+            connection,
+            transaction: null,
+            "SELECT SUM(variable_value) FROM information_schema.session_status "
+            + "WHERE variable_name LIKE 'Handler_read%'");
+        Assert.That(rows, Has.Count.EqualTo(500));
+        Assert.That(double.Parse(reads[0]!, CultureInfo.InvariantCulture), Is.InRange(1000, 100_000));
     }
 
     [Test]

@@ -43,7 +43,7 @@ internal sealed class OutboxSql(SqlDialect dialect, long claim)
 
     private string LaterRows => $"xcron_outbox l{NoWait} WHERE l.name = o.name AND l.id > o.id";
 
-    private string IsDeletedLater => $"EXISTS (SELECT 1 FROM {LaterRows} AND l.task IS NULL)";
+    private string IsDeletedLater => $"EXISTS (SELECT 1 FROM {LaterRows} AND {ColumnOf("l", "task")} IS NULL)";
 
     /// <summary>It goes by a parameter, because profilers wrap connections and commands.</summary>
     public static SqlDialect DialectOf(DbConnection connection)
@@ -106,18 +106,27 @@ internal sealed class OutboxSql(SqlDialect dialect, long claim)
 
     private string OfOwn(List<long> ids) => Invariant($"WHERE id IN ({ListOf(ids)}) AND claim = {claim}");
 
+    /// <summary>
+    /// A column of a row that is searched by its name. MySQL's statistics are often those of an empty outbox. It then
+    /// scans the table for each row of a pass, unless the index has all columns of the search.
+    /// </summary>
+    private string ColumnOf(string row, string column) => dialect == SqlDialect.MySql
+        ? $"(SELECT {column} FROM xcron_outbox WHERE id = {row}.id)"
+        : $"{row}.{column}";
+
     private string Find(string state)
     {
         const string IsOurs = $"""(task IS NULL OR task NOT LIKE '_"{OutboxRow.Application}":%' OR task LIKE @p0)""";
 
         // A row that was given up holds back only a delete, which then removes it.
-        const string IsFirst = "NOT EXISTS (SELECT 1 FROM xcron_outbox e WHERE e.name = o.name AND e.id < o.id AND "
-            + $"(o.task IS NULL OR e.error IS NULL OR e.error NOT {IsGivenUp}))";
+        var error = ColumnOf("e", "error");
+        var isFirst = "NOT EXISTS (SELECT 1 FROM xcron_outbox e WHERE e.name = o.name AND e.id < o.id AND "
+            + $"(o.task IS NULL OR {error} IS NULL OR {error} NOT {IsGivenUp}))";
 
         // PostgreSQL would guess that plain conditions match hardly a row, and check and sort the whole table.
         var condition = dialect == SqlDialect.SqlServer
-            ? $"{state} AND {IsOurs} AND {IsFirst}"
-            : $"CASE WHEN {state} AND {IsOurs} THEN {IsFirst} END";
+            ? $"{state} AND {IsOurs} AND {isFirst}"
+            : $"CASE WHEN {state} AND {IsOurs} THEN {isFirst} END";
         return First(MaxRows, $"id FROM xcron_outbox o{NoWait} WHERE {condition}");
     }
 

@@ -47,7 +47,7 @@ final class OutboxSql {
         // SQL Server's readers would wait for each checkout that is open.
         noWait = dialect == Dialect.SQL_SERVER ? " WITH (READPAST, READCOMMITTEDLOCK)" : "";
         laterRows = "xcron_outbox l" + noWait + " WHERE l.name = o.name AND l.id > o.id";
-        isDeletedLater = "EXISTS (SELECT 1 FROM " + laterRows + " AND l.task IS NULL)";
+        isDeletedLater = "EXISTS (SELECT 1 FROM " + laterRows + " AND " + columnOf("l", "task") + " IS NULL)";
     }
 
     static Dialect dialectOf(Connection connection) throws SQLException {
@@ -125,12 +125,23 @@ final class OutboxSql {
         return " WHERE id IN " + listOf(ids) + " AND claim = " + claim;
     }
 
+    /**
+     * A column of a row that is searched by its name. MySQL's statistics are often those of an empty outbox. It then
+     * scans the table for each row of a pass, unless the index has all columns of the search.
+     */
+    private String columnOf(String row, String column) {
+        return dialect == Dialect.MY_SQL
+            ? "(SELECT " + column + " FROM xcron_outbox WHERE id = " + row + ".id)"
+            : row + "." + column;
+    }
+
     private String find(String state) {
         String isOurs = "(task IS NULL OR task NOT LIKE '_\"" + OutboxRow.APPLICATION + "\":%' OR task LIKE ?)";
 
         // A row that was given up holds back only a delete, which then removes it.
+        String error = columnOf("e", "error");
         String isFirst = "NOT EXISTS (SELECT 1 FROM xcron_outbox e WHERE e.name = o.name AND e.id < o.id AND"
-            + " (o.task IS NULL OR e.error IS NULL OR e.error NOT " + IS_GIVEN_UP + "))";
+            + " (o.task IS NULL OR " + error + " IS NULL OR " + error + " NOT " + IS_GIVEN_UP + "))";
 
         // PostgreSQL would guess that plain conditions match hardly a row, and check and sort the whole table.
         String condition = dialect == Dialect.SQL_SERVER

@@ -163,9 +163,18 @@ public class SpringOutboxTest {
 
     @Test
     public void theStatementsForSqlServerAreThoseThatItsParserHasAccepted() throws Exception {
-        OutboxSql sql = new OutboxSql(OutboxSql.Dialect.SQL_SERVER, 7);
+        assertStatements(OutboxSql.Dialect.SQL_SERVER, "outbox-sqlserver.sql");
+    }
+
+    @Test
+    public void theStatementsForMySqlAreThoseWhoseReadsAreCountedInDotNet() throws Exception {
+        assertStatements(OutboxSql.Dialect.MY_SQL, "outbox-mysql.sql");
+    }
+
+    private static void assertStatements(OutboxSql.Dialect dialect, String file) throws Exception {
+        OutboxSql sql = new OutboxSql(dialect, 7);
         List<Long> ids = Arrays.asList(1L, 2L);
-        List<String> accepted = Files.readAllLines(Paths.get("../../../XCron.Client.Tests/outbox-sqlserver.sql"));
+        List<String> accepted = Files.readAllLines(Paths.get("../../../XCron.Client.Tests", file));
 
         assertEquals(
             accepted.stream().map(line -> line.replace("@p1, 1000", "?, ?").replace("@p0", "?"))
