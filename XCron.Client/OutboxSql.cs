@@ -107,8 +107,8 @@ internal sealed class OutboxSql(SqlDialect dialect, long claim)
     private string OfOwn(List<long> ids) => Invariant($"WHERE id IN ({ListOf(ids)}) AND claim = {claim}");
 
     /// <summary>
-    /// A column of a row that is searched by its name. MySQL's statistics are often those of an empty outbox. It then
-    /// scans the table for each row of a pass, unless the index has all columns of the search.
+    /// On MySQL, this reads the column by the row's id, so that a search by name needs only the index. Otherwise, old
+    /// statistics can make MySQL scan the whole table for each row of a pass.
     /// </summary>
     private string ColumnOf(string row, string column) => dialect == SqlDialect.MySql
         ? $"(SELECT {column} FROM xcron_outbox WHERE id = {row}.id)"

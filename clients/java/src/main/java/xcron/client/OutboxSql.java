@@ -126,8 +126,8 @@ final class OutboxSql {
     }
 
     /**
-     * A column of a row that is searched by its name. MySQL's statistics are often those of an empty outbox. It then
-     * scans the table for each row of a pass, unless the index has all columns of the search.
+     * On MySQL, this reads the column by the row's id, so that a search by name needs only the index. Otherwise, old
+     * statistics can make MySQL scan the whole table for each row of a pass.
      */
     private String columnOf(String row, String column) {
         return dialect == Dialect.MY_SQL
