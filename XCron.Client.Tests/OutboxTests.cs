@@ -69,11 +69,12 @@ internal sealed class OutboxTests(string kind)
         Assert.That($"{body.GetProperty("id")} {body.GetProperty("amount")}", Is.EqualTo("订单🧾 1.50"));
     }
 
-    [Test]
-    public async Task The_rows_that_0_7_has_left_are_sent_and_its_table_takes_new_ones()
+    [TestCase("0.7.0")]
+    [TestCase("0.8.0")]
+    public async Task The_rows_that_a_release_has_left_are_sent_and_its_table_takes_new_ones(string release)
     {
         await using var old = new OutboxDatabase(kind, FreePorts.Take(1)[0]);
-        await old.CreateAsRecordedAsync("0.7.0");
+        await old.CreateAsRecordedAsync(release);
         await using var shop = new Shop(_server, "old", add: services => services.AddXCronOutbox(_ => old.Connect()));
         shop.Jobs.MapPost("/a", shop.Receive).AsJob("old/job");
         await old.RunAsync($"UPDATE xcron_outbox SET task = REPLACE(task, 'http://shop.example', '{shop.Url}')");

@@ -16,6 +16,7 @@ internal sealed class WayBackTests
     [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05")]
     [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
     [TestCase(ClusterVersion.V07, "XCRON_TEST_SERVER_07")]
+    [TestCase(ClusterVersion.V08, "XCRON_TEST_SERVER_08")]
     public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(
         ClusterVersion version, string variable) => await WayBack.CheckAsync(await ReleaseAsync(version, variable));
 
@@ -23,6 +24,7 @@ internal sealed class WayBackTests
     [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05")]
     [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
     [TestCase(ClusterVersion.V07, "XCRON_TEST_SERVER_07")]
+    [TestCase(ClusterVersion.V08, "XCRON_TEST_SERVER_08")]
     public async Task Old_and_new_nodes_form_a_cluster_and_replace_each_other(ClusterVersion version, string variable)
     {
         var old = await ReleaseAsync(version, variable);

@@ -71,6 +71,11 @@ public class JobsTest {
     }
 
     @Test
+    public void aServerOf08ShowsTheDetailsOfARun() throws Exception {
+        checkDetails("XCRON_TEST_SERVER_08");
+    }
+
+    @Test
     public void aRunShowsItsBodyItsWorkerItsCauseAndItsLog() throws Exception {
         checkDetails("XCRON_TEST_SERVER");
     }
