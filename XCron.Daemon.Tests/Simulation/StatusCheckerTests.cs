@@ -21,6 +21,20 @@ internal sealed class StatusCheckerTests
         return Judge(history);
     }
 
+    [TestCase(0, ExpectedResult = "0 judged, 0 wrong")]
+    [TestCase(1050, ExpectedResult = "1 judged, 1 wrong")]
+    [TestCase(1000, ExpectedResult = "1 judged, 1 wrong")]
+    public string The_create_of_another_client_counts_if_it_succeeds(int code)
+    {
+        var history = HistoryWith("");
+        for (var second = 0; second <= 60; second += 10)
+            Add(history, "createTask", StatusWorkload.CreateStory, 1, second).Code = 1050;
+        Add(history, "createTask", story: 1, 1, 64).Code = code;
+        Add(history, "createTask", StatusWorkload.CreateStory, 1, 70).Code = 1050;
+
+        return Judge(history);
+    }
+
     [TestCase("", 80, ExpectedResult = "1 judged, 1 wrong")]
     [TestCase("runs_late", 80, ExpectedResult = "1 judged, 0 wrong")]
     [TestCase("", 60, ExpectedResult = "0 judged, 0 wrong")]

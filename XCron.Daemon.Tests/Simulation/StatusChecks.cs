@@ -4,7 +4,7 @@ namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
 /// Whenever creates have failed or due runs have waited for a minute, status is not all right on any node that answers.
-/// This reads only what the clients of <see cref="StatusWorkload"/> and its service saw.
+/// This reads only what clients and the service of <see cref="StatusWorkload"/> saw.
 /// </summary>
 internal sealed class StatusChecks(History history, Action<string> wrong)
 {
@@ -31,7 +31,9 @@ internal sealed class StatusChecks(History history, Action<string> wrong)
 
     public void Check()
     {
-        var creates = history.Operations.Where(static one => one.Story == StatusWorkload.CreateStory);
+        // A success of any client shows that not all creates fail.
+        var creates = history.Operations.Where(static one => one.Story == StatusWorkload.CreateStory
+            || one is { Call: "createTask", IsAcknowledged: true });
         foreach (var ofProcess in creates.GroupBy(static create => create.Process))
             CheckCreates(ofProcess);
 
