@@ -23,7 +23,7 @@ internal static class CountsProfile
         using var build = Process.Start(
             "dotnet",
             [
-                "publish", "bench/Counts", "--use-current-runtime", "-p:PublishAot=true", "-p:RunAnalyzers=false",
+                "publish", "bench/Counts", "--use-current-runtime", "-p:PublishAot=true",
                 "--verbosity", "quiet", "--output", Folder,
             ]);
         await build.WaitForExitAsync();

@@ -53,7 +53,7 @@ switch (args)
     case ["failover", .. var options]:
         return await FailoverProfile.RunAsync(options);
     case ["demo", .. var options]:
-        return await DemoProfile.RunAsync(options);
+        return await DemoProfile.Main(options);
     case ["crontab"]:
         CrontabProfile.Run();
         break;

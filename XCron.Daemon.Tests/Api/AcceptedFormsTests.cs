@@ -2,8 +2,8 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.Tests.Basics.Formats.Times;
 
 namespace XCron.Daemon.Tests.Api;

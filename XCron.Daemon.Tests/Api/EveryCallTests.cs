@@ -1,9 +1,9 @@
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Access;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Tests.Api;
 

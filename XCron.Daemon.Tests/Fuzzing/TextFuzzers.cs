@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Times;
 using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.Tests.Basics.Formats.Times;
 using XCron.Daemon.Tests.Hosting.Configuration;
 

@@ -26,7 +26,9 @@ internal static class RecordLogsCommand
         // The release shares XCron.Raft with this build, so its state is an IStateMachine here too.
         var context = new AssemblyLoadContext(name);
         context.LoadFromAssemblyPath(Path.GetFullPath(Path.Combine(server, "..", "XCron.Proto.dll")));
-        var types = context.LoadFromAssemblyPath(Path.GetFullPath(server)).GetTypes();
+        var layers = Directory.GetFiles(Path.GetFullPath(Path.Combine(server, "..")), "XCron.Daemon*.dll")
+            .Select(context.LoadFromAssemblyPath).ToList();
+        var types = layers.SelectMany(static layer => layer.GetTypes()).ToList();
         var machine = types.Single(static type => type.Name == nameof(SchedulerState));
         var versions = Enum.GetValues(types.Single(static type => type.Name == nameof(ClusterVersion)));
         var newest = (ClusterVersion)(versions.Length - 1);

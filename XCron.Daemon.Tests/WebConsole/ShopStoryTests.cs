@@ -26,10 +26,11 @@ internal sealed partial class ShopStoryTests
     {
         _daemons = new DaemonGroup();
         _node = await _daemons.StartOneAsync(prepare: static node => node.Environment["TZ"] = "Asia/Shanghai");
-        string[] arguments = ["XCron.Bench.dll", "demo", "--api", _node.HttpAddress, "--port", "0"];
+        string[] arguments =
+            ["run", "--project", "bench/Demo", "--disable-build-servers", "--api", _node.HttpAddress, "--port", "0"];
         _demo = Process.Start(new ProcessStartInfo("dotnet", arguments)
         {
-            WorkingDirectory = AppContext.BaseDirectory.Replace("Daemon.Tests", "Bench", StringComparison.Ordinal),
+            WorkingDirectory = DocumentsTests.Root,
             RedirectStandardOutput = true,
         })!;
         var line = await _demo.StandardOutput.ReadLineAsync().WaitAsync(2 * Eventually.Limit, TimeProvider.System);
@@ -39,7 +40,7 @@ internal sealed partial class ShopStoryTests
     [OneTimeTearDown]
     public async Task StopAsync()
     {
-        _demo?.Kill();
+        _demo?.Kill(entireProcessTree: true);
         _demo?.Dispose();
         await _daemons.DisposeAsync();
     }

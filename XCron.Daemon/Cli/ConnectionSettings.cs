@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Basics.Platform;
 
 namespace XCron.Daemon.Cli;
 

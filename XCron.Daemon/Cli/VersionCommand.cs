@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Basics.Platform;
 
 namespace XCron.Daemon.Cli;
 

@@ -1,5 +1,6 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Cluster;

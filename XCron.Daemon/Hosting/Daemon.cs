@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Runtime.InteropServices;
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Diagnostics;

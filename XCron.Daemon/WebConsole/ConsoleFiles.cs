@@ -3,7 +3,7 @@ using System.IO.Compression;
 using System.Reflection;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Basics.Platform;
 
 namespace XCron.Daemon.WebConsole;
 

@@ -11,7 +11,7 @@ internal static class DemoProfile
 {
     private const string Usage = "usage: demo [--api http://127.0.0.1:8000] [--key API-KEY] [--port 9101]";
 
-    public static async Task<int> RunAsync(string[] arguments)
+    public static async Task<int> Main(string[] arguments)
     {
         var (api, key, port) = ("http://127.0.0.1:8000", "", 9101);
         for (var i = 0; i < arguments.Length; i += 2)

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes new screenshots of the console, light and dark, while the demo shop of `bench -- demo` runs.
+# Takes new screenshots of the console, light and dark, while the demo shop of bench/Demo runs.
 # Needs the .NET SDK, the default ports, and: apt-get install chromium fonts-inter fonts-noto-cjk
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
@@ -10,7 +10,7 @@ dotnet build -v q -nologo
 programs=artifacts/bin
 dotnet $programs/XCron.Daemon/debug/XCron.Daemon.dll --raft_dir "$work/data" > "$work/server.log" &
 until curl -fs -o /dev/null http://127.0.0.1:9910/readyz; do sleep 0.2; done
-dotnet $programs/XCron.Bench/debug/XCron.Bench.dll demo > "$work/demo.log" &
+dotnet $programs/XCron.Demo/debug/XCron.Demo.dll > "$work/demo.log" &
 sleep 140 # until some runs have failed, and a time is outstanding
 
 # The console uses the system font. Use a fixed one, so that the screenshots look the same on every machine.

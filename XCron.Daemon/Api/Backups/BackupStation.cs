@@ -1,7 +1,7 @@
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Api.Stores;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Shared.Stores;
 
 namespace XCron.Daemon.Api.Backups;
 

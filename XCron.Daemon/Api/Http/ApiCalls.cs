@@ -1,4 +1,3 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Apply;
 using XCron.Daemon.Api.Operations.Backup;
@@ -13,6 +12,7 @@ using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Api.Http;

@@ -1,10 +1,10 @@
 using System.ComponentModel;
 using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,6 +1,6 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations;

@@ -1,9 +1,9 @@
 using System.Text;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Compatibility;
 using XCron.Daemon.State.Encodings;

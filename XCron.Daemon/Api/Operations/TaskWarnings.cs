@@ -1,6 +1,6 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 

@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Cli.Apply;
 

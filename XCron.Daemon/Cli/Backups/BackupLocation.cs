@@ -1,7 +1,7 @@
 using System.CommandLine;
-using XCron.Daemon.Api.Stores;
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Cli.Files;
-using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Shared.Stores;
 
 namespace XCron.Daemon.Cli.Backups;
 

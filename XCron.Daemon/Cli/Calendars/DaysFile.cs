@@ -1,7 +1,7 @@
 using System.Text;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Cli.Calendars;
 
@@ -177,8 +177,8 @@ internal sealed class DaysFile
         }
 
         Through = read.Through;
-        foreach (var day in read.Calendar.Off.Concat(read.Calendar.On))
-            Add(0, new(DateOnly.FromDayNumber(day)), read.Calendar.Off.Contains(day) ? DayMark.Off : DayMark.Working);
+        foreach (var (date, isOff) in read.ListedDays)
+            Add(0, new(date), isOff ? DayMark.Off : DayMark.Working);
         if (Through is null)
             Warn(0, "has no days, because the holidays of its year are not published yet");
     }

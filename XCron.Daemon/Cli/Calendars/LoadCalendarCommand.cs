@@ -3,12 +3,12 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Apply;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Cli.Calendars;
 
@@ -126,7 +126,7 @@ internal static class LoadCalendarCommand
             .Concat((kept?.On ?? []).Select(static date => (date, false))).ToDictionary();
         DateOnly[] keptDates = [.. isOff.Keys.Select(DateRanges.Parse)];
         var weekdays = cli.Get(Weekdays)?.Split(',', StringSplitOptions.TrimEntries) ?? stored?.Weekdays;
-        var usual = (weekdays ?? CalendarJson.WeekdaysOf(new CalendarJson().Calendar))
+        var usual = (weekdays ?? CalendarJson.DefaultWeekdays)
             .ToHashSet(StringComparer.OrdinalIgnoreCase);
         foreach (var file in files)
         {

@@ -1,5 +1,5 @@
-using XCron.Daemon.Api.Stores;
-using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Shared.Stores;
 using static XCron.Daemon.Hosting.Configuration.Settings;
 
 namespace XCron.Daemon.Hosting.Configuration;

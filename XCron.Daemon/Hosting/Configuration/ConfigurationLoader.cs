@@ -1,8 +1,8 @@
 using System.Net;
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

@@ -1,5 +1,5 @@
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
 using XCron.Daemon.State;
 

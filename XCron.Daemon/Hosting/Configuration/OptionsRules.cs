@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
 using static XCron.Daemon.Hosting.Configuration.Settings;

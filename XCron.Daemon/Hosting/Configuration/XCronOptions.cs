@@ -1,10 +1,10 @@
 using System.Net;
 using XCron.Daemon.Api.Access;
-using XCron.Daemon.Api.Stores;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.Shared.Stores;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Network;
-using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Tls;
 using XCron.Proto.Tasks;
 

@@ -6,6 +6,7 @@ using MailKit;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using MimeKit;
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Tls;
 using XCron.Proto.Tasks;
 

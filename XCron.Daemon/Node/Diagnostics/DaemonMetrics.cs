@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
+using XCron.Daemon.Basics.Platform;
 
 namespace XCron.Daemon.Node.Diagnostics;
 

@@ -5,6 +5,7 @@ using OpenTelemetry.Logs;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
+using XCron.Daemon.Basics.Platform;
 
 namespace XCron.Daemon.Node.Diagnostics;
 

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;

@@ -1,3 +1,4 @@
+using System.Reflection;
 using System.Runtime.InteropServices;
 using SQLitePCL;
 
@@ -38,7 +39,7 @@ internal static class SqliteLibrary
 
     private static void Unpack(string path)
     {
-        using var resource = typeof(SqliteLibrary).Assembly.GetManifestResourceStream(Name);
+        using var resource = Assembly.GetEntryAssembly()?.GetManifestResourceStream(Name);
         if (resource is null)
             return;
 

@@ -1,8 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>The filters that listRuns, listHistory and runFailed share. Null and empty select all.</summary>
+[SuppressMessage("Performance", "CA1852", Justification = "Its subtypes are in other layers.")]
 internal record RunSelector
 {
     public TaskType? Type { get; init; }

@@ -1,6 +1,6 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Calendars;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Raft;

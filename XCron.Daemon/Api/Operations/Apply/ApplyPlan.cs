@@ -1,10 +1,10 @@
 using System.Text;
 using Google.Protobuf;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Calendars;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;

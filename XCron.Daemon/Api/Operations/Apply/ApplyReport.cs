@@ -1,8 +1,8 @@
 using System.Text.RegularExpressions;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Api.Operations.Apply;
 

@@ -1,11 +1,11 @@
 using System.Text;
 using Google.Protobuf;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;

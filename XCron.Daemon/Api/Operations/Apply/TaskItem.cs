@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Apply;

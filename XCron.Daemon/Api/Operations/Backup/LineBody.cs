@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Google.Protobuf;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Compatibility;
 using XCron.Proto.Tasks;

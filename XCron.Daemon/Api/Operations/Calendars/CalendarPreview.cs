@@ -1,7 +1,7 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Api.Operations.Calendars;

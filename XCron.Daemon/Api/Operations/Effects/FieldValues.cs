@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;

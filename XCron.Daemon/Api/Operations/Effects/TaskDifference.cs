@@ -1,5 +1,5 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Effects;

@@ -1,7 +1,7 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;

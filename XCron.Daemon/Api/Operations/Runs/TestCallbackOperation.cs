@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 

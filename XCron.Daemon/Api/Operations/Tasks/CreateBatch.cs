@@ -1,6 +1,6 @@
 using System.Buffers;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Commands;
 
 namespace XCron.Daemon.Api.Operations.Tasks;

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Effects;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;

@@ -1,8 +1,8 @@
 using System.Buffers;
 using Microsoft.Extensions.ObjectPool;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 

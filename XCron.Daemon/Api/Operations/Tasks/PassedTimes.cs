@@ -1,5 +1,5 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;

@@ -1,10 +1,10 @@
 using System.Globalization;
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Calendars;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Api.Operations.Tasks;

@@ -1,5 +1,5 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;

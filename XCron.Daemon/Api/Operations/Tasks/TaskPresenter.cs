@@ -1,8 +1,8 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;

@@ -1,7 +1,7 @@
-using XCron.Daemon.Api.Definitions;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
