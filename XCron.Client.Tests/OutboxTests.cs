@@ -75,14 +75,21 @@ internal sealed class OutboxTests(string kind)
     {
         await using var old = new OutboxDatabase(kind, FreePorts.Take(1)[0]);
         await old.CreateAsRecordedAsync(release);
-        await using var shop = new Shop(_server, "old", add: services => services.AddXCronOutbox(_ => old.Connect()));
-        shop.Jobs.MapPost("/a", shop.Receive).AsJob("old/job");
-        await old.RunAsync($"UPDATE xcron_outbox SET task = REPLACE(task, 'http://shop.example', '{shop.Url}')");
+        var set = $"old-{release}";
+        await using var shop = new Shop(_server, set, add: services => services.AddXCronOutbox(_ => old.Connect()));
+        shop.Jobs.MapPost("/a", shop.Receive).AsJob($"{set}/job");
+
+        // xcron refuses a task that was due over a day ago, so the rows move to the present. 0.7 wrote a fixed time.
+        var now = TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
+        await old.RunAsync($"UPDATE xcron_outbox SET created = {now * 1000}, name = REPLACE(name, 'old/', '{set}/')");
+        (string, string)[] changes = [("1798831451", $"{now}"), ("old/", $"{set}/"), ("http://shop.example", shop.Url)];
+        foreach (var (recorded, present) in changes)
+            await old.RunAsync($"UPDATE xcron_outbox SET task = REPLACE(task, '{recorded}', '{present}')");
         await old.InTransactionAsync(
-            transaction => shop.Outbox.ScheduleAsync(transaction, XCronTask.After("old/new", Hour, "/a")));
+            transaction => shop.Outbox.ScheduleAsync(transaction, XCronTask.After($"{set}/new", Hour, "/a")));
 
         await shop.StartAsync(HealthStatus.Healthy, "declared");
-        await shop.RunOfAsync("old/due", XCronRunStatus.Ok);
+        await shop.RunOfAsync($"{set}/due", XCronRunStatus.Ok);
         await Shop.EventuallyAsync(
             () => old.RunAsync("SELECT name FROM xcron_outbox"),
             static rows => rows.Count == 0,
@@ -90,8 +97,9 @@ internal sealed class OutboxTests(string kind)
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(
-            await NamesAsync(shop, "old/"), Is.EquivalentTo(["old/job", "old/due", "old/replaced", "old/new"]));
-        var replaced = (await shop.Client.QueryAsync("old/replaced"))!;
+            await NamesAsync(shop, $"{set}/"),
+            Is.EquivalentTo([$"{set}/job", $"{set}/due", $"{set}/replaced", $"{set}/new"]));
+        var replaced = (await shop.Client.QueryAsync($"{set}/replaced"))!;
         Assert.That(replaced.Url, Is.EqualTo($"{shop.Url}/second"));
         Assert.That(replaced.NextRunTime?.Year, Is.EqualTo(2099));
         Assert.That($"{replaced.Json.GetProperty("callback").GetProperty("body").GetProperty("id")}", Is.EqualTo("42"));
