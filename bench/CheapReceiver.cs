@@ -52,6 +52,9 @@ internal sealed partial class CheapReceiver : IDisposable
 
     public TimeSpan ProcessorTime => ThreadTime.Of(Environment.ProcessId, _thread.Name!);
 
+    /// <summary>Is called for each request, on the thread of the receiver.</summary>
+    public Action? Arrived { get; init; }
+
     /// <summary>Whether it accepts long jobs.</summary>
     public bool Accepts { get; init; }
 
@@ -128,6 +131,7 @@ internal sealed partial class CheapReceiver : IDisposable
             return;
         connection.Filled = 0;
         var now = TimeProvider.System.GetUtcNow();
+        Arrived?.Invoke();
         lock (_lock)
             _arrivals = new Arrivals(_arrivals.Count + 1, _arrivals.Count == 0 ? now : _arrivals.First, now);
         _ = Send(descriptor, Response, Response.Length, NoSignal);

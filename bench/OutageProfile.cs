@@ -1,4 +1,4 @@
-using System.Globalization;
+using static bench.TimedCases;
 using static bench.TroubledService;
 
 namespace bench;
@@ -10,9 +10,6 @@ internal sealed class OutageProfile(ServerProcess[] servers, HttpClient client)
         "usage: outage [--case 1..8] [--nodes N] [--turns N] [--seconds N] [--tasks N] [--server PATH]";
 
     private const string ForADay = """ "retry":{"for":"24h"},""";
-
-    private static readonly TimeProvider Time = TimeProvider.System;
-    private static readonly TimeSpan Patience = TimeSpan.FromMinutes(3);
 
     public static async Task<int> RunAsync(string[] arguments)
     {
@@ -31,54 +28,8 @@ internal sealed class OutageProfile(ServerProcess[] servers, HttpClient client)
             ("2 % of the orders hang", profile => profile.SomeHangAsync(options.Number("--seconds", 600))),
             ("a healthy burst", profile => profile.HealthyAsync(options.Number("--tasks", 30_000))),
         ];
-        foreach (var (index, (title, measure)) in cases.Index())
-        {
-            if (options.Number("--case", index + 1) != index + 1)
-                continue;
-            List<Figure> figures = [];
-            for (var turn = 0; turn < options.Number("--turns", 3); turn++)
-                figures.AddRange(await OnNewNodesAsync(options, measure));
-            Console.WriteLine($"{index + 1}. {title}");
-            foreach (var turns in figures.GroupBy(static figure => figure.Name, static figure => figure.Value))
-                Console.WriteLine($"  {turns.Key}: {Text(turns.Median())} ({string.Join(", ", turns.Select(Text))})");
-        }
-
+        await MeasureAsync(options, cases, static (servers, client) => new OutageProfile(servers, client));
         return 0;
-
-        static string Text(double value) => value.ToString("0.###", CultureInfo.InvariantCulture);
-    }
-
-    private static async Task<Figure[]> OnNewNodesAsync(
-        ProfileOptions options, Func<OutageProfile, Task<Figure[]>> measure)
-    {
-        var servers = ServerProcess.Daemons(options.Number("--nodes", 1), options.Server);
-        try
-        {
-            using var client = new HttpClient { BaseAddress = new Uri($"http://127.0.0.1:{servers[0].Port}") };
-            return await measure(new OutageProfile(servers, client));
-        }
-        finally
-        {
-            Array.ForEach(servers, static server => server.Dispose());
-        }
-    }
-
-    private static decimal SecondsFromNow(int seconds) => Time.GetUtcNow().ToUnixTimeSeconds() + seconds;
-
-    private static Task WaitUntilAsync(decimal seconds) =>
-        Task.Delay(TimeSpan.FromMilliseconds(Math.Max(0, ((double)seconds * 1000) - NowMs)), Time);
-
-    /// <summary>Fails if the count stands still for long.</summary>
-    private static async Task WaitForAsync(Func<int> count, int wanted)
-    {
-        for (var (last, since) = (0, Time.GetTimestamp()); count() is var now && now < wanted;)
-        {
-            if (now > last)
-                (last, since) = (now, Time.GetTimestamp());
-            if (Time.GetElapsedTime(since) > Patience)
-                throw new TimeoutException($"The service has got {now} of {wanted} tasks.");
-            await Task.Delay(TimeSpan.FromMilliseconds(200), Time);
-        }
     }
 
     /// <summary>Returns the first served request of each task, in the order in which they ended.</summary>
@@ -221,6 +172,4 @@ internal sealed class OutageProfile(ServerProcess[] servers, HttpClient client)
 
         return [new("times as long as with counted attempts", timed / counted)];
     }
-
-    private sealed record Figure(string Name, double Value);
 }

@@ -22,6 +22,8 @@ switch (args)
         return await BullMqProfile.RunAsync(options);
     case ["outage", .. var options]:
         return await OutageProfile.RunAsync(options);
+    case ["prices", .. var options]:
+        return await PricesProfile.RunAsync(options);
     case ["history", .. var options]:
         return await HistoryProfile.RunAsync(options);
     case ["outbox", .. var options]:

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using static bench.TimedCases;
 
 namespace bench;
 
@@ -27,8 +28,6 @@ internal sealed class TroubledService : IAsyncDisposable
 
     private TroubledService(WebApplication app, int workers, double workMs) =>
         (_app, _freeAtMs, _workMs) = (app, new double[workers], workMs);
-
-    public static double NowMs => (Time.GetUtcNow() - DateTimeOffset.UnixEpoch).TotalMilliseconds;
 
     public string Url => _app.Urls.First();
 

@@ -42,7 +42,7 @@ internal sealed class StatusCommandTests : CommandFixture
         Assert.That(
             json.GetProperty("problems").EnumerateArray().Select(problem => problem.GetProperty("kind").GetString()),
             Does.Contain("tasks_failing").And.Not.Contain("queue_paused"));
-        Assert.That((await Pipe.RunAsync("queue", "list")).Lines[^1], Does.Match("^sms +active .* 3 +-$"));
+        Assert.That((await Pipe.RunAsync("queue", "list")).Lines[^1], Does.Match("^sms +active .* 3 +- +-$"));
     }
 
     [TestCase("calendar_ending", "Calendar cn has dates only through 2030-12-31")]

@@ -69,6 +69,8 @@ internal sealed class OneListTests
         Assert.That(CommandsOf((await _world.FindingsAsync())[0]), Is.EqualTo(["xcron resume --family 'order/*'"]));
     }
 
+    [TestCase($""" {Once}, "deadline": "1h" """, "! runs_paused order/* 2")]
+    [TestCase(""" "retry": {"for": "24h"}, "deadline": "1h" """, "! runs_paused order/* 2")]
     [TestCase(ForAnHour, "! runs_paused order/* 2")]
     [TestCase(Once, "- runs_paused order/* 2")]
     public async Task Orders_that_a_restore_holds_are_mentioned_once_they_are_overdue(string retry, string later)

@@ -167,7 +167,7 @@ internal sealed class RetryForTests : IDisposable
         await _world.PassAsync(13);
 
         var endpoint = (await _world.GetAsync("targets")).GetProperty("endpoints")[0];
-        Assert.That((Text(endpoint, "state"), Text(endpoint, "waiting")), Is.EqualTo(("failing", "60")));
+        Assert.That((Text(endpoint, "state"), Text(endpoint, "waiting")), Is.EqualTo(("backing_off", "60")));
     }
 
     [Test]

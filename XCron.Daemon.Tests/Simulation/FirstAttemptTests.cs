@@ -146,7 +146,9 @@ internal sealed class FirstAttemptTests : IDisposable
         _shop.GoOnTo(12_000);
 
         Assert.That(_shop.RetriesBetween(8000, 9000), Has.Count.GreaterThan(500));
-        Assert.That(burst.Max(_shop.LatenessOf), Is.AtMost(2100), "20 rounds, and the retries that were claimed");
+        Assert.That(
+            burst.Max(_shop.LatenessOf), Is.AtMost(queue == "" ? 2100 : 2300),
+            "20 rounds, and the retries that were claimed or have an eighth of a queue");
     }
 
     [Test]

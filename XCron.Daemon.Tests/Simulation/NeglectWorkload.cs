@@ -37,6 +37,8 @@ internal sealed class NeglectWorkload(SimulationPlan plan, SimulationWorld world
         foreach (var (team, prefix) in Teams.Index())
         {
             _client.Insist("setQueue", -1, $$"""{"name":"{{prefix}}prices"}""", static () => { });
+            var narrow = $$"""{"name":"{{prefix}}narrow","max_per_second":0.05}""";
+            _client.Insist("setQueue", -1, narrow, static () => { });
             var watch = team == 0 ? "\"done_within\":60,\"in_order\":true" : "\"retry\":{\"max_attempts\":2}";
             _client.Insist("createTask", -1, TaskOf($"{prefix}sync", "*/2 * * * *", team, watch), static () => { });
         }
@@ -65,6 +67,7 @@ internal sealed class NeglectWorkload(SimulationPlan plan, SimulationWorld world
             () => Create($"{prefix}mail/", few, team, "\"retry\":{\"max_attempts\":2}"),
             () => Create($"{prefix}{Quiet[1..]}", few, Poison, $"{ForLong},\"alert\":false"),
             () => Create($"{prefix}price/", few, team, $"{ForLong},\"deadline\":30,\"queue\":\"{prefix}prices\""),
+            () => Create($"{prefix}sale/", 15 * few, team, $"{ForLong},\"deadline\":500,\"queue\":\"{prefix}narrow\""),
             () => Ask("setQueue", $$"""{"name":"{{prefix}}prices","paused":{{(few > 1 ? "true" : "false")}}}"""),
             () => Change(few == 1 ? "pause" : "resume", prefix),
         ];

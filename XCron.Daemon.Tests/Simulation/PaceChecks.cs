@@ -12,7 +12,10 @@ internal sealed class PaceChecks
     /// <summary>First attempts and retries can each rely on a quarter of max_per_host, whatever hangs.</summary>
     private const int Quarter = 16;
 
-    private const int LapseSeconds = 10;
+    /// <summary>For how many refused retries a success pays, and a whole balance.</summary>
+    private const double RefusalsPerSuccess = 2.5;
+
+    private const int MaxSavedRefusals = 250;
     private const int SlowForTimeouts = 10;
 
     private readonly History _history;
@@ -66,11 +69,14 @@ internal sealed class PaceChecks
     private static bool IsDuring(TargetCall call, long fromMs, long toMs) =>
         call.StartMs <= toMs && EndOf(call) >= fromMs;
 
-    private static IEnumerable<string> FindFlood(TargetCall[] retries) => (
+    private IEnumerable<string> FindFlood(TargetCall[] retries) => (
         from first in retries.Index()
+        let successes = _history.Calls.Count(call => call.IsOk && call.Sender == first.Item.Sender
+            && call.StartMs < first.Item.StartMs)
+        let saved = Math.Min(RefusalsPerSuccess * successes, MaxSavedRefusals)
         from last in retries.Index().Skip(first.Index)
         let seconds = (last.Item.StartMs - first.Item.StartMs + OnTimeMs) / 1000
-        where last.Index - first.Index > LapseSeconds + seconds
+        where last.Index - first.Index > saved + 1 + seconds
         select $"{last.Index - first.Index + 1} retries for a dead shop, from {first.Item} to {last.Item}").Take(1);
 
     private TargetCall? FirstOf(int order) => _calls[order].FirstOrDefault();
@@ -132,7 +138,7 @@ internal sealed class PaceChecks
     private IEnumerable<TargetCall[]> RetriesOfDeadShop() =>
         from span in _workload.Moods
         where span.Mood is ShopMood.Down or ShopMood.Unreachable or ShopMood.Hanging
-        let fromMs = span.FromMs + OutageWorkload.TimeoutMs + (LapseSeconds * 1000)
+        let fromMs = span.FromMs + OutageWorkload.TimeoutMs
         from retries in _history.Calls
             .Where(call => fromMs <= call.StartMs && call.StartMs < span.ToMs && IsRetry(call))
             .Where(call => OutageWorkload.KindOf(call.Story) != OrderKind.Price && !_touched.Contains(call.Story))

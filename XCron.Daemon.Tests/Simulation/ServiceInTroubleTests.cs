@@ -9,6 +9,9 @@ namespace XCron.Daemon.Tests.Simulation;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class ServiceInTroubleTests : IDisposable
 {
+    /// <summary>A success pays for itself, and for two and a half retries that are refused.</summary>
+    private const double RetriesPerSuccess = 3.5;
+
     private static readonly Dictionary<string, Func<Random, Take>> Take400ASecond = new()
     {
         ["2 workers"] = static _ => Workers(2, static () => 5),
@@ -77,7 +80,7 @@ internal sealed class ServiceInTroubleTests : IDisposable
             // A bucket for 25 ms of work also refuses retries that merely arrive together, and each then waits again.
             Assert.That(left, Is.AtMost(2400 * (kind == "a small token bucket" ? 2 : 1) / 100));
             Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
-            Assert.That(_shop.RetriesBetween(BackMs, 60_000), Has.Count.AtMost(2400 * 4 / 3), "a quarter is wasted");
+            Assert.That(_shop.RetriesBetween(BackMs, 60_000), Has.Count.AtMost(2400 * RetriesPerSuccess));
             Assert.That(_shop.Firing.Endpoints.CountInTrouble(), Is.EqualTo((0, 0)));
         }
     }
@@ -102,7 +105,7 @@ internal sealed class ServiceInTroubleTests : IDisposable
         _shop.GoOnTo(21_250);
 
         Assert.That(orders.Select(_shop.PhaseOf), Is.All.EqualTo(TaskPhase.Completed));
-        Assert.That(_shop.RetriesBetween(0, 21_250), Has.Count.LessThan(5000 * 4 / 3));
+        Assert.That(_shop.RetriesBetween(0, 21_250), Has.Count.LessThan(5000 * RetriesPerSuccess));
     }
 
     [Test]

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using Google.Protobuf;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
@@ -19,11 +20,12 @@ internal sealed class ShopFiring : IDisposable
 
     private readonly Dictionary<long, long> _dueMs = [];
     private readonly Dictionary<long, List<Call>> _callsOf = [];
+    private readonly FiringOptions _options;
     private readonly long _startMs;
 
-    public ShopFiring()
+    public ShopFiring(FiringOptions? options = null)
     {
-        Firing = new VirtualFiring(new FiringOptions(), AnswerAsync);
+        Firing = new VirtualFiring(_options = options ?? new(), AnswerAsync);
         _startMs = Firing.NowMs + 3000;
         Firing.GoOn(TimeSpan.FromSeconds(3));
     }
@@ -67,12 +69,38 @@ internal sealed class ShopFiring : IDisposable
         return (isServed ? 200 : 503, (int)Math.Ceiling(endMs - call.AtMs));
     }
 
+    /// <summary>
+    /// Accepts a long job, whose worker reports later. The status is what a handler would have responded: 200 succeeds,
+    /// 410 gives up, and <see cref="Hangs"/> stays silent.
+    /// </summary>
+    public (int Status, int AfterMs) Accept(Call call, int status, int afterMs)
+    {
+        var secret = ByteString.CopyFrom(Find(call.Task).Run!.Job!.NewestSecret);
+        if (status != Hangs)
+            Firing.Agenda.After(afterMs, Report);
+        return (202, 1);
+
+        void Report() => Firing.Log.Apply(TaskCommands.EncodeReport(new ReportRun
+        {
+            TaskId = call.Task, Secret = secret, Status = status == 200 ? ReportStatus.Ok : ReportStatus.Failed,
+            NoRetry = status == 410, NowMs = Firing.NowMs, ExpireAtMs = Firing.NowMs + DayMs,
+        }));
+    }
+
+    /// <summary>Returns the second at which so many runs have succeeded, or the limit.</summary>
+    public int GoOnUntilDone(int runs, int maxSeconds)
+    {
+        while (Firing.Log.Tasks.Counters.RunsOk < runs && NowMs < maxSeconds * 1000L)
+            GoOnTo(NowMs + 1000);
+        return (int)(NowMs / 1000);
+    }
+
     public void GoOnTo(long atMs) => Firing.GoOn(TimeSpan.FromMilliseconds(atMs - NowMs));
 
     public void ReplaceNode(long downMs)
     {
         using var former = Firing;
-        Firing = new VirtualFiring(new FiringOptions(), AnswerAsync, former, downMs);
+        Firing = new VirtualFiring(_options, AnswerAsync, former, downMs);
     }
 
     public TaskRecord Find(long id) => Firing.Log.Tasks.Find(new TaskId(id))!;

@@ -5,6 +5,7 @@ using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Tls;
 using XCron.Daemon.State.Compatibility.Version01;
@@ -129,6 +130,8 @@ internal static class Daemon
             logger.PeersAreOpen();
         if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
             logger.UtcFileReplaced(mounted);
+        if (PlaceWarnings.OfSettings(options.Places) is { } unreachable)
+            logger.LimitOutOfReach(unreachable);
         foreach (var key in (TypedKey<TimeSpan>[])[Settings.HistoryKeep, Settings.FailedRetention])
         {
             if (options.Get(key) is { Ticks: > 0 } kept && kept < HistoryOptions.ShortestMeant)

@@ -35,6 +35,9 @@ internal static class MemoryShares
     /// <summary>For the callbacks in progress.</summary>
     public static long Callbacks => Available / 16;
 
+    /// <summary>How many further connections for queues fit into a sixteenth, each with the buffers of TLS.</summary>
+    public static long QueueConnections => Available / 16 / (64 * KiB);
+
     /// <summary>How many due runs fit into a sixteenth and what the tasks leave of their share.</summary>
     public static long DueRuns(long taskBytes) => ((Available / 16) + Math.Max(0, Tasks - taskBytes)) / DueRunBytes;
 

@@ -115,6 +115,9 @@ internal static class MeterWiring
             "xcron.runs.retrying", "{run}",
             "Runs of one-time tasks with alerts that count for runs_retrying. The same on every node.",
             () => status.CountRetrying());
+        metrics.ObserveByTag(
+            "xcron.queue.oldest_wait", "s", "How long the oldest due run of a queue has waited for its turn.", "queue",
+            status.Backlogs.ReadOldestWaits);
         metrics.ObserveGauge(
             "xcron.cluster.can_lose", "{node}", "How many more voters may fail.", () => cluster.Read().CanLose);
         metrics.ObserveGauge(

@@ -83,6 +83,8 @@ internal static class PartOptions
         FailedRetention = options.Get(Settings.FailedRetention),
         MaxConcurrent = options.Get(Settings.MaxConcurrent),
         MaxPerHost = options.Get(Settings.MaxPerHost),
+        SparePlaces = options.SparePlaces,
+        ExpectsHttps = around.ExpectsHttps,
         MaxConcurrentBytes = MemoryShares.Callbacks,
         MaxDue = MemoryShares.DueRuns,
         IsSpaceScarce = isSpaceScarce,
@@ -90,8 +92,8 @@ internal static class PartOptions
         LogsRuns = options.Get(Settings.Runs),
         Sender = new SenderOptions
         {
-            MaxKeptConnections = options.Get(Settings.MaxConcurrent),
-            MaxPerHost = options.Get(Settings.MaxPerHost),
+            MaxKeptConnections = options.Places.All,
+            MaxPerHost = options.Places.OfHost(queueSlots: int.MaxValue),
             AllowedNetworks = options.Get(Settings.Allow),
             DeniedNetworks = options.Get(Settings.Deny),
             Proxy = options.Get(Settings.Proxy) is not "" and var proxy
@@ -106,7 +108,8 @@ internal static class PartOptions
     public static ApiSettings Api(XCronOptions options) => new()
     {
         MisfireThreshold = options.Get(Settings.MisfireThreshold),
-        LateAfter = options.Alerts.LateAfter,
+        ReadLateAfter = () => options.Alerts.LateAfter,
+        Places = options.Places,
         RefuseTarget = new CallbackRules(options.Get(Settings.Allow), options.Get(Settings.Deny)).Refusal,
         DefaultTimezone = options.DefaultTimezone.Timezone,
         Version = DaemonVersion.Number,

@@ -259,6 +259,9 @@ internal sealed class Scheduler : IAsyncDisposable
                 .RepeatAsync(_writes.TurnAsync, _around.LookInterval, stopping),
             new TurnGuard("Reporting outages", _time, _logger)
                 .RepeatAsync(_outages.TurnAsync, _around.LookInterval, stopping),
+            new TurnGuard("Forecasting backlogs", _time, _logger).RepeatAsync(
+                () => Task.FromResult(_runs.FindBacklogs(new(ApiParts.Settings.LateAfter))), _around.LookInterval,
+                stopping),
             new TurnGuard("Ending pauses", _time, _logger)
                 .RepeatAsync(pauses.TurnAsync, _around.LookInterval, stopping),
             .. _history?.Start(stopping) ?? [],

@@ -24,6 +24,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
     private readonly MachineSampler _machine;
     private readonly RateSampler _rates;
     private readonly DaemonMetrics _metrics = new();
+    private readonly RootCertificates _roots = new(RootCertificates.LoadOfMachine, TimeProvider.System);
     private readonly FiringMeters _firingMeters;
     private readonly CancellationTokenSource _stopping = new();
     private Task[] _loops = [];
@@ -51,6 +52,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
             Incarnation = RandomBits.Next() | 1, // never 0
             Random = new Random(Guid.NewGuid().GetHashCode()),
             CallbackTls = tls.Callback,
+            ExpectsHttps = _roots.LoadSoon,
             LocalKey = LocalKey.Write(options),
             HistoryStore = new SqliteStore(Path.Join(options.RaftDir, SqliteStore.Folder)),
             Loggers = loggers,
@@ -113,6 +115,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
         [
             .. Scheduler.Start(_stopping.Token),
             _raft.WatchAsync(_stopping.Token),
+            _roots.RunAsync(_stopping.Token),
             zones.RunAsync(_stopping.Token),
             new TurnGuard("Reading the keys of the issuer", access.Time, _logger)
                 .RepeatAsync(RefreshIssuerAsync, SampleInterval, _stopping.Token),

@@ -34,6 +34,9 @@ internal sealed record Surroundings
 
     public required CallbackTls CallbackTls { get; init; }
 
+    /// <inheritdoc cref="FiringOptions.ExpectsHttps"/>
+    public Action ExpectsHttps { get; init; } = static () => { };
+
     /// <summary>See <see cref="Hosting.LocalKey"/>. Null if there is none.</summary>
     public ApiKeyHash? LocalKey { get; init; }
 

@@ -53,6 +53,16 @@ internal sealed class ConfigurationTextTests
     }
 
     [Test]
+    public void A_check_warns_of_a_limit_that_no_host_can_reach()
+    {
+        using var configuration = new LoadedConfiguration();
+
+        var check = (ConfigurationOutcome.Print)configuration.Load("--callback.max_per_host", "256", "--check-conf");
+
+        Assert.That(check.Text, Does.Contain("only 96").And.Contain("max_concurrent = 683"));
+    }
+
+    [Test]
     public void Version_is_one_line()
     {
         using var configuration = new LoadedConfiguration();

@@ -7,6 +7,7 @@ using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Node.Callbacks;
 
@@ -436,6 +437,24 @@ internal sealed class CallbackSenderTests
         var answer = await SendAsync(Sample.OneShot(url), token);
 
         Assert.That(answer.Error, Is.EqualTo("connection refused"));
+    }
+
+    [Test]
+    public async Task A_port_that_keeps_refusing_is_tried_by_each_attempt(CancellationToken token)
+    {
+        var port = FreePorts.Take(1)[0];
+        var task = Sample.OneShot($"http://127.0.0.1:{port}/");
+        List<CallbackAnswer> refused = [];
+        for (var attempt = 0; attempt < 20; attempt++)
+            refused.Add(await SendAsync(task, token));
+
+        using var target = new RawTarget(port);
+        var sending = SendAsync(task, token);
+        await target.AcceptAsync(static (_, _) => Task.CompletedTask, token); // the bare socket
+        await target.ServeAsync(0, "HTTP/1.1 200 OK\r\nContent-Length: 0\r\n\r\n", token);
+
+        Assert.That(refused, Is.All.EqualTo(RawTarget.NoResponse("connection refused", "connection_error")));
+        Assert.That((await sending).IsOk);
     }
 
     [TestCase("http://169.254.169.254/latest/meta-data", "address 169.254.169.254 is not allowed")]

@@ -8,9 +8,9 @@ namespace XCron.Daemon.Tests.Node.Firing;
 /// <summary>A target on the loopback that takes one connection after the other and answers with given bytes.</summary>
 internal sealed class RawTarget : IDisposable
 {
-    private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
+    private readonly TcpListener _listener;
 
-    public RawTarget() => _listener.Start();
+    public RawTarget(int port = 0) => (_listener = new(IPAddress.Loopback, port)).Start();
 
     public int Port => ((IPEndPoint)_listener.LocalEndpoint).Port;
 

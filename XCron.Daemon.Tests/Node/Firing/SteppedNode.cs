@@ -69,8 +69,8 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
 
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
-        if (run.Status == RunStatus.Ok && before.Runs.Find(run.Sequence) is { } open)
-            Attempts.Endpoints.NoteSuccess(before, open, run, _replica.Tasks.Ownership.Of(before) == Self);
+        if (before.Runs.Find(run.Sequence) is { } open)
+            new LoggedOutcomes(_replica.Tasks, Self, Attempts).RunEnded(before, open, run);
     }
 
     public void OwnersChanged() => _timingInbox.OwnersChanged();
@@ -127,7 +127,7 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
         _put.AddRange(Attempts.Swap([]).Select(static granted => granted.Ticket));
         foreach (var ticket in _put.ToArray())
         {
-            var placed = ticket with { Request = Attempts.Endpoints.Begin(ticket.Lane) };
+            var placed = ticket with { Request = Attempts.Endpoints.Begin(ticket.Lane, PlaceLimits.DefaultPerHost) };
             if (await _maker.MakeAsync(placed, CancellationToken.None) is not SendOutcome.Postponed)
                 _put.Remove(ticket);
         }

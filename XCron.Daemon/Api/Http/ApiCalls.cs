@@ -211,7 +211,8 @@ internal static class ApiCalls
     public static readonly ApiCall SetQueue = Declare(
         new("/xcron/setQueue", ApiRole.Write, "Creates a queue, changes its limits, or pauses it.")
         {
-            Binding = Pipeline.Post(QueueJson.Fields, static scope => new SetQueueOperation(scope.State)),
+            Binding = Pipeline.Post(
+                QueueJson.Fields, static scope => new SetQueueOperation(scope.State, scope.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.Conflict, .. WriteCodes],
         });
@@ -228,7 +229,8 @@ internal static class ApiCalls
         new("/xcron/listQueues", ApiRole.Read, "Lists the queues with their limits and their runs.")
         {
             Binding = Pipeline.Get(
-                ListQueuesOperation.Parameters, static scope => new ListQueuesOperation(scope.State, scope.Parts.Runs)),
+                ListQueuesOperation.Parameters,
+                static scope => new ListQueuesOperation(scope.State, scope.Parts.Runs, scope.Settings)),
             ServesPrefix = true,
             Codes = [ApiCode.NoLeader],
         });

@@ -1,8 +1,9 @@
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Firing;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>What the configuration says about calls. It does not change while the process runs.</summary>
+/// <summary>What the configuration says about calls. A reload changes only late_after.</summary>
 internal sealed record ApiSettings
 {
     public const int DefaultMaxRequestBytes = 256 * 1024;
@@ -29,7 +30,12 @@ internal sealed record ApiSettings
     public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>After this time, a due run that has not started is late.</summary>
-    public TimeSpan LateAfter { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan LateAfter => ReadLateAfter();
+
+    public Func<TimeSpan> ReadLateAfter { get; init; } = static () => TimeSpan.FromMinutes(1);
+
+    public PlaceLimits Places { get; init; } =
+        new(PlaceLimits.DefaultConcurrent, PlaceLimits.DefaultPerHost, PlaceLimits.MaxForQueues);
 
     /// <summary>The size of the largest body in bytes (max_request_bytes).</summary>
     public required int MaxRequestBytes { get; init; }

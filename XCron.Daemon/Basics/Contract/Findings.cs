@@ -14,6 +14,12 @@ internal static class Findings
     /// <summary>The detail of runs_paused if their queue is paused, and not their tasks.</summary>
     public const string OfQueue = "queue";
 
+    // The details of queue_backlog and runs_waiting: what limits the runs.
+    public const string OfSlots = "max_concurrent";
+    public const string OfRate = "max_per_second";
+    public const string OfHost = "max_per_host";
+    public const string OfNode = "node";
+
     // The details of history_short.
     public const string OfMaxBytes = "max_bytes";
     public const string OfKeep = "keep";
@@ -34,7 +40,8 @@ internal static class Findings
     public static bool IsMuchWorse(long count, long told) => count >= Math.Max(20, 10 * told);
 
     public static bool IsOfUndoneRuns(this Finding found) =>
-        found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired;
+        found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired
+            or FindingKinds.RunsWaiting or FindingKinds.QueueBacklog;
 
     /// <summary>
     /// The first items, and one for the rest of the count. That one is a consequence if all that it counts are.

@@ -4,7 +4,7 @@ namespace XCron.Daemon.Basics.Contract;
 
 /// <summary>The data of setQueue.</summary>
 [Schema("Queue")]
-internal sealed record QueueResponse
+internal sealed record QueueResponse : ResponseWithWarnings
 {
     [Description("The queue's name.")]
     public required string Name { get; init; }
@@ -23,6 +23,9 @@ internal sealed record QueueResponse
 
     [Description("The number of due runs that wait for their turn.")]
     public required long Waiting { get; init; }
+
+    [Description("In listQueues: when those that wait will have had their turn, at the recent rate.")]
+    public Moment? ExpectedEnd { get; init; }
 
     [Description("The number of callbacks in progress.")]
     public required long Running { get; init; }

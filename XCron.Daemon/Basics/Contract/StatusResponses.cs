@@ -52,13 +52,21 @@ internal sealed record Finding
     [Description("For runs_retrying: whether xcron holds retries back, to spare the service.")]
     public bool Sparing { get; init; }
 
-    [Description("For runs_paused: whether half of their retry.for has passed, or their deadline.")]
+    [Description("For runs_paused: whether half of their retry.for or deadline has passed. For queue_backlog: "
+        + "whether runs will miss their deadline.")]
     public bool RunningOut { get; init; }
+
+    [Description("For queue_backlog: about how many runs will miss their deadline at the recent rate.")]
+    public long AtRisk { get; init; }
+
+    [Description("For runs that were not sent before their deadline: the queue of the latest one.")]
+    public string? Queue { get; init; }
 
     [Description("For link_broken: the node that cannot be reached.")]
     public string? Peer { get; init; }
 
-    [Description("For runs_retrying: the URL of the last failed attempt, without its query and with * for ids.")]
+    [Description("For runs_retrying and runs_waiting: the URL of one of the runs, without its query and with * for "
+        + "ids.")]
     public string? Endpoint { get; init; }
 
     [Description("The cause or error, the names of settings, or a number.")]
@@ -68,7 +76,7 @@ internal sealed record Finding
     public Moment? Since { get; init; }
 
     [Description("When an outage has ended, a certificate ends, the last backup of lost tasks was made, "
-        + "or the last failed task was removed.")]
+        + "the last failed task was removed, or a backlog is expected to end.")]
     public Moment? Until { get; init; }
 
     [Description("For certificate_expiring: whether until has passed.")]
@@ -246,6 +254,15 @@ internal static class FindingKinds
 
     /// <summary>For one task or one family: with name, count, since and tasks. A problem or a notice.</summary>
     public const string RunsExpired = "runs_expired";
+
+    /// <summary>
+    /// With the queue as name, count, since, until, at_risk, tasks, and the limit as detail. A problem or a notice.
+    /// </summary>
+    public const string QueueBacklog = "queue_backlog";
+
+    /// <summary>For one task or one family: with name, count, since, tasks, endpoint, and the limit as detail.
+    /// </summary>
+    public const string RunsWaiting = "runs_waiting";
 
     /// <summary>With the count of further items, and their kind as detail.</summary>
     public const string More = "more";

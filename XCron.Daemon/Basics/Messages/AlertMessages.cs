@@ -138,6 +138,7 @@ internal static class AlertMessages
             FindingKinds.WritesRefused => new("New tasks are accepted again", "已可以重新创建任务"),
             FindingKinds.WritesFailing => new("Writes succeed again", "写入已恢复"),
             FindingKinds.QueuePaused => new($"Queue {name} is no longer paused", $"队列 {name} 已不再暂停"),
+            FindingKinds.QueueBacklog => BacklogMessages.TitleOfEnd(found),
             _ when found.IsOfUndoneRuns() => FamilyMessages.TitleOfEnd(found),
             _ => Ended(FindingMessages.Of(found, zone).Title),
         };

@@ -14,6 +14,8 @@ internal static class FamilyMessages
     public static Message? Of(Finding found, Phrase names, Zone zone) => found.Kind switch
     {
         FindingKinds.RunsRetrying => OfRetrying(found, zone),
+        FindingKinds.RunsWaiting => OfWaiting(found, names),
+        FindingKinds.QueueBacklog => BacklogMessages.Of(found, zone),
         FindingKinds.RunsPaused => OfPaused(found, names),
         FindingKinds.RunsExpired => OfExpired(found, names),
         FindingKinds.FailuresDropped => OfDropped(found, names, zone),
@@ -25,6 +27,7 @@ internal static class FamilyMessages
     {
         var (english, chinese) = found.Kind switch
         {
+            FindingKinds.RunsWaiting => ("are no longer late", "已不再迟到"),
             FindingKinds.RunsPaused => ("no longer wait in a pause", "已不再因暂停而等待"),
             FindingKinds.RunsExpired => ("that expired were dismissed, sent or removed", "过期后已被忽略、补发或移除"),
             _ => ("are no longer retrying", "已不在重试"),
@@ -43,7 +46,8 @@ internal static class FamilyMessages
             Title = error.Length == 0 ? title
                 : new($"{title.English}: {error}", $"{title.Chinese}：{StoredErrors.InChinese(error)}"),
             Body = found.Run is null ? Phrase.None
-                : Phrase.Sentences(AlertMessages.Latest(latest.Title).WithFullStop(), latest.Body),
+                : Phrase.Sentences(
+                    AlertMessages.Latest(latest.Title).WithFullStop(), latest.Body, BacklogMessages.OfMissed(found)),
         };
         return CommandOf(found, OtherActions.RetryAll) is not { } command ? message : message.Advise(
             NextActions.Retry,
@@ -87,6 +91,24 @@ internal static class FamilyMessages
                 "xcron runs --status retrying");
     }
 
+    private static Message OfWaiting(Finding found, Phrase names)
+    {
+        var message =
+            new Message(TitleOf(found, "is late, and not sent yet", "are late, and not sent yet", "已迟到，尚未发出"), names);
+        var endpoint = PlainText.Of(found.Endpoint ?? "");
+        return found.Detail == Findings.OfHost
+            ? message.Advise(
+                NextActions.FixService,
+                $"They wait for other requests to the host of {endpoint} (max_per_host). Check whether that service "
+                    + "is slow. If it can take more requests at once, use a queue with a higher max_concurrent.",
+                $"它们在等待发往 {endpoint} 所在主机的其他请求（max_per_host）。请检查该服务是否变慢。"
+                    + "如果它还能同时处理更多请求，请使用 max_concurrent 更高的队列。")
+            : message.Advise(
+                NextActions.AskOwner,
+                "They are sent when their node has caught up. The operator of xcron sees the cause in runs_late.",
+                "所在节点追上进度后就会发送。xcron 的运维人员可以在 runs_late 中看到原因。");
+    }
+
     private static Message OfPaused(Finding found, Phrase names)
     {
         if (found.Detail == Findings.OfQueue)
@@ -100,8 +122,8 @@ internal static class FamilyMessages
 
         Phrase next = found.RunningOut
             ? new(
-                "Their time is running out, and those without any left fail at the resume.",
-                "它们的重试时间即将用尽，已用尽的会在恢复时失败。")
+                "Their time is running out, and those without any left are not sent at the resume.",
+                "它们的时间即将用尽，已用尽的在恢复时不会发送。")
             : new("They wait until their tasks are resumed.", "任务恢复之前，它们会一直等待。");
         Phrase advice = found.Detail == TaskWords.PausedByRestore
             ? new(
@@ -119,7 +141,9 @@ internal static class FamilyMessages
     {
         var title = TitleOf(found, "has expired at its deadline", "have expired at their deadline", "错过了最晚开始时间");
         var command = CommandOf(found, OtherActions.DismissAll) ?? CommandOf(found, NextActions.Dismiss);
-        return new Message(title, found.Run is null ? names : RunMessages.Of(found.Run).Body).Advise(
+        var body = Phrase.Sentences(
+            BacklogMessages.OfMissed(found), found.Run is null ? names : RunMessages.Of(found.Run).Body);
+        return new Message(title, body).Advise(
             command is null ? NextActions.Inspect : NextActions.Dismiss,
             "xcron will not send them. Check what that means for your business, and then dismiss them.",
             "xcron 不会再发送。请确认对业务的影响，然后忽略它们。",

@@ -25,7 +25,8 @@ internal static class QueueCommand
     {
         var reply = await cli.Api.SendAsync<QueueListResponse>(ApiRequest.Get("listQueues"));
         var table = new Table(
-            new("NAME", MinCells: 12), "STATE", "TASKS", "WAITING", "RUNNING", "FAILING", "AT ONCE", "PER SECOND");
+            new("NAME", MinCells: 12), "STATE", "TASKS", "WAITING", "RUNNING", "FAILING", "AT ONCE", "PER SECOND",
+            "BACKLOG ENDS");
         foreach (var queue in reply.Data.Queues)
         {
             table.Add(
@@ -36,7 +37,8 @@ internal static class QueueCommand
                 Words.Number(queue.Running),
                 Words.Number(queue.Failed),
                 queue.MaxConcurrent?.ToString(CultureInfo.InvariantCulture) ?? Words.Nothing,
-                queue.MaxPerSecond?.ToString(CultureInfo.InvariantCulture) ?? Words.Nothing);
+                queue.MaxPerSecond?.ToString(CultureInfo.InvariantCulture) ?? Words.Nothing,
+                queue.ExpectedEnd is { } end ? cli.Times.Relative(end) : Words.Nothing);
         }
 
         if (cli.IsJson)

@@ -3,6 +3,7 @@ using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing;
 
 namespace XCron.Daemon.Hosting.Configuration;
 
@@ -79,10 +80,14 @@ internal static class ConfigurationLoader
         var secrets = SharedSecretRules.Read(values, secretFile, errors);
         if (errors.Count > 0)
             return new ConfigurationOutcome.Refused(errors);
-        if (commandLine.OnlyChecks)
-            return new ConfigurationOutcome.Print($"The configuration is valid ({file.Name ?? "no file"}).\n");
 
         var options = Bind(values, environment, self, zone, tls, credentials, secrets);
+        if (commandLine.OnlyChecks)
+        {
+            var warning = PlaceWarnings.OfSettings(options.Places) is { } text ? $"warning: {text}\n" : "";
+            return new ConfigurationOutcome.Print($"The configuration is valid ({file.Name ?? "no file"}).\n{warning}");
+        }
+
         return recover is null
             ? new ConfigurationOutcome.Run(options, file, values, environment) { SecretFile = secretFile }
             : new ConfigurationOutcome.Recover(options, recover);
@@ -169,6 +174,10 @@ internal static class ConfigurationLoader
             values.Get(Settings.MaxConcurrent),
             values.Get(Settings.SnapshotLogBytes),
             values.Get(Settings.SegmentBytes)) ?? 0,
+        SparePlaces = int.CreateSaturating(Math.Min(MemoryShares.QueueConnections, environment.Descriptors.Spare(
+            values.Get(Settings.MaxConcurrent),
+            values.Get(Settings.SnapshotLogBytes),
+            values.Get(Settings.SegmentBytes)))),
         Self = self,
         Credentials = credentials,
         SharedSecrets = secrets,

@@ -75,6 +75,10 @@ internal sealed partial record FileDescriptors(long Limit, int InUse)
         return left < FewestClients ? null : (int)Math.Min(left, MostClients);
     }
 
+    /// <summary>Returns how many are left when the clients have all that they can use.</summary>
+    public long Spare(int maxConcurrent, long snapshotLogBytes, int segmentBytes) =>
+        Math.Max(0, Limit - SetAside(maxConcurrent, snapshotLogBytes, segmentBytes) - MostClients);
+
     /// <summary>Returns the lowest limit that is enough for these settings.</summary>
     public long Needed(int maxConcurrent, long snapshotLogBytes, int segmentBytes) =>
         SetAside(maxConcurrent, snapshotLogBytes, segmentBytes) + FewestClients;

@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Access;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Shared.Stores;
 
@@ -151,13 +152,14 @@ internal static class Settings
         + "slower. A lower value causes more snapshots.");
 
     public static readonly TypedKey<int> MaxConcurrent = Add(
-        "callback.max_concurrent", 256, ValueKinds.WholeNumber(1, 65_536),
-        "How many callbacks this node sends at the same time. 256 is enough for 10,000 short callbacks per second.");
+        "callback.max_concurrent", PlaceLimits.DefaultConcurrent, ValueKinds.WholeNumber(1, PlaceWarnings.MaxSetting),
+        "How many callbacks this node sends at the same time. One host gets at most three eighths of them. With the "
+        + "default, queues that have a max_concurrent share up to 1,000 more.");
 
     public static readonly TypedKey<int> MaxPerHost = Add(
-        "callback.max_per_host", 64, ValueKinds.WholeNumber(1, 65_536),
+        "callback.max_per_host", PlaceLimits.DefaultPerHost, ValueKinds.WholeNumber(1, PlaceWarnings.MaxSetting),
         "How many of these callbacks go to the same host and port. This way, a slow service does not delay callbacks "
-        + "to others. At most max_concurrent.");
+        + "to others. With the default, a queue with a higher max_concurrent gets that many. At most max_concurrent.");
 
     public static readonly TypedKey<TimeSpan> DefaultRetryFor = Add(
         "callback.default_retry_for", TimeSpan.Zero, ValueKinds.SecondsOrZero(1, 2_592_000),

@@ -3,6 +3,7 @@ using XCron.Daemon.Api.Access;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Tls;
 using XCron.Daemon.Shared.Stores;
 
@@ -24,6 +25,11 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
 
     /// <summary>Calculated from the limit of open files.</summary>
     public int MaxHttpConnections { get; init; } = FileDescriptors.MostClients;
+
+    /// <inheritdoc cref="PlaceLimits.Spare"/>
+    public int SparePlaces { get; init; } = PlaceLimits.MaxForQueues;
+
+    public PlaceLimits Places => new(Get(Settings.MaxConcurrent), Get(Settings.MaxPerHost), SparePlaces);
 
     /// <summary>The host name of this machine.</summary>
     public string MachineName { get; init; } = "";

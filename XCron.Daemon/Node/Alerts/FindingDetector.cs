@@ -75,8 +75,9 @@ internal sealed class FindingDetector(
 
     /// <summary>As when a certificate expires. The titles of other kinds have numbers that keep changing.</summary>
     private static bool HasTurnedInto(Finding former, Finding found) =>
-        found.Kind is FindingKinds.CertificateExpiring or FindingKinds.WritesRefused or FindingKinds.WritesFailing
-        && TitleOf(former) != TitleOf(found);
+        found.Kind == FindingKinds.QueueBacklog ? found.RunningOut && !former.RunningOut
+        : found.Kind is FindingKinds.CertificateExpiring or FindingKinds.WritesRefused or FindingKinds.WritesFailing
+            && TitleOf(former) != TitleOf(found);
 
     private static Phrase TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;
 

@@ -49,7 +49,7 @@ internal static class WebhookFormat
             WriteTask(json, incident, details);
         if (found.IsOfUndoneRuns() || found.Kind == FindingKinds.QueuePaused)
             json.WriteNumber("count"u8, found.Count);
-        if (found.Kind == FindingKinds.RunsRetrying)
+        if (found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsWaiting)
             json.WriteString("endpoint"u8, found.Endpoint ?? "");
         if (incident.Outstanding > 0)
             json.WriteNumber("outstanding"u8, incident.Outstanding);

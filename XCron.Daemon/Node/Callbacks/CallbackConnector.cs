@@ -25,6 +25,7 @@ internal sealed class CallbackConnector(
 
     // The address of each connection that goes through no proxy.
     private readonly ConditionalWeakTable<Stream, IPAddress> _addresses = [];
+    private readonly ClosedPorts _closed = new(time);
 
     // The number of open connections, including idle ones. Changed when a connection is opened or closed, and read
     // before each request.
@@ -85,7 +86,9 @@ internal sealed class CallbackConnector(
             var connection = isDirect
                 ? await ConnectAsync(endPoint, rules.Allows, attempt, cancellationToken)
                 : await ConnectAsync(proxy!, target, cancellationToken);
-            var stream = isEncrypted ? await own.SecureAsync(connection, endPoint.Host, cancellationToken) : connection;
+            var stream = isEncrypted
+                ? await ((CountedStream)connection).SecureAsync(own, endPoint, cancellationToken)
+                : connection;
             if (isDirect)
                 _addresses.Add(stream, ((CountedStream)connection).Address);
             return stream;
@@ -124,6 +127,28 @@ internal sealed class CallbackConnector(
         request is AttemptRequest { IsRetry: true, RequestUri: { } url } retry
         && url.HostNameType is not (UriHostNameType.IPv4 or UriHostNameType.IPv6) && proxy?.Serves(url) != true
         && (names.LastOf(url.IdnHost) is { } known ? known.Count(rules.Allows) > 1 : retry.Preference is not null);
+
+    /// <summary>Tries one of the <see cref="ClosedPorts"/>. Unless it refuses again, it is no longer one.</summary>
+    private async ValueTask<bool> IsStillClosedAsync(AttemptRequest attempt, CancellationToken cancellationToken)
+    {
+        var (host, port) = (attempt.RequestUri!.IdnHost, attempt.RequestUri.Port);
+        try
+        {
+            if (Array.FindAll(await FindAsync(host, cancellationToken), rules.Allows) is [var address]
+                && await _closed.RefusesAsync(address, port, cancellationToken))
+            {
+                attempt.Route?.NoteDialed(address);
+                return true;
+            }
+        }
+        catch (SocketException)
+        {
+            // The usual way meets the same failure, and knows what it means.
+        }
+
+        _closed.Forget(host, port);
+        return false;
+    }
 
     /// <summary>The rules apply to the target. The proxy can have any address, because the operator chose it.</summary>
     private async ValueTask<Stream> ConnectAsync(CallbackProxy through, Uri target, CancellationToken cancellationToken)
@@ -187,11 +212,14 @@ internal sealed class CallbackConnector(
             var connection = await AddressRace.RunAsync(
                 allowed, attempt?.Preference, (address, token) => ConnectAsync(address, endPoint.Port, token), time,
                 cancellationToken);
+            _closed.Forget(endPoint.Host, endPoint.Port);
             attempt?.Route?.NoteDialed(((CountedStream)connection).Address);
             return connection;
         }
         catch (SocketException failure) when (failure.Data[nameof(IPAddress)] is IPAddress address)
         {
+            if (attempt is not null && allowed.Length == 1 && failure.SocketErrorCode == SocketError.ConnectionRefused)
+                _closed.NoteRefusal(endPoint.Host, endPoint.Port);
             attempt?.Route?.NoteDialed(address);
             throw;
         }
@@ -247,6 +275,20 @@ internal sealed class CallbackConnector(
         {
             if (request is ConnectionProbe)
                 return connector.ProbeAsync(request, cancellationToken);
+            return request is AttemptRequest attempt && connector._closed.Has(attempt.RequestUri!)
+                ? SendIfOpenAsync(attempt, cancellationToken)
+                : SendInPoolAsync(request, cancellationToken);
+        }
+
+        private async Task<HttpResponseMessage> SendIfOpenAsync(
+            AttemptRequest request, CancellationToken cancellationToken) =>
+            await connector.IsStillClosedAsync(request, cancellationToken)
+                ? new ClosedPortResponse()
+                : await SendInPoolAsync(request, cancellationToken);
+
+        private Task<HttpResponseMessage> SendInPoolAsync(
+            HttpRequestMessage request, CancellationToken cancellationToken)
+        {
             if (areMany())
                 request.Headers.ConnectionClose = true;
             proxy?.Authorize(request);
@@ -273,13 +315,37 @@ internal sealed class CallbackConnector(
     {
         private int _isClosed;
 
+        // Null except during the handshake.
+        private HandshakeTurns? _turns;
+
         public IPAddress Address => address;
+
+        public async Task<Stream> SecureAsync(CallbackTls tls, DnsEndPoint service, CancellationToken cancellationToken)
+        {
+            await (_turns = HandshakeTurns.Of(service));
+            var secured = await tls.SecureAsync(this, service.Host, cancellationToken);
+            _turns = null;
+            return secured;
+        }
+
+        public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
+            _turns is null ? base.ReadAsync(buffer, cancellationToken) : ReadInTurnAsync(buffer, cancellationToken);
 
         protected override void Dispose(bool disposing)
         {
             if (Interlocked.Exchange(ref _isClosed, 1) == 0)
                 closed();
             base.Dispose(disposing);
+        }
+
+        private async ValueTask<int> ReadInTurnAsync(Memory<byte> buffer, CancellationToken cancellationToken)
+        {
+            var reading = base.ReadAsync(buffer, cancellationToken);
+            var keepsTurn = reading.IsCompleted;
+            var read = await reading;
+            if (!keepsTurn)
+                await _turns!;
+            return read;
         }
     }
 }

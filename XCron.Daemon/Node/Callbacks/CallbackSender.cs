@@ -16,6 +16,9 @@ internal sealed class CallbackSender(
     HttpMessageHandler handler, SenderOptions options, TimeProvider time, ILogger logger)
     : IDisposable
 {
+    private static readonly CallbackAnswer Refused =
+        new() { IsOk = false, Error = RunErrors.ConnectionRefused.English, ErrorType = "connection_error" };
+
     private readonly HttpMessageInvoker _invoker = new(handler, disposeHandler: true);
 
     private readonly LogThrottle _warnings = new(time);
@@ -122,6 +125,8 @@ internal sealed class CallbackSender(
             if (token is not null)
                 definition = Authorize(request, definition!, token.Token);
             var response = await SendAsync(request, account, attempt.Token);
+            if (response is ClosedPortResponse)
+                return Refused;
             if (token is not null)
                 account!.Tokens!.Note(token, definition!.Url, response.StatusCode, time);
             var answer = Judge(request, response, definition);

@@ -218,6 +218,9 @@ internal static partial class DaemonTrace
     [LoggerMessage(527, LogLevel.Error, "{Text}")]
     public static partial void ServiceError(this ILogger logger, string? text);
 
+    [LoggerMessage(528, LogLevel.Warning, "{Warning}")]
+    public static partial void LimitOutOfReach(this ILogger logger, string warning);
+
     [LoggerMessage(525, LogLevel.Warning,
         "{Setting} is only {Seconds} seconds. A number means seconds, and m means minutes, so write days as \"30d\"")]
     public static partial void RetentionIsShort(this ILogger logger, string setting, double seconds);

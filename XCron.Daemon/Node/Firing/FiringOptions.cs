@@ -24,10 +24,21 @@ internal sealed class FiringOptions
     public long KeptUntilMs(long endMs) => endMs + (long)FailedRetention.TotalMilliseconds;
 
     /// <summary>The highest number of concurrent attempts. In measurements, more connections were not faster.</summary>
-    public int MaxConcurrent { get; init; } = 256;
+    public int MaxConcurrent { get; init; } = PlaceLimits.DefaultConcurrent;
 
     /// <summary>The highest number of concurrent attempts to the same host and port.</summary>
-    public int MaxPerHost { get; init; } = 64;
+    public int MaxPerHost { get; init; } = PlaceLimits.DefaultPerHost;
+
+    /// <inheritdoc cref="PlaceLimits.Spare"/>
+    public int SparePlaces { get; init; } = PlaceLimits.MaxForQueues;
+
+    public PlaceLimits Places => new(MaxConcurrent, MaxPerHost, SparePlaces);
+
+    /// <summary>Whether the budget and the brake apply. Only the baseline of a simulation switches them off.</summary>
+    public bool SparesServices { get; init; } = true;
+
+    /// <summary>Is told some seconds before a callback over https. Must return at once.</summary>
+    public Action ExpectsHttps { get; init; } = static () => { };
 
     /// <summary>The memory for concurrent attempts. One that needs more than its share takes more places.</summary>
     public long MaxConcurrentBytes { get; init; } = long.MaxValue;

@@ -19,6 +19,8 @@ internal interface IRecentRuns
 
     UndoneFamily[] FindUndone(UndoneQuery query);
 
+    QueueBacklog[] FindBacklogs(BacklogQuery query);
+
     long ForgottenUntilMs(bool onlyFailed);
 
     List<TaskRun> Read();

@@ -41,6 +41,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private long _latestScheduledMs;
     private EarlyTasks? _early;
     private UndoneRuns? _undone;
+    private QueueBacklogs? _backlogs;
 
     // The latest end of a run that is not in _latest, and of a failed one that is not in _failed.
     private long _forgottenUntilMs;
@@ -57,8 +58,15 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Completes when the histories of a loaded state have been read.</summary>
     public Task Seeded { get; private set; } = Task.CompletedTask;
 
+    private QueueBacklogs Backlogs => _backlogs ?? LazyInitializer.EnsureInitialized(ref _backlogs, NewBacklogs);
+
+    public void AttemptGranted(OwnerSession session, TaskRecord record) => Backlogs.AttemptGranted(record);
+
+    public void QueueChanged() => Backlogs.QueuesChanged();
+
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
+        Backlogs.RunEnded(before, run);
         var ended = TaskRun.Of(before, run).Shorten(MostCharacters);
 
         // Runs that waited for their queue are not late.
@@ -120,6 +128,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     public void StateReplaced()
     {
+        Backlogs.QueuesChanged();
         int replaced;
         lock (_lock)
         {
@@ -180,6 +189,9 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             _undone ??= new(tasks, CandidatesFor, Time);
         return _undone.Find(query);
     }
+
+    /// <inheritdoc cref="QueueBacklogs.Find"/>
+    public QueueBacklog[] FindBacklogs(BacklogQuery query) => Backlogs.Find(query);
 
     /// <summary>Whether all open runs are kept.</summary>
     public bool HasAllOpen
@@ -281,6 +293,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>Only these runs can end a second time.</summary>
     private static (TaskId, long)? IdOf(TaskRun run) =>
         run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
+
+    private QueueBacklogs NewBacklogs() => new(tasks, Time);
 
     private TaskId[] CandidatesFor(Undone what)
     {

@@ -34,6 +34,9 @@ internal enum UndoneTraits
 
     /// <summary>It waits in a paused queue that its team cannot see.</summary>
     InForeignQueue = 4,
+
+    /// <summary>All places of its host are taken.</summary>
+    HostIsFull = 8,
 }
 
 /// <summary>The undone runs of one family, endpoint or periodic task. Only its search changes it.</summary>

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Firing;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
@@ -40,6 +41,7 @@ internal sealed class UndoneRuns
             Undone.Retrying => _tasks.Counters.Retrying > 0 || _tasks.TargetWaits.EndpointsHeldBy07(NowMs).Count > 0,
             Undone.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
                 || _tasks.Queues.All.Any(queue => IsPausedOutside(queue, query.Team)),
+            Undone.Waiting => LateNodes.IncidentsOf(_tasks).Any(),
             Undone.Failed or Undone.Expired => true,
         };
         return mayHaveAny ? _results.Find(query) : [];
@@ -83,6 +85,7 @@ internal sealed class UndoneRuns
         var nowMs = NowMs;
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
         var heldBy07 = _tasks.TargetWaits.EndpointsHeldBy07(nowMs);
+        var late = query.What == Undone.Waiting ? new LateNodes(_tasks, query.Places, nowMs, lateByMs) : null;
         var problems = new UndoneFamilies(isProblem: true, query.IsByEndpoint);
         var notices = new UndoneFamilies(isProblem: false, query.IsByEndpoint);
         using var scan = query.What is Undone.Failed or Undone.Expired
@@ -91,13 +94,14 @@ internal sealed class UndoneRuns
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            var isWanted = (task.Definition.Type == TaskType.OneShot || query.What == Undone.Expired)
+            var isWanted = (task.Definition.Type == TaskType.OneShot || query.What is Undone.Expired or Undone.Waiting)
                 && query.Team?.Covers(task.Definition.Utf8Name) != false
                 && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
             var found = !isWanted ? null : query.What switch
             {
                 Undone.Retrying => JudgeRetrying(task, lateByMs, heldBy07),
                 Undone.Paused => JudgePaused(task, nowMs, query.Team),
+                Undone.Waiting => late!.Judge(task),
                 Undone.Failed => JudgeFailed(task),
                 Undone.Expired => JudgeExpired(task, nowMs),
             };
@@ -139,10 +143,11 @@ internal sealed class UndoneRuns
             return null;
 
         var (forMs, deadlineMs) = (task.Definition.RetryForMs, task.Definition.DeadlineMs);
-        var isHalfOver = nowMs - (run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs) >= forMs / 2;
-        var isPastDeadline = deadlineMs != 0 && nowMs - (run?.ScheduledMs ?? task.NextRunMs) > deadlineMs;
+        var retriesSinceMs = run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs;
+        var isHalfOver = (forMs != 0 && nowMs - retriesSinceMs >= forMs / 2)
+            || (deadlineMs != 0 && nowMs - (run?.ScheduledMs ?? task.NextRunMs) >= deadlineMs / 2);
         var isByRestore = task.ToRecord(queue: null).Pause?.By == TaskWords.PausedByRestore;
-        return new(sinceMs, IsProblem: isInForeignQueue || (forMs != 0 && (isHalfOver || isPastDeadline)))
+        return new(sinceMs, IsProblem: isInForeignQueue || isHalfOver)
         {
             Last = run?.LastAttempt,
             Traits = (isByRestore ? UndoneTraits.PausedByRestore : UndoneTraits.None)
@@ -174,6 +179,9 @@ internal enum Undone
     /// <summary>Runs of one-time tasks that are overdue or retrying while their task is paused.</summary>
     Paused,
 
+    /// <summary>Runs of any task that a node with runs_late has not sent.</summary>
+    Waiting,
+
     /// <summary>One-time tasks that have failed.</summary>
     Failed,
 
@@ -183,8 +191,11 @@ internal enum Undone
 
 internal sealed record UndoneQuery(Undone What)
 {
-    /// <summary>For how long a run must have been retrying to be late.</summary>
+    /// <summary>For how long a run must have been retrying or waiting to be late.</summary>
     public TimeSpan LateAfter { get; init; }
+
+    /// <summary>Only for <see cref="Undone.Waiting"/>.</summary>
+    public PlaceLimits Places { get; init; }
 
     /// <summary>Null for all tasks.</summary>
     public NamePrefix? Team { get; init; }

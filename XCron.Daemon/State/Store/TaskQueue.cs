@@ -20,6 +20,7 @@ internal sealed class TaskQueue(string name, int number)
     private long _tasks;
     private long _open;
     private long _running;
+    private long _runningRetries;
     private long _failed;
     private long _waiting;
 
@@ -49,6 +50,9 @@ internal sealed class TaskQueue(string name, int number)
     /// <summary>The number of slots in use: claimed attempts, and long jobs that workers have.</summary>
     public long Running => Volatile.Read(ref _running);
 
+    /// <summary>How many of these slots are held by retries with retry.for.</summary>
+    public long RunningRetries => Volatile.Read(ref _runningRetries);
+
     /// <summary>Tasks whose last run failed.</summary>
     public long Failed => Volatile.Read(ref _failed);
 
@@ -77,6 +81,10 @@ internal sealed class TaskQueue(string name, int number)
         Add(ref _tasks, static task => 1);
         Add(ref _open, static task => task.Runs.IsEmpty || task.HasOnlyHeldRuns ? 0 : 1);
         Add(ref _running, task => task.Runs.CountSlots(name));
+        Add(
+            ref _runningRetries,
+            static task => task is { Run: { RetrySinceMs: not 0 } run, RetriesForTime: true, Queue: { } queue }
+                && run.HoldsSlot(queue.Name) ? 1 : 0);
         Add(ref _failed, static task => task.HasFailed ? 1 : 0);
 
         void Add(ref long sum, Func<TaskRecord, int> count) =>

@@ -39,6 +39,7 @@ internal sealed class IncidentTable
     private AlertRoute[] _routes = [];
     private long _news;
     private int _tasks;
+    private int _finishedTasks;
 
     // Whether a search for a free place has failed, so that it is not repeated for each of many failures. Every change
     // that can make a place free resets this.
@@ -48,7 +49,8 @@ internal sealed class IncidentTable
     public int Count => _incidents.Count;
 
     /// <summary>Whether the invariants of the open and the ended incidents hold. For the applier.</summary>
-    public bool IsSound() => _open.Count + _ended.Count == Count && (Count == 0 || _incidents.Values.All(one =>
+    public bool IsSound() => _open.Count + _ended.Count == Count
+        && _finishedTasks == _incidents.Values.Count(IsOfFinishedTask) && (Count == 0 || _incidents.Values.All(one =>
         (one.Closed == 0 ? _open : _ended).GetValueOrDefault((one.Kind, one.Subject)) == one.Opened
         && !IsDone(one, ToldToAll())));
 
@@ -393,18 +395,23 @@ internal sealed class IncidentTable
             return false;
         var told = ToldToAny();
         var known = _incidents.Values.Where(incident => incident.IsOfTask() && incident.LastNews() <= told);
-        var finished = known.Where(static incident => incident.Final || incident.Closed != 0);
+        var finished = known.Where(IsOfFinishedTask);
 
         // If half of the table is not reported yet, this is a flood. It must not push out tasks that keep failing.
-        var old = wasFailing ? FirstOfMany(finished) : finished.FirstOrDefault() ?? FirstOfMany(known);
+        var old = wasFailing ? FirstOfMany(finished, _finishedTasks)
+            : finished.FirstOrDefault() ?? FirstOfMany(known, _tasks);
         isFull = old is null;
         if (old is not null)
             Remove(old);
         return old is not null;
 
-        static Incident? FirstOfMany(IEnumerable<Incident> some) =>
-            some.Skip(MostTasks / 2).Any() ? some.First() : null;
+        // If everything was reported, the count is known. That saves a walk through the table for each failure.
+        Incident? FirstOfMany(IEnumerable<Incident> some, int most) =>
+            most > MostTasks / 2 && (told >= _news || some.Skip(MostTasks / 2).Any()) ? some.First() : null;
     }
+
+    private static bool IsOfFinishedTask(Incident? incident) =>
+        incident is not null && incident.IsOfTask() && (incident.Final || incident.Closed != 0);
 
     private void Put(Incident incident)
     {
@@ -412,6 +419,7 @@ internal sealed class IncidentTable
         var before = _incidents.GetValueOrDefault(incident.Opened);
         if (before is null && incident.IsOfTask())
             _tasks++;
+        _finishedTasks += (IsOfFinishedTask(incident) ? 1 : 0) - (IsOfFinishedTask(before) ? 1 : 0);
         if ((before?.Final, before?.Closed) != (incident.Final, incident.Closed))
             _isFull = default;
         _incidents[incident.Opened] = incident;
@@ -429,6 +437,7 @@ internal sealed class IncidentTable
     private void Remove(Incident incident)
     {
         var key = (incident.Kind, incident.Subject);
+        _finishedTasks -= IsOfFinishedTask(_incidents.GetValueOrDefault(incident.Opened)) ? 1 : 0;
         _incidents.Remove(incident.Opened);
         if (_open.GetValueOrDefault(key) == incident.Opened)
             _open.Remove(key);

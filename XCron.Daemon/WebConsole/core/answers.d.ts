@@ -21,7 +21,7 @@ interface Backfill {
 
 interface Queue {
   name: string; max_concurrent: number | null; max_per_second: number | null; paused: boolean; tasks: number;
-  waiting: number; running: number; failed: number;
+  waiting: number; expected_end?: string; running: number; failed: number; warnings?: string[];
 }
 
 interface TaskCallback {
@@ -118,8 +118,9 @@ interface FindingTasks {
 interface Finding {
   kind: string; message?: string; next?: NextStep; actions?: NextStep[]; caused_by?: string; name?: string;
   family?: string; rest?: boolean; error?: string; error_text?: string; sparing?: boolean; running_out?: boolean;
-  peer?: string; endpoint?: string; detail?: string; since?: string; until?: string; expired?: boolean; count?: number;
-  more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
+  at_risk?: number; queue?: string; peer?: string; endpoint?: string; detail?: string; since?: string; until?: string;
+  expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime;
+  backfill?: Backfill;
 }
 
 interface CreateTaskAnswerChangesEffectTasksChanges {

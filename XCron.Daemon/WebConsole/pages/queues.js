@@ -2,7 +2,7 @@
 
 import { may, post, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { number, text } from '../core/language.js';
+import { number, text, time } from '../core/language.js';
 import { confirmLoss, say } from '../core/notices.js';
 import { holdStill, redraw } from '../core/router.js';
 import { attempt } from '../parts/actions.js';
@@ -52,7 +52,9 @@ export function open() {
     try {
       checkControls(event);
       const limit = (/** @type {string} */ typed) => typed ? Number(typed) : null;
-      await post('setQueue', { name, max_per_second: limit(max_per_second), max_concurrent: limit(max_concurrent) });
+      const limits = { max_per_second: limit(max_per_second), max_concurrent: limit(max_concurrent) };
+      const { warnings } = await post('setQueue', { name, ...limits });
+      if (warnings) say(warnings.join(' '), { kind: 'warning' });
       form = null;
       await question.ask();
     } catch (failure) {
@@ -83,7 +85,8 @@ export function open() {
     h('td', { class: 'wide-only' }, limitsOf(queue)),
     h('td', {}, queue.paused && queue.waiting > 0
       ? h('span', { class: 'status late' }, words.held(number(queue.waiting)))
-      : queue.paused ? drawStatus('paused') : number(queue.waiting)),
+      : queue.paused ? drawStatus('paused') : number(queue.waiting),
+    queue.expected_end && h('small', { class: 'quiet' }, words.until, time(queue.expected_end))),
     h('td', { class: 'wide-only' }, number(queue.running)),
     h('td', { class: 'wide-only' }, queue.failed > 0
       ? h('a', { class: 'error', href: `/tasks?queue=${encodeURIComponent(queue.name)}&state=last_run_failed` },

@@ -52,7 +52,7 @@ export class Problems {
 export function lineOf(status, found, after) {
   const { kind, family, tasks = [] } = found;
   const run = family ? undefined : found.run ?? found.waits_for ?? found.backfill?.run;
-  const href = family ? `/tasks?family=${encodeURIComponent(family)}&state=${States[kind]}`
+  const href = family ? `/tasks?family=${encodeURIComponent(family)}&state=${States[kind] ?? ''}`
     : run?.task_id && `/tasks/${run.task_id}`;
   const list = !family && !run && tasks.length > 0
     && h('ul', { class: 'lines' }, tasks.map(task => drawTask(task, kind, after)));
@@ -99,6 +99,7 @@ function drawPlace({ kind, name = '', family, tasks = [] }, own) {
     case 'tasks_paused': return drawLink('/tasks?state=paused&type=1', words.showTasks);
     case 'restore_unfinished': return drawLink('/tasks?state=paused&paused_by=restore&type=1', words.showTasks);
     case 'calendar_ending': return drawLink(`/calendars?name=${encodeURIComponent(name)}`, words.openCalendar);
+    case 'queue_backlog':
     case 'queue_paused': return drawLink('/queues', text.queues.title);
     case 'alerts_undeliverable': return drawLink('/alerts', text.alerts.title);
     case 'more': return null;

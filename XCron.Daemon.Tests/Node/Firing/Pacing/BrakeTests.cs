@@ -11,7 +11,8 @@ internal sealed class BrakeTests
     private readonly Brake _brake = new(Places);
     private readonly BegunRequest[] _requests;
 
-    public BrakeTests() => _requests = [.. Enumerable.Range(0, Places).Select(_ => _brake.Begin(0))];
+    public BrakeTests() =>
+        _requests = [.. Enumerable.Range(1, Places).Select(atOnce => _brake.Begin(Places, atOnce, 0))];
 
     [Test]
     public void Timeouts_alone_never_apply_it()
@@ -53,7 +54,7 @@ internal sealed class BrakeTests
         TimeOut(0, Places);
         var flooded = _brake.Limit;
 
-        _brake.Succeeded(_brake.Begin(5000), TimeoutMs, inFlight: 0, 5100);
+        _brake.Succeeded(_brake.Begin(Places, atOnce: 1, 5000), TimeoutMs, inFlight: 0, 5100);
 
         Assert.That((flooded, _brake.Limit), Is.EqualTo((1, 2)));
     }
@@ -76,7 +77,7 @@ internal sealed class BrakeTests
         _brake.Apply(TimeoutMs, 900);
         TimeOut(0, Places);
 
-        _brake.Begin(atMs);
+        _brake.Begin(Places, atOnce: 1, atMs);
 
         Assert.That(_brake.Limit, Is.EqualTo(expected));
     }

@@ -10,48 +10,53 @@ internal sealed class RetryBudgetTests
     private readonly RetryBudget _budget = new();
 
     [Test]
-    public void It_begins_with_ten_retries_and_earns_one_a_second([Values(0, 5500, 86_400_000)] int startMs)
+    public void One_retry_a_second_is_free_and_does_not_accumulate([Values(0, 5500, 86_400_000)] int startMs)
     {
         int[] taken = [.. ((int[])[0, 400, 1000, 4000]).Select(laterMs => _budget.Take(Many, startMs + laterMs))];
+        for (var retry = 0; retry < 3; retry++)
+            _budget.Settle(wasTaken: true);
 
-        Assert.That(taken, Is.EqualTo([10, 0, 1, 3]));
+        Assert.That(taken, Is.EqualTo([1, 0, 1, 1]));
+        Assert.That(_budget.Take(Many, startMs + 4000), Is.Zero, "a free retry returns nothing");
+    }
+
+    [TestCase(1, false, ExpectedResult = 1 + 2)]
+    [TestCase(1, true, ExpectedResult = 1 + 31, Description = "The last 19 do not cover the higher cost")]
+    [TestCase(Many, false, ExpectedResult = 1 + 250)]
+    public int Successes_pay_for_retries_also_a_day_later(int successes, bool areTaken)
+    {
+        Earn(successes);
+
+        var retries = 0;
+        for (var nowMs = 86_400_000; nowMs < 86_401_000; nowMs++)
+        {
+            for (; _budget.Take(1, nowMs) == 1; retries++)
+                _budget.Settle(areTaken);
+        }
+
+        return retries;
     }
 
     [Test]
-    public void Four_successes_earn_five_retries()
+    public void The_last_eight_go_one_after_another()
     {
+        Earn(successes: 4);
+
+        int[] taken = [.. ((int[])[0, 19, 20]).Select(nowMs => _budget.Take(Many, nowMs))];
+
+        Assert.That(taken, Is.EqualTo([1 + 2, 0, 1]));
+        Assert.That(_budget.WaitMs(25), Is.EqualTo(15));
+    }
+
+    [Test]
+    public void A_retry_that_was_never_sent_costs_nothing()
+    {
+        Earn(successes: 4);
         _budget.Take(Many, 0);
 
-        int[] taken = [.. Enumerable.Range(0, 8).Select(_ => EarnAndTake())];
+        _budget.RefundUnsent(underWay: 0);
 
-        Assert.That(taken, Is.EqualTo([1, 1, 1, 2, 1, 1, 1, 2]));
-
-        int EarnAndTake()
-        {
-            _budget.Earn(0);
-            return _budget.Take(Many, 0);
-        }
-    }
-
-    [TestCase(9999, 110)]
-    [TestCase(10_000, 10)]
-    public void What_it_has_earned_lapses_after_ten_seconds(int atMs, int expected)
-    {
-        for (var success = 0; success < 80; success++)
-            _budget.Earn(0);
-
-        Assert.That(_budget.Take(Many, atMs), Is.EqualTo(expected));
-    }
-
-    [Test]
-    public void The_oldest_earnings_are_spent_first()
-    {
-        for (var success = 0; success < 160; success++)
-            _budget.Earn(success < 80 ? 0 : 5000);
-
-        _budget.Take(101, 9000);
-
-        Assert.That(_budget.Take(Many, 10_000), Is.EqualTo(110));
+        Assert.That(_budget.Take(Many, 0), Is.EqualTo(2));
     }
 
     [Test]
@@ -66,5 +71,11 @@ internal sealed class RetryBudgetTests
         ];
 
         Assert.That(taken, Is.EqualTo([15, 5, 1, 15]));
+    }
+
+    private void Earn(int successes)
+    {
+        for (var success = 0; success < successes; success++)
+            _budget.Earn();
     }
 }

@@ -4,6 +4,7 @@ using XCron.Daemon.Api.Operations.Calendars;
 using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
@@ -24,10 +25,11 @@ internal sealed class ApplyPlan : IDisposable
     private readonly Dictionary<(string Kind, string Name), int?> _listed = [];
     private readonly List<(ApplyItem Item, StoredCalendar Before, StoredCalendar After)> _updatedCalendars = [];
     private readonly BatchCheck _check;
+    private readonly PlaceLimits _places;
 
-    public ApplyPlan(StateAccess state)
+    public ApplyPlan(StateAccess state, PlaceLimits places)
     {
-        State = state;
+        (State, _places) = (state, places);
         _check = new BatchCheck(state.Tasks);
         foreach (var calendar in state.Tasks.Calendars.All)
             Calendars.Put(calendar);
@@ -146,6 +148,7 @@ internal sealed class ApplyPlan : IDisposable
             var before = State.Tasks.Queues.Find(queue.Name)?.Limits;
             var after = QueueHandlers.LimitsAfter(queue, before);
             Batch.Expected.Add(Expectations.OfQueue(queue.Name, before));
+            Report.Warn(item, PlaceWarnings.OfQueue(_places, after.MaxConcurrent));
             if (after.IsPaused && !queue.HasPaused)
                 Report.Warn(item, ["The queue is paused, and stays so. To resume it, set paused to false."]);
             if (after == before)

@@ -1,5 +1,6 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State.Commands;
@@ -9,7 +10,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Queues;
 
 /// <summary>POST /xcron/setQueue: creates a queue, or changes the given fields.</summary>
-internal sealed class SetQueueOperation(StateAccess state) : IBodyOperation<SetQueue, QueueResponse>
+internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
+    : IBodyOperation<SetQueue, QueueResponse>
 {
     public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) =>
         QueueJson.ReadInto(body, request = new SetQueue());
@@ -23,7 +25,8 @@ internal sealed class SetQueueOperation(StateAccess state) : IBodyOperation<SetQ
             await state.AwaitRecalls(caller.Aborted);
 
         // This node has applied the command, so the queue exists unless another command has deleted it since.
-        return ResponseOf(request.Name);
+        var warnings = PlaceWarnings.OfQueue(settings.Places, (int)request.MaxConcurrent);
+        return ResponseOf(request.Name) with { Warnings = warnings };
     }
 
     private QueueResponse ResponseOf(string name) =>
@@ -44,7 +47,7 @@ internal sealed class DeleteQueueOperation(StateAccess state) : IBodyOperation<s
 }
 
 /// <summary>GET /xcron/listQueues: returns all queues with their limits and counts.</summary>
-internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentRuns)
+internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentRuns, ApiSettings settings)
     : IQueryOperation<ReadConsistency, QueueListResponse>
 {
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
@@ -61,7 +64,10 @@ internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentR
     private QueueListResponse List()
     {
         var queues = state.AllQueues().ToList();
-        var shown = queues.Select(QueuePresenter.Of);
+        var ends = recentRuns.FindBacklogs(new(settings.LateAfter))
+            .ToDictionary(static backlog => backlog.Name, static backlog => Moment.OrNull(backlog.EndMs ?? 0));
+        var shown = from queue in queues
+                    select QueuePresenter.Of(queue) with { ExpectedEnd = ends.GetValueOrDefault(queue.Name) };
         return new QueueListResponse { Queues = state.Guard is null ? shown.Prepend(DefaultBeside(queues)) : shown };
     }
 

@@ -1,6 +1,7 @@
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Status;
@@ -13,11 +14,11 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs);
 
-    /// <summary>The runs that are retrying, paused or expired, by whether that is a problem.</summary>
-    public ILookup<bool, Finding> FindUndone() => FindRetrying()
+    /// <summary>The runs that are retrying, waiting, paused or expired, and whether that is a problem.</summary>
+    public IEnumerable<(bool IsProblem, Finding Found)> FindUndone() => FindRetrying()
+        .Concat(Find(Undone.Waiting).Select(family => (family.IsProblem, Found: OfWaiting(family))))
         .Concat(Find(Undone.Paused).Select(family => (family.IsProblem, Found: OfPaused(family))))
-        .Concat(Find(Undone.Expired).Select(family => (family.IsProblem, Found: OfExpired(family))))
-        .ToLookup(static one => one.IsProblem, static one => one.Found);
+        .Concat(Find(Undone.Expired).Select(family => (family.IsProblem, Found: OfExpired(family))));
 
     public long CountLateRetries() =>
         Find(Undone.Retrying).Where(static family => family.IsProblem).Sum(static family => family.Count);
@@ -43,7 +44,8 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     private UndoneFamily[] Find(Undone what) => recentRuns.FindUndone(new(what)
     {
-        LateAfter = what == Undone.Retrying ? settings.LateAfter : TimeSpan.Zero,
+        LateAfter = what is Undone.Retrying or Undone.Waiting ? settings.LateAfter : TimeSpan.Zero,
+        Places = settings.Places,
         OnlyAlerting = OnlyAlerting,
     });
 
@@ -57,6 +59,14 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         {
             Detail = found.Error, Endpoint = family.Example.Endpoint, Sparing = isSparing,
         });
+
+    /// <summary>A team does not see the problems of nodes, so for a team this is a problem of its own.</summary>
+    private Finding OfWaiting(UndoneFamily family) => Of(FindingKinds.RunsWaiting, family) with
+    {
+        Detail = family.Traits.HasFlag(UndoneTraits.HostIsFull) ? Findings.OfHost : Findings.OfNode,
+        Endpoint = family.Example.Endpoint,
+        CausedBy = state.Guard is null ? FindingKinds.RunsLate : null,
+    };
 
     private Finding OfPaused(UndoneFamily family)
     {
@@ -79,6 +89,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             return found;
 
         var task = state.Tasks.Find(family.Example.Task);
+        found = found with { Queue = task?.Queue?.Name };
         if (family.Tasks.Count == 1 && task is not null)
             return AsTask(found, Reports.Of(task, state.AccountOf(task).At(family.Example.Last!.ScheduledMs)));
 
@@ -91,6 +102,8 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
     {
         var found = Of(FindingKinds.TasksFailing, family);
         var run = !found.Rest && state.Tasks.Find(family.Example.Task) is { } task ? FailedRunOf(task) : null;
+        if (!found.Rest && found.Error == RetryWindow.NeverSent)
+            found = found with { Queue = state.Tasks.Find(family.Example.Task)?.Queue?.Name };
         if (found.Rest || family.Count == 1)
             return found.Rest ? found : AsTask(found, run);
 

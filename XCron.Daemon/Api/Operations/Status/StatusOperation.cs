@@ -23,6 +23,8 @@ internal sealed class StatusOperation(
     private readonly FamilyFindings _families = new(state, recentRuns, settings);
     private readonly FamilyFindings _alerting = new(state, recentRuns, settings) { OnlyAlerting = true };
 
+    public BacklogFindings Backlogs { get; } = new(state, recentRuns, settings);
+
     public ApiError? Read(QueryValues query, out ReadConsistency request) => ReadConsistency.Read(query, out request);
 
     public async ValueTask<ApiResult<StatusResponse>> RunAsync(ReadConsistency request, ICaller caller)
@@ -33,7 +35,7 @@ internal sealed class StatusOperation(
             return ResponseOf(FindWithoutState(cluster), [], caller.Audience.Language);
 
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
-        var (holdups, undone) = (_tasks.FindHoldups(), _families.FindUndone());
+        var (holdups, undone) = (_tasks.FindHoldups(), FindUndone());
         var problems = FindProblems(cluster, holdups[true], undone[true]);
         var notices = Causes.Shorten(
         [
@@ -51,7 +53,7 @@ internal sealed class StatusOperation(
 
     /// <summary>Waits for no other node, and has no words.</summary>
     public Finding[] FindProblems() => clusterView.Read() is var cluster && cluster.IsUpToDate
-        ? FindProblems(cluster, _tasks.FindHoldups()[true], _families.FindUndone()[true])
+        ? FindProblems(cluster, _tasks.FindHoldups()[true], FindUndone()[true])
         : FindWithoutState(cluster);
 
     public int CountProblems() => FindProblems().Count(static found => found.CausedBy is null);
@@ -66,8 +68,13 @@ internal sealed class StatusOperation(
     [
         .. state.Guard is null ? FindOfClusterForAlerts(clusterView.Read()) : [],
         .. _tasks.FindForAlerts(),
-        .. _alerting.FindUndone()[true],
+        .. from item in _alerting.FindUndone() where item.IsProblem select item.Found,
+        .. Backlogs.FindForAlerts(),
     ];
+
+    /// <summary>By whether it is a problem.</summary>
+    private ILookup<bool, Finding> FindUndone() =>
+        _families.FindUndone().Concat(Backlogs.Find()).ToLookup(static one => one.IsProblem, static one => one.Found);
 
     /// <summary>A silent node has an alert already, which explains the rest of its trouble.</summary>
     private IEnumerable<Finding> FindOfClusterForAlerts(ClusterFigures cluster)

@@ -20,6 +20,8 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
 
     public UndoneFamily[] FindUndone(UndoneQuery query) => all.FindUndone(query with { Team = guard.Prefix });
 
+    public QueueBacklog[] FindBacklogs(BacklogQuery query) => all.FindBacklogs(query with { Team = guard.Prefix });
+
     public long ForgottenUntilMs(bool onlyFailed) => all.ForgottenUntilMs(onlyFailed);
 
     public FailingTask[]? ReadFailingTasks(TaskType? type = null) =>

@@ -9,6 +9,17 @@ internal static class ChangeWarnings
     public static Wording KeepsSending(object? host) =>
         new("{0} keeps sending until another node can take its work", "在其他节点接手之前，{0} 会继续发送", host);
 
+    public static Wording QueueOutOfReach(int slots, int reach, object? remedy) => new(
+        "max_concurrent is {0}, but a node sends only {1} requests at once to one host. {2} Long jobs that a worker "
+        + "has accepted are not limited by this.",
+        "并发上限是 {0}，但一个节点对同一主机最多同时发送 {1} 个请求。{2}已被接受的长任务不受此限制。",
+        slots, reach, remedy);
+
+    public static Wording NeedsSettings(object? settings) =>
+        new("To reach it, set {0} under [callback] on each node.", "要达到该上限，请在每个节点的 [callback] 下设置 {0}。", settings);
+
+    public static readonly Wording NoSettingAllows = new("No setting allows that many.", "任何配置都无法达到这个数量。");
+
     public static readonly Wording AForm = new("a form", "表单");
 
     public static Wording OtherContentType(object? type) => new(

@@ -41,6 +41,9 @@ internal sealed class Line(int number, LineKey key, Lane? lane)
     /// <summary>The entry of the first task. The line must not be empty.</summary>
     public int First => _heap[0];
 
+    /// <summary>The entry at an index of the heap.</summary>
+    public int this[int index] => _heap[index];
+
     public void Add(WheelEntries entries, int handle)
     {
         if (Count == _heap.Length)
@@ -106,7 +109,7 @@ internal enum LineKind
     /// <summary>Runs that have waited for a place until their deadline. They fail.</summary>
     TooLate,
 
-    /// <summary>Retries. They go after the first attempts, as far as their budget allows.</summary>
+    /// <summary>Retries. Most go after the first attempts, as far as their budget allows.</summary>
     Retry,
 
     /// <summary>Retries whose <see cref="LastAttempt"/> is due.</summary>

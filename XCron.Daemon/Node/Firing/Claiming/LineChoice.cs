@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
@@ -44,6 +45,17 @@ internal sealed class LineChoice(TurnOrder order)
 
     /// <summary>Null if there is no memory for a new line.</summary>
     public Line? Find(Lines lines, EncodedDefinition definition, TaskQueue? queue, in Wait wait)
+    {
+        var line = Choose(lines, definition, queue, wait);
+        if (line is { Count: 0, Key.NeedsPlace: true } && IsHttps(Endpoints.UrlOf(definition)))
+            order.ExpectsHttps();
+        return line;
+    }
+
+    private static bool IsHttps(ReadOnlySpan<byte> url) =>
+        url.Length >= "https"u8.Length && Ascii.EqualsIgnoreCase(url[.."https"u8.Length], "https"u8);
+
+    private Line? Choose(Lines lines, EncodedDefinition definition, TaskQueue? queue, in Wait wait)
     {
         var turns = queue is null ? null : order.Of(queue);
         if (wait.Kind.UsesBudget())

@@ -123,10 +123,20 @@ internal sealed class Lines(WheelEntries entries, Endpoints endpoints)
     /// <summary>The line must not be empty.</summary>
     public (long Id, long DueMs) FirstOf(Line line) => (~entries[line.First].Key, entries[line.First].DueMs);
 
-    /// <summary>Takes the first task out of its line. <see cref="EndTurn"/> must follow.</summary>
-    public (long Id, long DueMs) BeginTurn(Line line)
+    /// <summary>The index of a due task, chosen by chance. The line must have one.</summary>
+    public int DrawDue(Line line, Random random)
     {
-        var handle = line.First;
+        // A parent in the heap is due no later than its child, and the root is due.
+        var index = random.Next(line.Count);
+        while (entries[line[index]].DueMs > _nowMs)
+            index = (index - 1) / 2;
+        return index;
+    }
+
+    /// <summary>Takes a task out of its line, by default the first. <see cref="EndTurn"/> must follow.</summary>
+    public (long Id, long DueMs) BeginTurn(Line line, int index = 0)
+    {
+        var handle = line[index];
         var taken = entries[handle];
         line.Turns++;
         Remove(line, handle);

@@ -9,7 +9,14 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </summary>
 internal sealed class QueueTurns(string name, QueuePace pace, TimeProvider time)
 {
+    /// <summary>While both kinds wait, retries get an eighth of the turns.</summary>
+    private const int OthersPerRetry = 7;
+
     private int _turns;
+    private int _retryTurns;
+
+    // The turns of others for which the retries have not had theirs yet.
+    private long _othersAhead;
 
     // The task whose claim is being timed.
     private (long Task, long Since)? _timed;
@@ -22,6 +29,8 @@ internal sealed class QueueTurns(string name, QueuePace pace, TimeProvider time)
 
     /// <summary>Its tasks that are being claimed, and its attempts that have not ended.</summary>
     public int UnderWay => _turns + pace.Open;
+
+    public bool OwesRetries => _othersAhead >= OthersPerRetry;
 
     /// <summary>How many tasks the rate allows now.</summary>
     /// <param name="queue">The queue as it is now.</param>
@@ -42,15 +51,34 @@ internal sealed class QueueTurns(string name, QueuePace pace, TimeProvider time)
             : int.MaxValue;
     }
 
-    public void BeginTurn(long id)
+    /// <summary>How many turns the retries with a budget may have now.</summary>
+    /// <param name="queue">The queue as it is now.</param>
+    /// <param name="others">The line of its other tasks, if there are any.</param>
+    public int ShareOfRetries(TaskQueue queue, Line? others)
+    {
+        // Retries save up only for as many turns as others can get at once.
+        var (slots, perSecond) = (queue.Limits.MaxConcurrent, (long)queue.Limits.MaxPerSecond);
+        _othersAhead = Math.Min(_othersAhead, OthersPerRetry + (slots > 0 ? slots : perSecond));
+        var turns = others is { Due: > 0 } ? (int)(_othersAhead / OthersPerRetry) : int.MaxValue;
+        if (slots == 0)
+            return turns;
+
+        var limit = pace.RetrySlots.Limit(slots, hasFirstAttempts: others is not null);
+        return (int)Math.Clamp(limit - queue.RunningRetries - _retryTurns, 0, turns);
+    }
+
+    public void BeginTurn(long id, LineKind kind)
     {
         _turns++;
+        _retryTurns += kind.UsesBudget() ? 1 : 0;
+        _othersAhead = kind.UsesBudget() ? Math.Max(0, _othersAhead - OthersPerRetry) : _othersAhead + 1;
         _timed ??= (id, time.GetTimestamp());
     }
 
-    public void EndTurn(long id)
+    public void EndTurn(long id, LineKind kind)
     {
         _turns--;
+        _retryTurns -= kind.UsesBudget() ? 1 : 0;
         if (_timed?.Task != id)
             return;
         pace.ClaimTook(time.GetElapsedTime(_timed.Value.Since));

@@ -1,8 +1,9 @@
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The retries that wait for one budget, in a line for each number of failed attempts. The run with the fewest goes
-/// first, because it is the most likely to succeed. Only for the thread of the timing loop.
+/// The retries that wait for one budget, in a line for each number of failed attempts. The runs with the fewest go
+/// first, because they are the most likely to succeed. Among them chance decides, because bad items often stand
+/// together. Only for the thread of the timing loop.
 /// </summary>
 internal sealed class RetryLines
 {
@@ -31,18 +32,18 @@ internal sealed class RetryLines
 
     public void Remove(Line line) => _lines.Remove(line);
 
-    /// <summary>Returns the line whose first run has the next turn. A run must be due.</summary>
-    public Line TakeTurn(Lines lines)
+    /// <summary>Returns where the run stands that has the next turn. A run must be due.</summary>
+    public (Line Line, int Index) TakeTurn(Lines lines, Random random)
     {
         var next = Front!;
         if (++_turns % TurnsPerOldest != 0)
-            return next;
+            return (next, lines.DrawDue(next, random));
         foreach (var line in _lines)
         {
             if (line.Due > 0 && lines.FirstOf(line).DueMs < lines.FirstOf(next).DueMs)
                 next = line;
         }
 
-        return next;
+        return (next, 0);
     }
 }

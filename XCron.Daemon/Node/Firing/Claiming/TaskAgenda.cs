@@ -44,6 +44,7 @@ internal sealed class TaskAgenda
     private readonly TurnOrder _order;
     private readonly LineChoice _choice;
     private readonly ReportOutage _outage;
+    private readonly Random _random;
     private readonly WheelClock _clock;
     private readonly bool[] _owned = new bool[ShardId.Count];
     private readonly Dictionary<long, Claiming> _claiming = [];
@@ -59,9 +60,10 @@ internal sealed class TaskAgenda
     private long _wheelMs;
     private long _maxDue;
 
-    public TaskAgenda(ITaskReader tasks, OwnerSession self, TurnOrder order, ReportOutage outage, long nowMs)
+    public TaskAgenda(
+        ITaskReader tasks, OwnerSession self, TurnOrder order, ReportOutage outage, Random random, long nowMs)
     {
-        (_tasks, _self, _order, _outage) = (tasks, self, order, outage);
+        (_tasks, _self, _order, _outage, _random) = (tasks, self, order, outage, random);
         (_clock, _wheelMs) = (new WheelClock(nowMs), nowMs);
         (_choice, _noteWait) = (new LineChoice(order), _waiters.Add);
         Clear();
@@ -161,7 +163,7 @@ internal sealed class TaskAgenda
         var id = release.Task;
         if (!_claiming.Remove(id, out var claiming))
             return;
-        claiming.Line.Key.Queue?.EndTurn(id);
+        claiming.Line.Key.Queue?.EndTurn(id, claiming.Line.Key.Kind);
         CountTurn(claiming.Line, id, isClaiming: false);
         claiming.Line.Window?.Returned(claiming.TurnMs, _wheelMs);
         if (claiming.Lines == _lines)
@@ -225,10 +227,13 @@ internal sealed class TaskAgenda
 
     private DueTask BeginTurn(Line line)
     {
+        var index = 0;
+        if (line.Group is { } retries)
+            (line, index) = retries.TakeTurn(_lines, _random);
         var heldMs = line.Window?.HeldSinceMs ?? 0;
-        var (id, dueMs) = _lines.BeginTurn(line);
+        var (id, dueMs) = _lines.BeginTurn(line, index);
         dueMs += _nowMs - _wheelMs;
-        line.Key.Queue?.BeginTurn(id);
+        line.Key.Queue?.BeginTurn(id, line.Key.Kind);
         CountTurn(line, id, isClaiming: true);
         _wheel.Cancel(id);
 

@@ -65,6 +65,9 @@ internal sealed class TimingLoop(
     /// </summary>
     public int LongestSleepMs { get; init; } = MaxSleepMs;
 
+    /// <summary>For the order of retries.</summary>
+    public int Seed { get; init; }
+
     public ReportOutage Outage { get; } = new(time);
 
     /// <inheritdoc cref="DueRewind.ClockSetBack"/>
@@ -87,7 +90,7 @@ internal sealed class TimingLoop(
     /// <summary>The end of the last turn, as a timestamp of the TimeProvider.</summary>
     public long LastTurn => Volatile.Read(ref _lastTurn);
 
-    private TaskAgenda Agenda => field ??= new TaskAgenda(tasks, self, _order, Outage, _nowMs);
+    private TaskAgenda Agenda => field ??= new TaskAgenda(tasks, self, _order, Outage, new Random(Seed), _nowMs);
 
     /// <summary>Processes changes and hands out due tasks. Returns how many milliseconds to sleep.</summary>
     public int RunOnce()

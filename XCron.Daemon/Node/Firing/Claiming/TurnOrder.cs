@@ -1,3 +1,4 @@
+using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.Node.Firing.Sending;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
@@ -12,7 +13,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </summary>
 /// <remarks>
 /// No line starves, because a line goes to the back after its turn. Long lines fill only half of the next command,
-/// and leave the rest to short ones.
+/// and leave the rest to short ones. Only retries stay in front, until they have had their share of their queue.
 /// </remarks>
 internal sealed class TurnOrder(
     ITaskReader tasks, OwnerSession self, AttemptInbox attempts, FiringOptions options, TimeProvider time)
@@ -25,6 +26,9 @@ internal sealed class TurnOrder(
 
     /// <summary>Nothing wakes the loop when first attempts make room, or a second allows more last attempts.</summary>
     private const int RetriesLookAgainMs = 50;
+
+    /// <summary>This part of the window of retries is about an eighth of their host's places.</summary>
+    private const int SharesPerWindow = 14;
 
     private readonly Dictionary<string, QueueTurns> _queues = new(StringComparer.Ordinal);
     private readonly List<Line> _gotFew = [];
@@ -41,6 +45,8 @@ internal sealed class TurnOrder(
 
     public Endpoints Endpoints => attempts.Endpoints;
 
+    public Action ExpectsHttps => options.ExpectsHttps;
+
     public void Gained(ShardId shard) => _since[shard.Value] = time.GetTimestamp();
 
     public QueueTurns Of(TaskQueue queue)
@@ -53,7 +59,7 @@ internal sealed class TurnOrder(
     /// <param name="lines">All lines.</param>
     /// <param name="unclaimed">How many tasks already wait for the next command.</param>
     /// <param name="room">For how many more due runs there is memory.</param>
-    /// <param name="handOut">Takes the next task of a line.</param>
+    /// <param name="handOut">Takes the next task of a line, or of its group.</param>
     public void Give(Lines lines, int unclaimed, long room, Action<Line> handOut)
     {
         (WaitMs, WaitsForPlaces) = (int.MaxValue, false);
@@ -65,11 +71,11 @@ internal sealed class TurnOrder(
             var hasTurn = line.Due > 0 && (line.Group is null || line.Group.Front == line);
             var count = hasTurn ? CountOf(lines, line, (int)Math.Clamp(share, 0, most), room) : 0;
             for (var turn = 0; turn < count; turn++)
-                handOut(line.Group?.TakeTurn(lines) ?? line);
+                handOut(line);
             (unclaimed, room) = (unclaimed + count, room - count);
             if (line.Due == 0)
                 line.IsInRing = false;
-            else if (count == 0)
+            else if (count == 0 || line.Key is { Kind: LineKind.Retry, Queue.OwesRetries: true })
                 ring.Enqueue(line);
             else
                 (count > Few ? _gotMany : _gotFew).Add(line);
@@ -154,36 +160,55 @@ internal sealed class TurnOrder(
     {
         if (count == 0)
             return 0;
-        var window = WindowOfRetries(line, lane);
+        var queue = line.Key.Queue is { } turns ? tasks.Queues.Find(turns.Name) : null;
+        var window = WindowOfRetries(lane, queue?.Limits.MaxConcurrent ?? 0);
         if (lane.Kind == LaneKind.Retry)
-            window = Math.Max(0, window - CountFirstAttempts(lines, line, lane.Endpoint));
+        {
+            // Where first attempts wait for the host, retries have no share, except in a queue with limits.
+            var hasShare = queue is { Limits.AreNone: false };
+            var least = hasShare ? Math.Max(1, window / SharesPerWindow) : 0;
+
+            // The window is twice the places, so it closes once first attempts wait for all of them.
+            window = Math.Max(least, window - (2 * CountFirstAttempts(lines, line, lane.Endpoint)));
+            if (hasShare && line.Key.NeedsPlace)
+                count = AllowedByShare(lines, line.Key.Queue!, queue!, count);
+        }
+
         var allowed = Endpoints.TakeRetries(lane, count, window, out var waitMs);
         if (allowed < count)
             Wait(lane.Kind == LaneKind.Last || window == 0 ? RetriesLookAgainMs : waitMs);
         return allowed;
     }
 
+    private int AllowedByShare(Lines lines, QueueTurns turns, TaskQueue queue, int count)
+    {
+        var share = turns.ShareOfRetries(queue, lines.Find(LineKey.OfQueue(turns, needsPlace: true)));
+        if (share >= count)
+            return count;
+        WaitsForPlaces = true;
+        Wait(RetriesLookAgainMs);
+        return share;
+    }
+
     /// <summary>
     /// How many retries may be claimed and not yet ended. A retry that is claimed has left its line, so there are only
     /// enough to keep the places busy while the next claims are written.
     /// </summary>
-    private int WindowOfRetries(Line line, Lane lane)
+    private int WindowOfRetries(Lane lane, int slots)
     {
-        var places = Math.Min(lane.PlacesForRetries(options.MaxPerHost), lane.Endpoint.Brake.Limit);
+        var places = lane.PlacesForRetries(options.Places.OfHost(slots));
+        if (options.SparesServices)
+            places = Math.Min(places, lane.Endpoint.LimitOf(lane));
         if (!lane.Hangs)
             return 2 * places;
 
-        // Retries that hang must not fill their queue either.
-        var slots = line.Key.Queue is { } turns ? tasks.Queues.Find(turns.Name)?.Limits.MaxConcurrent ?? 0 : 0;
-        return slots == 0 ? places : (int)Math.Clamp(slots / 4, 1, places);
+        // Last attempts do not wait for the share of retries. But if they hang, they must not fill their queue.
+        return slots > 0 && lane.Kind == LaneKind.Last ? Math.Min(RetrySlots.QuarterOf(slots), places) : places;
     }
 
-    /// <summary>The first attempts that go before the retries of this line. Any number, if its queue has some.
-    /// </summary>
+    /// <summary>The first attempts that wait for the endpoint, and go before the retries of this line.</summary>
     private static int CountFirstAttempts(Lines lines, Line retries, CallbackEndpoint endpoint)
     {
-        if (retries.Key is { Queue: { } queue, NeedsPlace: true } && lines.DueOf(LineKey.OfQueue(queue, true)) > 0)
-            return int.MaxValue;
         var inLine = lines.DueOf(new LineKey(retries.Key.Queue, endpoint.Id, NeedsPlace: true, LineKind.First));
         return inLine + endpoint.First.Turns + Math.Max(0, endpoint.First.Open - endpoint.First.InFlight);
     }

@@ -1,65 +1,70 @@
 namespace XCron.Daemon.Node.Firing.Pacing;
 
 /// <summary>
-/// How many retries may go to an endpoint. The budget earns one retry a second, and 1.25 for each run that succeeds
-/// there. So a dead service gets a retry a second, and a backlog grows by a quarter with each round of successes. Times
-/// are the caller's milliseconds since its start, and never go back. Not thread-safe.
+/// How many retries may go to an endpoint. It only has to spare a service that is dead or says that it is full. So a
+/// success earns many retries, and only those that the service could not take are expensive. Times are the caller's
+/// milliseconds since its start, and never go back. Not thread-safe.
 /// </summary>
 internal sealed class RetryBudget
 {
-    /// <summary>What is not spent within this time lapses.</summary>
-    public const int LapsesAfterSeconds = 10;
-
-    /// <summary>So many last attempts may exceed the budget in any second.</summary>
+    /// <summary>So many last attempts are free in any second.</summary>
     public const int MaxExtraPerSecond = 20;
 
-    private const double PerSecond = 1;
-    private const double PerSuccess = 1.25;
+    private const int PerSuccess = 50;
+    private const int MaxBalance = 5000;
+    private const int UsualCost = 1;
+    private const int CostIfNotTaken = 20;
     private const int SecondMs = 1000;
 
-    // What is left of the earnings of each of the last seconds. A second has the index SlotOf(second).
-    private readonly double[] _earned = new double[LapsesAfterSeconds];
+    /// <summary>
+    /// The last of the balance is spent one retry after another. A small service would refuse them if they came
+    /// together, and then have nothing to do.
+    /// </summary>
+    private const int Reserve = 8 * CostIfNotTaken;
 
-    // When the extra attempts of the last second were allowed.
+    private const int ReserveGapMs = 20;
+
+    // When the free last attempts of the last second were allowed.
     private readonly Queue<double> _extraMs = new();
+    private int _balance;
+    private double _reserveFromMs;
 
-    // The latest second that has earned its retry. A new budget is like one that nobody has used for a while.
-    private long _second = -LapsesAfterSeconds;
+    // The latest second whose free retry was taken.
+    private long _second = -1;
 
-    /// <summary>How long it is until every budget earns its next retry.</summary>
-    public static int WaitMs(double nowMs) => SecondMs - (int)(nowMs % SecondMs);
+    // The retries that have left their lines and have no response yet. Each paid one has left the higher cost.
+    private int _paid;
+    private int _free;
 
-    public bool IsLikeNew(double nowMs) => (long)(nowMs / SecondMs) - _second >= LapsesAfterSeconds;
+    /// <summary>How long it is until it allows another retry, if it earns nothing.</summary>
+    public int WaitMs(double nowMs) => _balance >= CostIfNotTaken && nowMs < _reserveFromMs
+        ? (int)Math.Ceiling(_reserveFromMs - nowMs)
+        : SecondMs - (int)(nowMs % SecondMs);
 
-    /// <summary>A run has succeeded.</summary>
-    public void Earn(double nowMs)
-    {
-        Advance(nowMs);
-        _earned[SlotOf(_second)] += PerSuccess;
-    }
+    /// <summary>A run has succeeded, or has got a final answer.</summary>
+    public void Earn() => Add(PerSuccess);
 
-    /// <summary>Pays for as many of the wanted retries as it can, and returns their number.</summary>
+    /// <summary>The service is overloaded, so its earlier successes no longer count.</summary>
+    public void Forfeit() => _balance = 0;
+
+    /// <summary>Allows as many of the wanted retries as it can, and returns their number.</summary>
     public int Take(int wanted, double nowMs)
     {
-        Advance(nowMs);
-        var balance = 0.0;
-        foreach (var earned in _earned)
-            balance += earned;
-        var taken = (int)Math.Min(wanted, balance);
-
-        // The oldest earnings go first, because they lapse first.
-        double unpaid = taken;
-        for (var second = _second - LapsesAfterSeconds + 1; unpaid > 0; second++)
-        {
-            var paid = Math.Min(unpaid, _earned[SlotOf(second)]);
-            _earned[SlotOf(second)] -= paid;
-            unpaid -= paid;
-        }
-
-        return taken;
+        var second = (long)(nowMs / SecondMs);
+        var free = wanted > 0 && second > _second ? 1 : 0;
+        if (free > 0)
+            _second = second;
+        var fromReserve = nowMs >= _reserveFromMs && _balance >= CostIfNotTaken ? 1 : 0;
+        var paid = Math.Min(wanted - free, Math.Max(fromReserve, (_balance - Reserve) / CostIfNotTaken));
+        if (paid > 0)
+            _reserveFromMs = nowMs + ReserveGapMs;
+        _balance -= paid * CostIfNotTaken;
+        _paid += paid;
+        _free += free;
+        return free + paid;
     }
 
-    /// <summary>The same for last attempts. They use the budget only beyond their extra attempts.</summary>
+    /// <summary>The same for last attempts, of which more are free.</summary>
     public int TakeForLastAttempts(int wanted, double nowMs)
     {
         while (_extraMs.TryPeek(out var atMs) && atMs <= nowMs - SecondMs)
@@ -67,15 +72,35 @@ internal sealed class RetryBudget
         var extra = Math.Min(wanted, MaxExtraPerSecond - _extraMs.Count);
         for (var count = 0; count < extra; count++)
             _extraMs.Enqueue(nowMs);
+        _free += extra;
         return extra + Take(wanted - extra, nowMs);
     }
 
-    private static int SlotOf(long second) => (int)((second + LapsesAfterSeconds) % LapsesAfterSeconds);
+    /// <summary>The request of a retry has ended.</summary>
+    /// <param name="wasTaken">False if the service was full or out of reach, or has not answered.</param>
+    public void Settle(bool wasTaken) => End(wasTaken ? UsualCost : CostIfNotTaken);
 
-    private void Advance(double nowMs)
+    /// <summary>Refunds the retries that have ended without a request, as when their claims were refused.</summary>
+    /// <param name="underWay">How many are being claimed, wait for a place, or are in flight.</param>
+    public void RefundUnsent(int underWay)
     {
-        var current = (long)(nowMs / SecondMs);
-        for (_second = Math.Max(_second, current - LapsesAfterSeconds); _second < current; _second++)
-            _earned[SlotOf(_second + 1)] = PerSecond;
+        while (_paid + _free > underWay)
+            End(cost: 0);
     }
+
+    /// <summary>A retry does not know whether it was free, so the first ones that end count as the free ones.</summary>
+    private void End(int cost)
+    {
+        if (_free > 0)
+        {
+            _free--;
+        }
+        else if (_paid > 0)
+        {
+            _paid--;
+            Add(CostIfNotTaken - cost);
+        }
+    }
+
+    private void Add(int amount) => _balance = Math.Min(_balance + amount, MaxBalance);
 }

@@ -111,6 +111,7 @@ internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
             {
                 Pace = pace,
                 Lane = lane,
+                QueueSlots = record.Queue?.Limits.MaxConcurrent ?? 0,
             };
             _filling.Add(new GrantedAttempt(ticket, record.DefinitionBytes.Length));
             isFirst = _filling.Count == 1;

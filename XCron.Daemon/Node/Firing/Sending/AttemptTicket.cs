@@ -18,11 +18,20 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     /// <summary>Where it counts as open: at the endpoint of its task when it was granted.</summary>
     public required Lane Lane { get; init; }
 
+    /// <summary>Counts the attempts that come to its target, and wraps around.</summary>
+    public int Arrival { get; init; }
+
     /// <summary>Null unless it has a place.</summary>
     public BegunRequest? Request { get; init; }
 
     /// <summary>How many more places it takes because its body is large.</summary>
     public ushort ExtraPlaces { get; init; }
+
+    /// <summary>The max_concurrent of its queue when it was granted, or 0.</summary>
+    public int QueueSlots { get; init; }
+
+    /// <summary>Whether its place is one of <see cref="PlaceLimits.ForQueues"/>.</summary>
+    public bool HasQueuePlace { get; init; }
 
     /// <summary>
     /// The pace of the queue in which it was claimed; null for the default queue. A ticket has one holder at a time.

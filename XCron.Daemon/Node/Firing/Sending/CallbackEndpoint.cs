@@ -16,6 +16,7 @@ internal sealed class CallbackEndpoint
 
     // By the name of their queue, which is empty for none.
     private readonly Dictionary<string, Retries> _retries = new(StringComparer.Ordinal);
+    private readonly GatewayBrake _gateway;
 
     private int _retriesInFlight;
     private double _heldUntilMs;
@@ -23,7 +24,7 @@ internal sealed class CallbackEndpoint
 
     public CallbackEndpoint(EndpointId id, bool isShared, int maxAtOnce)
     {
-        (Id, IsShared, Brake) = (id, isShared, new Brake(maxAtOnce));
+        (Id, IsShared, Brake, _gateway) = (id, isShared, new Brake(maxAtOnce), new GatewayBrake(maxAtOnce));
         (Plain, First) = (new Lane(this, LaneKind.Plain), new Lane(this, LaneKind.First));
     }
 
@@ -54,33 +55,50 @@ internal sealed class CallbackEndpoint
     /// </summary>
     public LinkedListNode<(CallbackEndpoint Endpoint, double SinceMs)>? Idle { get; set; }
 
+    private int InFlight => Plain.InFlight + First.InFlight + _retriesInFlight;
+
     public bool IsLimited(double nowMs) => nowMs < _heldUntilMs || Brake.LimitsAt(nowMs);
 
-    /// <summary>First attempts do not wait for the retries in flight, because those may hang.</summary>
-    public bool IsBraking(Lane lane) => lane.Kind switch
+    /// <summary>How many requests at once the brakes allow when one of this lane begins.</summary>
+    public int LimitOf(Lane lane) => lane.Kind switch
     {
-        LaneKind.Plain => false,
-        LaneKind.First => First.InFlight >= Brake.Limit,
-        LaneKind.Retry or LaneKind.Last => First.InFlight + _retriesInFlight >= Brake.Limit,
+        LaneKind.Plain => int.MaxValue,
+        LaneKind.First or LaneKind.Last => Brake.Allowed,
+        LaneKind.Retry => Math.Min(Brake.Allowed, _gateway.Brake.Allowed),
     };
+
+    /// <summary>First attempts do not wait for the retries in flight, because those may hang.</summary>
+    public bool IsBraking(Lane lane) => First.InFlight + (lane.HasRetries ? _retriesInFlight : 0) >= LimitOf(lane);
 
     public void NoteHeldBack(double nowMs) => _heldUntilMs = nowMs + HeldForMs;
 
-    public BegunRequest Begin(Lane lane, double nowMs)
+    public BegunRequest Begin(Lane lane, int places, double nowMs)
     {
         CountInFlight(lane, 1);
-        return Brake.Begin(nowMs);
+
+        // Both brakes see every request, so they give it the same numbers.
+        _gateway.Brake.Begin(places, InFlight, nowMs);
+        return Brake.Begin(places, InFlight, nowMs);
     }
 
     public void End(Lane lane, in BegunRequest request, in Reply reply, double nowMs)
     {
         CountInFlight(lane, -1);
+        if (reply.Kind != ReplyKind.NotSent)
+            lane.Retries?.Budget.Settle(reply.WasTaken);
         if (reply.Kind is ReplyKind.Success or ReplyKind.JobTaken)
         {
-            Brake.Succeeded(request, reply.TimeoutMs, Plain.InFlight + First.InFlight + _retriesInFlight, nowMs);
+            Brake.Succeeded(request, reply.TimeoutMs, InFlight, nowMs);
+            _gateway.Succeeded(request, InFlight, nowMs);
             AllRequests.Succeeded(nowMs);
             WithoutRetries.Succeeded(nowMs);
             (IsDown, _worksUntilMs) = (false, nowMs + WorksForMs);
+        }
+
+        if (reply.Kind == ReplyKind.GatewayError && _gateway.GaveUp(request, nowMs))
+        {
+            foreach (var retries in _retries.Values)
+                retries.Budget.Forfeit();
         }
 
         if (reply.Kind == ReplyKind.Timeout)
@@ -91,23 +109,26 @@ internal sealed class CallbackEndpoint
                 WithoutRetries.TimedOut(reply.TimeoutMs, nowMs);
         }
 
-        if (reply.Kind is ReplyKind.Failure or ReplyKind.Timeout)
+        if (reply.Kind is ReplyKind.Failure or ReplyKind.Refusal or ReplyKind.GatewayError or ReplyKind.Timeout)
             IsDown |= nowMs < _heldUntilMs && nowMs >= _worksUntilMs;
     }
 
     public Retries RetriesOf(string queue, double nowMs)
     {
-        if (_retries.TryGetValue(queue, out var known))
-            return known;
-
-        // Queues come and go. A budget that nobody has used for a while is like a new one.
-        foreach (var (name, other) in _retries)
+        if (!_retries.TryGetValue(queue, out var retries))
         {
-            if (other.Users == 0 && other.Budget.IsLikeNew(nowMs))
-                _retries.Remove(name);
+            // Queues come and go. Their budgets are kept for as long as an idle endpoint.
+            foreach (var (name, other) in _retries)
+            {
+                if (other.Users == 0 && nowMs - other.UsedMs > Endpoints.IdleForMs)
+                    _retries.Remove(name);
+            }
+
+            _retries[queue] = retries = new Retries(this);
         }
 
-        return _retries[queue] = new Retries(this);
+        retries.UsedMs = nowMs;
+        return retries;
     }
 
     private void CountInFlight(Lane lane, int change)
@@ -131,6 +152,11 @@ internal sealed class Retries
 
     /// <summary>The lines and the open attempts of both lanes.</summary>
     public int Users { get; set; }
+
+    public double UsedMs { get; set; }
+
+    /// <summary>Those that are being claimed, wait for a place, or are in flight. Only for the timing loop.</summary>
+    public int UnderWay => Ordinary.Turns + Ordinary.Open + Last.Turns + Last.Open;
 
     /// <summary>Whether the timing loop wants to know when the budget has earned, or a retry has ended.</summary>
     public bool IsAwaited { get; set; }

@@ -5,10 +5,14 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// the places of a quick one. The lanes whose requests time out get half of the places together, and retries have a
 /// <see cref="Lane.PlacesForRetries">limit of their own</see>. Not thread-safe.
 /// </summary>
-internal sealed class CallbackTarget(TargetId id)
+internal sealed class CallbackTarget(TargetId id, PlaceLimits limits)
 {
     // Invariant: each has attempts that wait or are in flight. The one that was served last comes last.
     private readonly List<LaneAttempts> _lanes = new(capacity: 1);
+
+    // Those in flight that are in no queue with a max_concurrent. max_per_host always limits these.
+    private int _unqueued;
+    private int _arrivals;
 
     public TargetId Id => id;
 
@@ -16,14 +20,24 @@ internal sealed class CallbackTarget(TargetId id)
 
     public int InFlight { get; private set; }
 
+    /// <summary>Those in flight that have none of the further places for queues.</summary>
+    public int OnOwnPlaces { get; private set; }
+
+    /// <summary>How many may be in flight. It follows the largest queue that has attempts here.</summary>
+    public int Places { get; private set; }
+
     /// <summary>Whether it is in the ring of targets that can be served.</summary>
     public bool IsInRing { get; set; }
 
     public void Add(in AttemptTicket ticket)
     {
-        if (Find(ticket.Lane) is not { } lane)
-            _lanes.Insert(0, lane = new LaneAttempts(ticket.Lane));
-        lane.Waiting.Enqueue(ticket);
+        if (Find(ticket) is not { } lane)
+        {
+            _lanes.Insert(0, lane = new LaneAttempts(ticket.Lane, ticket.QueueSlots));
+            CountPlaces();
+        }
+
+        lane.Waiting.Enqueue(ticket with { Arrival = unchecked(++_arrivals) });
         Waiting++;
     }
 
@@ -39,26 +53,26 @@ internal sealed class CallbackTarget(TargetId id)
 
     /// <summary>Takes the attempt that gets a free place, if its endpoint allows any.</summary>
     /// <param name="endpoints">Is told of the request.</param>
-    /// <param name="places">All places of this target.</param>
+    /// <param name="hasOwnPlace">Whether the node has a place for this target.</param>
+    /// <param name="hasQueuePlace">Whether one of the further places for queues is free.</param>
     /// <param name="ticket">The attempt.</param>
-    public bool TryTake(Endpoints endpoints, int places, out AttemptTicket ticket)
+    public bool TryTake(Endpoints endpoints, bool hasOwnPlace, bool hasQueuePlace, out AttemptTicket ticket)
     {
-        LaneAttempts? next = null;
-        TakenPlaces? taken = null;
-        foreach (var attempts in _lanes)
+        var takesQueued = hasOwnPlace || hasQueuePlace;
+        var takesUnqueued = hasOwnPlace && _unqueued < limits.MaxPerHost;
+        if (InFlight >= Places || FindNext(takesQueued, takesUnqueued, endpoints.SparesServices) is not { } next)
         {
-            var lane = attempts.Lane;
-            if (attempts.Waiting.Count == 0 || attempts.InFlight >= next?.InFlight || lane.Endpoint.IsBraking(lane))
-                continue;
-            var mayUseAllPlaces = !lane.Hangs && !lane.HasRetries;
-            if (mayUseAllPlaces || (taken ??= CountTaken()).LeavesPlaceFor(lane, places))
-                next = attempts;
+            ticket = default;
+            return false;
         }
 
-        ticket = next is null ? default : next.Waiting.Dequeue() with { Request = endpoints.Begin(next.Lane) };
-        if (next is null)
-            return false;
-        (Waiting, InFlight, next.InFlight) = (Waiting - 1, InFlight + 1, next.InFlight + 1);
+        ticket = next.Waiting.Dequeue() with
+        {
+            Request = endpoints.Begin(next.Lane, Places),
+            HasQueuePlace = hasQueuePlace && next.QueueSlots > 0,
+        };
+        Waiting--;
+        CountInFlight(next, ticket, 1);
         if (_lanes[^1] != next)
         {
             _lanes.Remove(next);
@@ -70,19 +84,21 @@ internal sealed class CallbackTarget(TargetId id)
 
     public void Done(in AttemptTicket ticket)
     {
-        var lane = Find(ticket.Lane)!;
-        (InFlight, lane.InFlight) = (InFlight - 1, lane.InFlight - 1);
-        if (lane is { InFlight: 0, Waiting.Count: 0 })
-            _lanes.Remove(lane);
+        var lane = Find(ticket)!;
+        CountInFlight(lane, ticket, -1);
+        if (lane is not { InFlight: 0, Waiting.Count: 0 })
+            return;
+        _lanes.Remove(lane);
+        CountPlaces();
     }
 
     /// <summary>Moves waiting retries to the list, if their lane hangs and has more of them than places.</summary>
-    public void ShedHangingRetries(int places, List<AttemptTicket> tickets)
+    public void ShedHangingRetries(List<AttemptTicket> tickets)
     {
         foreach (var attempts in _lanes)
         {
             if (attempts.Lane is { HasRetries: true, Hangs: true } lane)
-                Shed(attempts, kept: lane.PlacesForRetries(places), tickets);
+                Shed(attempts, kept: lane.PlacesForRetries(Places), tickets);
         }
     }
 
@@ -91,6 +107,51 @@ internal sealed class CallbackTarget(TargetId id)
         foreach (var attempts in _lanes)
             Shed(attempts, kept: 0, tickets);
         _lanes.RemoveAll(static attempts => attempts.InFlight == 0);
+        CountPlaces();
+    }
+
+    private LaneAttempts? FindNext(bool takesQueued, bool takesUnqueued, bool brakes)
+    {
+        LaneAttempts? next = null;
+        TakenPlaces? taken = null;
+        foreach (var attempts in _lanes)
+        {
+            var lane = attempts.Lane;
+            var canGo = attempts.Waiting.Count > 0 && (attempts.QueueSlots > 0 ? takesQueued : takesUnqueued);
+            if (!canGo || attempts.InFlight >= next?.InFlight || (brakes && lane.Endpoint.IsBraking(lane)))
+                continue;
+            if (lane.Kind == LaneKind.Retry && attempts.QueueSlots == 0 && WouldOvertakeFirstAttempt(attempts))
+                continue;
+            var mayUseAllPlaces = !lane.Hangs && !lane.HasRetries;
+            if (mayUseAllPlaces || (taken ??= CountTaken()).LeavesPlaceFor(lane, Places))
+                next = attempts;
+        }
+
+        return next;
+    }
+
+    /// <summary>Retries are claimed again shortly before a burst ends, and must not delay its last runs.</summary>
+    private bool WouldOvertakeFirstAttempt(LaneAttempts retries)
+    {
+        var retry = retries.Waiting.Peek();
+        return Find(retry with { Lane = retry.Lane.Endpoint.First }) is { Waiting.Count: > 0 } first
+            && unchecked(retry.Arrival - first.Waiting.Peek().Arrival) > 0;
+    }
+
+    private void CountInFlight(LaneAttempts attempts, in AttemptTicket ticket, int change)
+    {
+        InFlight += change;
+        attempts.InFlight += change;
+        OnOwnPlaces += ticket.HasQueuePlace ? 0 : change;
+        _unqueued += ticket.QueueSlots > 0 ? 0 : change;
+    }
+
+    private void CountPlaces()
+    {
+        var largest = 0;
+        foreach (var attempts in _lanes)
+            largest = Math.Max(largest, attempts.QueueSlots);
+        Places = limits.OfHost(largest);
     }
 
     private void Shed(LaneAttempts attempts, int kept, List<AttemptTicket> tickets)
@@ -99,11 +160,11 @@ internal sealed class CallbackTarget(TargetId id)
             tickets.Add(attempts.Waiting.Dequeue());
     }
 
-    private LaneAttempts? Find(Lane lane)
+    private LaneAttempts? Find(in AttemptTicket ticket)
     {
         for (var index = _lanes.Count - 1; index >= 0; index--)
         {
-            if (_lanes[index].Lane == lane)
+            if (_lanes[index].Lane == ticket.Lane && _lanes[index].QueueSlots == ticket.QueueSlots)
                 return _lanes[index];
         }
 
@@ -138,9 +199,11 @@ internal sealed class CallbackTarget(TargetId id)
         }
     }
 
-    private sealed class LaneAttempts(Lane lane)
+    private sealed class LaneAttempts(Lane lane, int queueSlots)
     {
         public Lane Lane => lane;
+
+        public int QueueSlots => queueSlots;
 
         public Queue<AttemptTicket> Waiting { get; } = new(capacity: 1);
 

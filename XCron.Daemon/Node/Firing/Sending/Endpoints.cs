@@ -37,6 +37,9 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
 
     public ServiceAccounts Accounts { get; init; } = new();
 
+    /// <inheritdoc cref="FiringOptions.SparesServices"/>
+    public bool SparesServices { get; init; } = true;
+
     public int Count
     {
         get
@@ -134,8 +137,9 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         {
             var (retries, nowMs) = (lane.Retries!, NowMs);
             var fitting = Math.Clamp(window - lane.Open - lane.Turns, 0, wanted);
-            var taken = lane.Kind == LaneKind.Last
-                ? retries.Budget.TakeForLastAttempts(fitting, nowMs)
+            retries.Budget.RefundUnsent(retries.UnderWay);
+            var taken = !SparesServices ? fitting
+                : lane.Kind == LaneKind.Last ? retries.Budget.TakeForLastAttempts(fitting, nowMs)
                 : retries.Budget.Take(fitting, nowMs);
             if (taken < wanted)
             {
@@ -143,16 +147,18 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
                 lane.Endpoint.NoteHeldBack(nowMs);
             }
 
-            waitMs = RetryBudget.WaitMs(nowMs);
+            waitMs = retries.Budget.WaitMs(nowMs);
             return taken;
         }
     }
 
     /// <summary>An open attempt has got a place. <see cref="End"/> must follow, before <see cref="Close"/>.</summary>
-    public BegunRequest Begin(Lane lane)
+    /// <param name="lane">Its lane.</param>
+    /// <param name="places">How many its host has at present.</param>
+    public BegunRequest Begin(Lane lane, int places)
     {
         lock (_gate)
-            return lane.Endpoint.Begin(lane, NowMs);
+            return lane.Endpoint.Begin(lane, places, NowMs);
     }
 
     /// <returns>Whether the endpoint is down, if this request has changed that. Otherwise null.</returns>
@@ -175,13 +181,15 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     }
 
     /// <summary>
-    /// The log has the success of a run, which may be that of another node. A long job earns retries for its owner.
+    /// The log has a success or a final answer, which another node may have got. A long job earns for its owner.
     /// A response that came close to its timeout shows a queue, in which the requests of this node wait too.
     /// </summary>
-    public void NoteSuccess(TaskRecord task, OpenRun open, FinishedRun run, bool isOwned)
+    public void NoteAnswered(TaskRecord task, OpenRun open, FinishedRun run, bool isOwned)
     {
         var definition = task.Definition;
-        var earns = open.Job is not null && isOwned;
+
+        // A final response has earned when its request ended.
+        var earns = open.Job is not null && isOwned && (run.Status == RunStatus.Ok || run.HttpStatus == 0);
         var wasSlow = open.Job is null && run.EndMs - run.StartMs > Brake.ShareOfTimeout * definition.TimeoutMs;
         if (!earns && !wasSlow)
             return;
@@ -204,7 +212,7 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     private static bool Earn(CallbackEndpoint endpoint, string queue, double nowMs)
     {
         var retries = endpoint.RetriesOf(queue, nowMs);
-        retries.Budget.Earn(nowMs);
+        retries.Budget.Earn();
         return EndsWait(retries);
     }
 
@@ -215,7 +223,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         return wasAwaited;
     }
 
-    private static ReadOnlySpan<byte> UrlOf(EncodedDefinition definition)
+    /// <summary>Empty if the definition is damaged.</summary>
+    public static ReadOnlySpan<byte> UrlOf(EncodedDefinition definition)
     {
         try
         {

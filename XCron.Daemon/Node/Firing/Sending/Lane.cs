@@ -45,10 +45,10 @@ internal sealed class Lane(CallbackEndpoint endpoint, LaneKind kind, Retries? re
     /// How many places of a host the retries may hold when one of this lane begins. They leave some to first attempts,
     /// and most of them while requests time out. Ordinary retries also leave some to last attempts.
     /// </summary>
-    public int PlacesForRetries(int maxPerHost)
+    public int PlacesForRetries(int hostPlaces)
     {
-        var places = Hangs ? Math.Max(1, maxPerHost / 4) : maxPerHost - (maxPerHost / 16);
-        return kind == LaneKind.Last ? places : places - (Hangs ? places / 8 : maxPerHost / 16);
+        var places = Hangs ? Math.Max(1, hostPlaces / 4) : hostPlaces - (hostPlaces / 16);
+        return kind == LaneKind.Last ? places : places - (Hangs ? places / 8 : hostPlaces / 16);
     }
 }
 

@@ -1,3 +1,5 @@
+using XCron.Daemon.Node.Firing.Pacing;
+
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
@@ -56,6 +58,8 @@ internal sealed class QueuePace(TimeProvider time)
 
     /// <summary>The claimed attempts whose requests have not ended, even if their tasks have left the queue.</summary>
     public int Open => _open;
+
+    public RetrySlots RetrySlots { get; } = new(time);
 
     // At low rates, half an interval. Otherwise, one slow connection would cost the next run its turn.
     private double MostWrittenAhead => Math.Max(0.5, _perSecond * WrittenAheadSeconds);

@@ -6,18 +6,20 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// Distributes the places for concurrent attempts among targets, which take turns. A target can use only a limited
 /// number of places, and never more than are still free, so that stuck targets leave room for others (the dynamic
 /// threshold of Choudhury and Hahne, 1998, with factor 1). A quarter of the places is reserved for targets that have
-/// none yet, one for each, so that dozens of stuck targets do not delay others. Not thread-safe.
+/// none yet, one for each, so that dozens of stuck targets do not delay others. The attempts of a queue with a
+/// max_concurrent take the further places for queues first. Not thread-safe.
 /// </summary>
-internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints endpoints)
+internal sealed class TargetPlaces(PlaceLimits limits, Endpoints endpoints)
 {
     private readonly Dictionary<TargetId, CallbackTarget> _targets = [];
-    private readonly int _kept = maxInFlight / 4;
 
-    // Invariant: contains each target once that has waiting attempts and fewer than maxPerTarget attempts in progress.
+    // Invariant: contains each target once that has waiting attempts and fewer in flight than its places.
+    // It can have others, whose places have fallen since.
     private readonly Queue<CallbackTarget> _ring = new();
 
-    // Taken by large attempts in addition to their own.
-    private int _extraPlaces;
+    // A large attempt takes several places, so these can be negative.
+    private int _free = limits.MaxConcurrent;
+    private int _freeForQueues = limits.ForQueues;
 
     public int Waiting { get; private set; }
 
@@ -35,7 +37,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
     {
         var id = ticket.Lane.Endpoint.Id.Target;
         if (!_targets.TryGetValue(id, out var target))
-            _targets.Add(id, target = new CallbackTarget(id));
+            _targets.Add(id, target = new CallbackTarget(id, limits));
         target.Add(ticket);
         Waiting++;
         Enter(target);
@@ -51,17 +53,16 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
     /// <summary>Takes the next attempt that has a place. <see cref="Done"/> returns the place.</summary>
     public bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
     {
-        var free = maxInFlight - InFlight - _extraPlaces;
-        for (var looks = free > 0 ? _ring.Count : 0; looks > 0; looks--)
+        for (var looks = _free > 0 || _freeForQueues > 0 ? _ring.Count : 0; looks > 0; looks--)
         {
             target = _ring.Dequeue();
-            Debug.Assert(target is { IsInRing: true, Waiting: > 0 } && target.InFlight < maxPerTarget);
+            Debug.Assert(target is { IsInRing: true, Waiting: > 0 });
             target.IsInRing = false;
-            if ((target.InFlight == 0 || target.InFlight < free - _kept)
-                && target.TryTake(endpoints, maxPerTarget, out ticket))
+            var hasOwnPlace = _free > 0 && (target.InFlight == 0 || target.OnOwnPlaces < _free - limits.Kept);
+            if (target.TryTake(endpoints, hasOwnPlace, hasQueuePlace: _freeForQueues > 0, out ticket))
             {
                 InFlight++;
-                _extraPlaces += ticket.ExtraPlaces;
+                FreeOf(ticket) -= 1 + ticket.ExtraPlaces;
                 Waiting--;
                 Enter(target);
                 return true;
@@ -91,7 +92,7 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
 
     public void Done(CallbackTarget target, in AttemptTicket ticket)
     {
-        _extraPlaces -= ticket.ExtraPlaces;
+        FreeOf(ticket) += 1 + ticket.ExtraPlaces;
         target.Done(ticket);
         InFlight--;
         if (ticket.Lane.Endpoint.AllRequests.Hangs)
@@ -102,16 +103,18 @@ internal sealed class TargetPlaces(int maxInFlight, int maxPerTarget, Endpoints 
             Enter(target);
     }
 
+    private ref int FreeOf(in AttemptTicket ticket) => ref ticket.HasQueuePlace ? ref _freeForQueues : ref _free;
+
     private void ShedHangingRetries(CallbackTarget target)
     {
         var before = target.Waiting;
-        target.ShedHangingRetries(maxPerTarget, Shed);
+        target.ShedHangingRetries(Shed);
         Waiting -= before - target.Waiting;
     }
 
     private void Enter(CallbackTarget target)
     {
-        if (target.IsInRing || target.Waiting == 0 || target.InFlight >= maxPerTarget)
+        if (target.IsInRing || target.Waiting == 0 || target.InFlight >= target.Places)
             return;
         target.IsInRing = true;
         _ring.Enqueue(target);

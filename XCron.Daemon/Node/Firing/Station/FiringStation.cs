@@ -26,6 +26,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     private readonly DueQueue _due = new();
     private readonly TimingInbox _timingInbox;
     private readonly AttemptInbox _attempts;
+    private readonly LoggedOutcomes _outcomes;
     private readonly CallbackSender _sender;
     private readonly DueRewind _rewind;
     private readonly CancellationTokenSource _stopping = new();
@@ -51,7 +52,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     /// <param name="time">The clock for due times and waits.</param>
     /// <param name="metrics">Where figures go.</param>
     /// <param name="logger">Where traces go.</param>
-    /// <param name="seed">The seed for the jitter of retries.</param>
+    /// <param name="seed">The seed for the jitter and the order of retries.</param>
     /// <param name="handler">What sends the requests; by default the one for real targets. Disposed with this.</param>
     /// <param name="start">Starts background work and returns its task; by default on the thread pool.</param>
     /// <param name="longestSleepMs">See <see cref="TimingLoop.LongestSleepMs"/>.</param>
@@ -76,12 +77,17 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         _aborting = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         var seeds = new Random(seed);
         _timingInbox = new TimingInbox(self);
-        Endpoints = new(options.MaxPerHost, time) { HasRoom = _timingInbox.Nudge, Accounts = options.Sender.Accounts };
+        Endpoints = new(options.MaxPerHost, time)
+        {
+            HasRoom = _timingInbox.Nudge, Accounts = options.Sender.Accounts, SparesServices = options.SparesServices,
+        };
         _attempts = new AttemptInbox(Endpoints, time);
+        _outcomes = new LoggedOutcomes(tasks, self, _attempts);
         _rewind = new DueRewind(tasks, replica, () => maySend() && !IsTimeDisputed(), self, time, logger);
         Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _attempts, time, logger)
         {
             LongestSleepMs = longestSleepMs,
+            Seed = seed,
             ClockSetBack = _rewind.ClockSetBack,
         };
         Claims = new ClaimBatcher(
@@ -298,8 +304,8 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     {
         var owners = _tasks.Ownership;
         var open = before.Runs.Find(run.Sequence);
-        if (open is not null && run.Status == RunStatus.Ok)
-            Endpoints.NoteSuccess(before, open, run, isOwned: owners.Of(before) == _self);
+        if (open is not null)
+            _outcomes.RunEnded(before, open, run);
         if ((open is not null && owners.IsAlive(open.ClaimedBy) ? open.ClaimedBy : owners.Of(before)) != _self)
             return;
         if (_logsRuns)
@@ -307,6 +313,8 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         if (open is not null)
             RunTrace.Ended(before, open, run, _logger);
     }
+
+    public void AttemptFailed(TaskId task, FinishedRun attempt) => _outcomes.AttemptFailed(task, attempt);
 
     public void OwnersChanged()
     {

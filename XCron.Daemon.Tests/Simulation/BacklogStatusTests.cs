@@ -1,0 +1,175 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+
+namespace XCron.Daemon.Tests.Simulation;
+
+/// <summary>What three nodes tell the operator and two teams about runs that wait.</summary>
+[Category("Slow")]
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class BacklogStatusTests
+{
+    private const string Shop = "shop/";
+    private const string Other = "other/";
+    private const string InQueue = """ "queue":"prices", """;
+    private const string WithDeadline = $""" {InQueue} "deadline":200, """;
+
+    private readonly SimulatedCluster _cluster = SimulatedCluster.Form(1);
+    private readonly AlertHook _hook;
+    private readonly long _dueMs;
+
+    /// <summary>The queue allows one price a second.</summary>
+    public BacklogStatusTests()
+    {
+        _hook = new AlertHook(_cluster.World, teams: [Shop, Other]);
+        _hook.Begin();
+        _cluster.GoOn(8000);
+        _cluster.World.Target.Shop = static _ => (200, 2000);
+        SetQueue(""" "max_concurrent":2 """);
+        _dueMs = ((_cluster.NowMs / 1000) + 3) * 1000;
+    }
+
+    [Test]
+    public void A_wait_for_the_limit_of_a_queue_is_a_notice_with_its_end([Values] bool isRate)
+    {
+        if (isRate)
+            SetQueue(""" "max_concurrent":50,"max_per_second":1 """);
+        Create(150, WithDeadline);
+
+        GoOnTo(70);
+        var (status, queues) = (_cluster.Ask("status?", 0, ""), _cluster.Ask("listQueues?", 0, ""));
+        GoOnTo(71);
+
+        var notice = status.Data.GetProperty("notices").EnumerateArray()
+            .Single(static found => found.GetProperty("kind").ValueEquals("queue_backlog"));
+        var ends =
+            new[] { notice.GetProperty("until"), queues.Data.GetProperty("queues")[1].GetProperty("expected_end") };
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(Problems(), Is.Empty);
+        Assert.That($"{notice.GetProperty("detail")}", Is.EqualTo(isRate ? "max_per_second" : "max_concurrent"));
+        Assert.That(notice.GetProperty("count").GetInt32(), Is.InRange(77, 82));
+        Assert.That(ends.Select(end => double.Parse($"{end}", null) - (_dueMs / 1000)), Is.All.InRange(145, 158));
+        Assert.That(_cluster.Leader.Process!.Scheduler.Status.Backlogs.ReadOldestWaits(), Is.EqualTo([("prices", 71)]));
+    }
+
+    [Test]
+    public void Prices_that_will_miss_their_deadline_are_told_once_and_name_their_queue([Values] bool restarts)
+    {
+        Create(400, WithDeadline);
+
+        GoOnTo(55);
+        Assert.That(Problems(), Is.Empty, "the forecast has not held for long enough");
+        GoOnTo(70);
+        Assert.That(Problems(Shop).Single().AtRisk, Is.InRange(190, 215));
+        Assert.That(Problems(Other), Is.Empty);
+        foreach (var machine in restarts ? _cluster.World.Machines : [])
+        {
+            _cluster.GoOn(20_000);
+            _cluster.Kill(machine);
+            machine.TryStart();
+        }
+
+        GoOnTo(195);
+        Assert.That((Alerts(), Alerts(Shop), Alerts(Other)), Is.EqualTo(("queue_backlog", "queue_backlog", "")));
+        GoOnTo(210);
+        Assert.That(Problems().Select(static one => (one.Kind, one.Queue)), Does.Contain(("runs_expired", "prices")));
+    }
+
+    [Test]
+    public void The_problem_clears_as_slowly_as_it_came()
+    {
+        Create(400, WithDeadline);
+        GoOnTo(70);
+
+        SetQueue(""" "max_concurrent":6 """);
+        GoOnTo(125);
+        var soonAfter = Problems().Single();
+        GoOnTo(170);
+
+        Assert.That((soonAfter.RunningOut, soonAfter.AtRisk), Is.EqualTo((true, 0)));
+        Assert.That(Problems(), Is.Empty);
+        Assert.That(Alerts(), Is.EqualTo("queue_backlog, end of queue_backlog"));
+    }
+
+    [Test]
+    public void An_outage_or_a_pause_that_explains_it_gives_no_second_alert([Values] bool isPaused)
+    {
+        _cluster.World.Target.Shop = static _ => (504, 2000);
+        if (isPaused)
+            SetQueue(""" "paused":true """);
+        Create(400, WithDeadline);
+
+        GoOnTo(120);
+
+        var cause = isPaused ? "queue_paused" : "runs_retrying";
+        Assert.That(Problems().Single(static found => found.CausedBy is null).Kind, Is.EqualTo(cause));
+        Assert.That(Alerts(), Does.StartWith(cause).And.Not.Contain("queue_backlog"));
+    }
+
+    [Test]
+    public void One_bad_price_does_not_explain_it()
+    {
+        _cluster.World.Target.Shop = static call => (call.Story == 1 ? 500 : 200, 2000);
+        Create(400, WithDeadline);
+
+        GoOnTo(120);
+
+        Assert.That(Alerts().Split(", "), Is.EquivalentTo(["runs_retrying", "queue_backlog"]));
+    }
+
+    [Test]
+    public void A_team_sees_its_late_runs_also_if_all_are_claimed([Values(300, 800)] int count)
+    {
+        _cluster.World.Target.Shop = static _ => (200, 110_000);
+        Create(count, options: "");
+
+        GoOnTo(100);
+
+        var found = Problems(Shop).Single();
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((found.Kind, found.Detail), Is.EqualTo(("runs_waiting", "max_per_host")));
+        Assert.That(found.Count, Is.EqualTo(count - _cluster.History.Calls.Count));
+        Assert.That(Problems(Other), Is.Empty);
+        Assert.That(Problems().Single(static one => one.Kind == "runs_waiting").CausedBy, Is.EqualTo("runs_late"));
+        Assert.That(Alerts().Split(", "), Is.All.EqualTo("runs_late"));
+        Assert.That((Alerts(Shop), Alerts(Other)), Is.EqualTo(("runs_waiting", "")));
+    }
+
+    [Test]
+    public void A_queue_without_limits_that_waits_for_its_host_is_a_problem()
+    {
+        _cluster.World.Target.Shop = static _ => (200, 10_000);
+        SetQueue(""" "max_concurrent":null """);
+        Create(800, InQueue);
+
+        GoOnTo(70);
+
+        Assert.That(Problems(Shop).Select(static one => one.Detail), Is.EqualTo(["max_per_host"]));
+    }
+
+    private void GoOnTo(int seconds) => _cluster.GoOnTo(_dueMs + (seconds * 1000L));
+
+    private void SetQueue(string fields)
+    {
+        _cluster.Ask("setQueue", 0, $$"""{"name":"prices",{{fields}}}""");
+        _cluster.GoOn(500);
+    }
+
+    private void Create(int count, string options)
+    {
+        var tasks = Enumerable.Range(1, count).Select(number => $$$"""
+            {"type":2,"format":"{{{_dueMs / 1000}}}","name":"{{{Shop}}}{{{number}}}",{{{options}}}"retry":{"for":"1h"},
+             "callback":{"url":"http://shop1.test/{{{number}}}","timeout":600}}
+            """);
+        _cluster.Ask("createTasks", 0, $$"""{"tasks":[{{string.Join(',', tasks)}}]}""");
+    }
+
+    private Finding[] Problems(string team = "") => _cluster.Followers[0].Process!.Scheduler
+        .StatusOf(NamePrefix.TryParse(team, out var prefix) ? prefix : null).FindProblems();
+
+    private string Alerts(string team = "") => string.Join(
+        ", ",
+        from message in _hook.Messages
+        where message.Team == team
+        from incident in message.Body.GetProperty("incidents").EnumerateArray()
+        select $"{(incident.GetProperty("over").GetBoolean() ? "end of " : "")}{incident.GetProperty("kind")}");
+}

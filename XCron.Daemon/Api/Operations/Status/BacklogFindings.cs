@@ -1,0 +1,67 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+
+namespace XCron.Daemon.Api.Operations.Status;
+
+/// <summary>The problems and notices about runs that wait for their queue.</summary>
+internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns, ApiSettings settings)
+{
+    /// <summary>A queue that reaches this share of its max_per_second is limited by it.</summary>
+    private const double ShareOfRate = 0.8;
+
+    /// <summary>By whether it is a problem. A paused queue is one by itself, and counts its runs.</summary>
+    public IEnumerable<(bool IsProblem, Finding Found)> Find(bool onlyAlerting = false) =>
+        from backlog in recentRuns.FindBacklogs(new(settings.LateAfter) { OnlyAlerting = onlyAlerting })
+        where !backlog.Limits.IsPaused && (backlog.IsLate || backlog.IsRunningOut)
+        let found = FindingOf(backlog)
+        select (backlog.IsRunningOut || found.Detail == Findings.OfHost, found);
+
+    /// <summary>One with a cause needs no alert, because that has one.</summary>
+    public IEnumerable<Finding> FindForAlerts() =>
+        from item in Find(onlyAlerting: true)
+        where item.IsProblem
+        select item.Found with { CausedBy = item.Found.CausedBy ?? FindOtherAlert(item.Found) };
+
+    /// <summary>For how many seconds the oldest due run of each queue has waited.</summary>
+    public IEnumerable<(string Queue, long Seconds)> ReadOldestWaits()
+    {
+        var oldest = recentRuns.FindBacklogs(new(settings.LateAfter))
+            .ToDictionary(static backlog => backlog.Name, static backlog => backlog.OldestMs);
+        var nowMs = state.NowMs;
+        return from queue in state.Tasks.Queues.All
+               select (queue.Name, (nowMs - oldest.GetValueOrDefault(queue.Name, nowMs)) / 1000);
+    }
+
+    private string? FindOtherAlert(Finding found)
+    {
+        var sinceMs = found.Since!.Value.UnixMs;
+        var cameDueInOutage = state.Tasks.OpenIncidents.FindingsOf(FindingKinds.Outage)
+            .Any(outage => outage.Since!.Value.UnixMs <= sinceMs && sinceMs <= outage.Until!.Value.UnixMs);
+        var isToldAsLate = !found.RunningOut && LateNodes.IncidentsOf(state.Tasks).Any();
+        return cameDueInOutage ? FindingKinds.Outage : isToldAsLate ? FindingKinds.RunsLate : null;
+    }
+
+    private Finding FindingOf(QueueBacklog backlog) => new()
+    {
+        Kind = FindingKinds.QueueBacklog,
+        Name = backlog.Name,
+        Detail = LimitOf(backlog),
+        Count = backlog.Count,
+        Since = new Moment(backlog.SinceMs),
+        Until = Moment.OrNull(backlog.EndMs ?? 0),
+        RunningOut = backlog.IsRunningOut,
+        AtRisk = backlog.CountAtRisk()?.Wanted ?? 0,
+        Tasks = backlog.Tasks,
+        CausedBy = backlog is { IsRunningOut: true, IsServiceFailing: true } ? FindingKinds.RunsRetrying : null,
+    };
+
+    private string LimitOf(QueueBacklog backlog)
+    {
+        var (slots, perSecond) = (backlog.Limits.MaxConcurrent, backlog.Limits.MaxPerSecond);
+        var isBelowRate = slots > 0 && backlog.PerSecond < ShareOfRate * perSecond;
+        if (perSecond > 0 && !isBelowRate)
+            return Findings.OfRate;
+        var reachesSlots = slots > 0 && (backlog.HasLongJobs || settings.Places.Reach(slots) == slots);
+        return reachesSlots ? Findings.OfSlots : Findings.OfHost;
+    }
+}

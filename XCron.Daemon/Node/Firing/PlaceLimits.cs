@@ -1,0 +1,39 @@
+namespace XCron.Daemon.Node.Firing;
+
+/// <summary>
+/// How many requests a node may have open. The max_concurrent of a queue goes beyond both settings, as long as they
+/// have their defaults.
+/// </summary>
+/// <param name="MaxConcurrent">The setting for the node.</param>
+/// <param name="MaxPerHost">The setting for each host.</param>
+/// <param name="Spare">For how many further requests the node has descriptors and memory.</param>
+internal readonly record struct PlaceLimits(int MaxConcurrent, int MaxPerHost, int Spare)
+{
+    public const int DefaultConcurrent = 256;
+    public const int DefaultPerHost = 64;
+    public const int MaxForQueues = 1000;
+
+    /// <summary>The further places that all queues with a max_concurrent share.</summary>
+    public int ForQueues => MaxConcurrent == DefaultConcurrent ? Math.Min(Spare, MaxForQueues) : 0;
+
+    public int All => MaxConcurrent + ForQueues;
+
+    /// <summary>The places that are kept for hosts without any.</summary>
+    public int Kept => MaxConcurrent / 4;
+
+    /// <summary>What one host gets of the node's own places: no more than it leaves free beside the kept ones.
+    /// </summary>
+    public int ShareOfOneHost => (MaxConcurrent - Kept + 1) / 2;
+
+    public bool QueuesRaiseHosts => MaxPerHost == DefaultPerHost;
+
+    /// <summary>A max_concurrent with which one host gets so many places.</summary>
+    public static int ConcurrentFor(int ofOneHost) => ((8 * ofOneHost) + 2) / 3;
+
+    /// <summary>The limit of a host whose largest queue has this max_concurrent. 0 stands for none.</summary>
+    public int OfHost(int queueSlots) => QueuesRaiseHosts ? Math.Max(MaxPerHost, Reach(queueSlots)) : MaxPerHost;
+
+    /// <summary>How many requests of a queue with this max_concurrent can be open at one host.</summary>
+    public int Reach(int queueSlots) =>
+        Math.Min(QueuesRaiseHosts ? queueSlots : Math.Min(queueSlots, MaxPerHost), ForQueues + ShareOfOneHost);
+}

@@ -1,0 +1,136 @@
+using System.Collections.Concurrent;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>
+/// Finds the due runs that wait for their queues. It reads tasks only while an owner reports such runs. Nothing here is
+/// stored: a node that starts learns the rates again, and takes its first verdict from the open alerts. Thread-safe.
+/// </summary>
+internal sealed class QueueBacklogs
+{
+    private readonly ITaskReader _tasks;
+    private readonly TimeProvider _time;
+    private readonly ReusedResults<BacklogQuery, QueueBacklog[]> _results;
+    private readonly ConcurrentDictionary<string, QueueProgress> _progress = new(StringComparer.Ordinal);
+
+    // For each queue with a backlog. Only searches use it, and they wait for each other.
+    private Dictionary<string, Verdict> _verdicts = [];
+
+    public QueueBacklogs(ITaskReader tasks, TimeProvider time) =>
+        (_tasks, _time, _results) = (tasks, time, new(Search, time));
+
+    private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Call this every few seconds, so that it knows for how long a forecast has held.</summary>
+    public QueueBacklog[] Find(BacklogQuery query) => _results.Find(query);
+
+    public void AttemptGranted(TaskRecord task)
+    {
+        if (task is not { Queue: { } queue, Run: { Attempt: 1 } run })
+            return;
+        var sinceMs = Math.Max(run.ScheduledMs + run.DelayMs, task.CreateTimeMs);
+        ProgressOf(queue).NoteStep(run.ClaimedMs, sinceMs, queue.Running);
+    }
+
+    public void RunEnded(TaskRecord before, FinishedRun run)
+    {
+        if (before.Queue is { } queue && run is { Status: RunStatus.Ok, Attempt: > 1 })
+            ProgressOf(queue).NoteStep(run.EndMs, waitedSinceMs: 0, queue.Running);
+    }
+
+    /// <summary>Queues have new limits, or are gone.</summary>
+    public void QueuesChanged()
+    {
+        foreach (var queue in _tasks.Queues.All)
+        {
+            var (former, limits) = (ProgressOf(queue), queue.Limits);
+            if (former.Limits != limits)
+                _progress[queue.Name] = new(limits, former.Limits.IsPaused ? NowMs : former.ResumedMs);
+        }
+
+        foreach (var (name, _) in _progress)
+        {
+            if (_tasks.Queues.Find(name) is null)
+                _progress.TryRemove(name, out _);
+        }
+    }
+
+    private QueueProgress ProgressOf(TaskQueue queue) =>
+        _progress.GetOrAdd(queue.Name, static (_, limits) => new(limits, resumedMs: 0), queue.Limits);
+
+    private QueueBacklog[] Search(BacklogQuery query)
+    {
+        var nowMs = NowMs;
+        var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
+        var backlogs = _tasks.Queues.All.Where(static queue => queue.Waiting > 0).ToDictionary(
+            static queue => queue.Name, queue => new QueueBacklog(queue, ProgressOf(queue), nowMs, lateByMs));
+        if (backlogs.Count > 0)
+            ReadTasks(backlogs, query, nowMs);
+
+        _verdicts = backlogs.ToDictionary(static one => one.Key, one => Judge(one.Value, query.LateAfter));
+        return
+        [
+            .. backlogs.Values.Where(static one => one.OldestMs != long.MaxValue)
+                .OrderBy(static one => one.Name, StringComparer.Ordinal),
+        ];
+    }
+
+    private void ReadTasks(Dictionary<string, QueueBacklog> backlogs, BacklogQuery query, long nowMs)
+    {
+        using var scan = new TaskScan(_tasks) { DueByMs = nowMs };
+        while (scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (_tasks.Queues.Of(task.Definition) is not { } queue
+                || !backlogs.TryGetValue(queue.Name, out var backlog))
+                continue;
+
+            var isWanted = query.Team?.Covers(task.Definition.Utf8Name) != false
+                && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
+            if (WaitingRun.Find(task, _tasks, nowMs) is { } run)
+                backlog.Add(task, run, isWanted);
+            if (task is { IsRunning: true, Phase: TaskPhase.Scheduled, Definition.Type: TaskType.OneShot }
+                && task.ToRecord(queue: null).Runs.FindFailing() is { } failing)
+                backlog.AddRetrying(failing.FailingSinceMs, isWanted);
+        }
+    }
+
+    /// <summary>The verdict follows the forecast when that has differed from it for late_after.</summary>
+    private Verdict Judge(QueueBacklog backlog, TimeSpan lateAfter)
+    {
+        var verdict = _verdicts.GetValueOrDefault(backlog.Name) ?? new(IsReported(backlog.Name));
+        var atRisk = backlog.CountAtRisk();
+        var isAtRisk = atRisk is null ? verdict.IsRunningOut : atRisk.Value.All > 0;
+        var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
+        verdict = isAtRisk == verdict.IsRunningOut || _time.GetElapsedTime(differsSince) >= lateAfter
+            ? new(isAtRisk)
+            : verdict with { DiffersSince = differsSince };
+
+        var concernsOnlyOthers = !backlog.HasDeadlines || atRisk is { All: > 0, Wanted: 0 };
+        backlog.IsRunningOut = verdict.IsRunningOut && !concernsOnlyOthers;
+        return verdict;
+    }
+
+    private bool IsReported(string queue) => _tasks.OpenIncidents.FindingsOf(FindingKinds.QueueBacklog)
+        .Any(found => found.Name == queue && found.RunningOut);
+
+    /// <param name="IsRunningOut">Whether runs will miss their deadline.</param>
+    /// <param name="DiffersSince">The timestamp since which the forecast says otherwise, or null.</param>
+    private sealed record Verdict(bool IsRunningOut, long? DiffersSince = null);
+}
+
+/// <param name="LateAfter">For how long a run must have waited to be late, and a forecast must have held.</param>
+internal sealed record BacklogQuery(TimeSpan LateAfter)
+{
+    /// <inheritdoc cref="UndoneQuery.Team"/>
+    public NamePrefix? Team { get; init; }
+
+    /// <inheritdoc cref="UndoneQuery.OnlyAlerting"/>
+    public bool OnlyAlerting { get; init; }
+}

@@ -1,0 +1,69 @@
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>
+/// How fast the backlog of one queue shrinks. A step is a first attempt, or a retry that succeeds. Every node counts
+/// them from the log. Thread-safe.
+/// </summary>
+/// <param name="limits">With other limits, the count begins again.</param>
+/// <param name="resumedMs">When the queue's last pause ended, or 0.</param>
+internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
+{
+    private const int MaxSamples = 16;
+    private const long MinSampleMs = 1000;
+
+    /// <summary>Slots become free in waves. So that the samples span several, each has a part of all slots.</summary>
+    private const int SamplesPerWave = 4;
+
+    private readonly Lock _lock = new();
+
+    // Oldest first. Only the newest grows.
+    private readonly List<(long FirstMs, long Steps)> _samples = [];
+    private long _lastMs;
+
+    public QueueLimits Limits => limits;
+
+    public long ResumedMs => resumedMs;
+
+    /// <param name="atMs">The time in the log.</param>
+    /// <param name="waitedSinceMs">Since when its run could have gone.</param>
+    /// <param name="running">How many slots are in use.</param>
+    public void NoteStep(long atMs, long waitedSinceMs, long running)
+    {
+        lock (_lock)
+        {
+            var isInNewest = _samples is [.., var newest] && atMs - newest.FirstMs < MinSampleMs;
+
+            // A queue that had nothing to do has not shown how fast it can be.
+            var wasIdle = waitedSinceMs > _lastMs && !isInNewest;
+            var isClockSetBack = atMs < _lastMs - (MaxSamples * MinSampleMs);
+            if (wasIdle || isClockSetBack)
+                _samples.Clear();
+            _lastMs = atMs;
+            if (_samples is [.., var (firstMs, steps)] && (isInNewest || steps < running / SamplesPerWave))
+                _samples[^1] = (firstMs, steps + 1);
+            else
+                _samples.Add((atMs, 1));
+            if (_samples.Count > MaxSamples)
+                _samples.RemoveAt(0);
+        }
+    }
+
+    /// <summary>The recent steps, and how many that is in a second. Null if it is too early to say.</summary>
+    public (long Steps, double PerSecond)? Read(long nowMs)
+    {
+        lock (_lock)
+        {
+            if (_samples is not [var oldest, ..] || nowMs - oldest.FirstMs < MinSampleMs)
+                return null;
+
+            // The complete samples are exact, but only the time up to now shows that the queue has stalled.
+            var (steps, newest) = (_samples.Sum(static sample => sample.Steps), _samples[^1]);
+            var perMs = (double)steps / (nowMs - oldest.FirstMs);
+            if (newest.FirstMs > oldest.FirstMs)
+                perMs = Math.Min(perMs, (double)(steps - newest.Steps) / (newest.FirstMs - oldest.FirstMs));
+            return (steps, limits.MaxPerSecond > 0 ? Math.Min(1000 * perMs, limits.MaxPerSecond) : 1000 * perMs);
+        }
+    }
+}
