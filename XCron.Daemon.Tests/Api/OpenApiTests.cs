@@ -78,7 +78,7 @@ internal sealed class OpenApiTests
             "changeTasks",
             "post",
             "action! dry_run state type tag name_prefix url_prefix q last_run queue calendar set task_ids list_ids "
-                + "paused_by family until note",
+                + "paused_by family match until note",
             [1020, 1040, 1041, 1050, 1051, 1052]),
         (
             "apply",
@@ -93,24 +93,24 @@ internal sealed class OpenApiTests
             "listRuns",
             "get",
             "task_id name status url_prefix since until ended_since name_prefix q queue limit cursor consistency "
-                + "type family run_id",
+                + "type family match run_id",
             [1020, 1030, 1050]),
         (
             "listFamilies",
             "get",
-            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by family since until "
-                + "consistency",
+            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by family match since until "
+                + "merge consistency",
             [1020, 1050]),
         (
             "listUpcoming",
             "get",
             "from! to! step! state type tag name_prefix url_prefix q last_run queue calendar set paused_by family "
-                + "limit",
+                + "match merge limit",
             [1020]),
         (
             "runFailed",
             "post",
-            "since until ended_since url_prefix queue error run_ids set family same_id note",
+            "since until ended_since url_prefix queue error run_ids set family match same_id note",
             [1040, 1041, 1050, 1051, 1052]),
         ("backfill", "post", "task_id name since until again dry_run plan cancel note",
             [1030, 1040, 1041, 1050, 1051, 1052]),
@@ -123,7 +123,7 @@ internal sealed class OpenApiTests
         ("setQueue", "post", "name! max_concurrent max_per_second paused note", [1040, 1041, 1050, 1051, 1052]),
         ("deleteQueue", "post", "name! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("listHistory", "get",
-            "task_id name status url_prefix since until ended_since name_prefix queue type family run_id limit cursor "
+            "task_id name status url_prefix since until ended_since name_prefix queue type family match run_id limit cursor "
             + "consistency q ended_until",
             [1020, 1050, 1051]),
         ("listChanges", "get", "task_id name name_prefix by since until limit cursor consistency", [1050]),
@@ -140,7 +140,7 @@ internal sealed class OpenApiTests
             "listTasks",
             "get",
             "state type tag name_prefix url_prefix q last_run queue calendar set order limit cursor partial "
-                + "predecessor needs paused_by family consistency",
+                + "predecessor needs paused_by family match consistency",
             [1020, 1050]),
         ("previewSchedule", "get", "format! timezone count after calendar day_off working_days", [1010, 1011, 1050]),
         ("export", "get", "consistency", [1050, 1051]),
@@ -196,7 +196,7 @@ internal sealed class OpenApiTests
         (
             "events",
             "get",
-            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by family",
+            "state type tag name_prefix url_prefix q last_run queue calendar set paused_by family match",
             [1020, 1051]),
         ("whoami", "get", "", []),
         ("listAlerts", "get", "consistency", [1050]),

@@ -258,7 +258,7 @@ internal sealed class RunFailedEndpointTests
 
         Assert.That((none.Code, none.Message), Is.EqualTo(
             (1000, "the request has no filter; must have at least one of since, until, ended_since, url_prefix, "
-                + "queue, error, run_ids, set, family")));
+                + "queue, error, run_ids, set, family, match")));
         Assert.That(gone.Data.GetProperty("refused").GetInt32(), Is.EqualTo(1));
         Assert.That($"{gone.Data.GetProperty("errors")[0].GetProperty("message")}", Does.StartWith("there is no"));
     }

@@ -1,8 +1,5 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
-using Microsoft.Extensions.Logging;
 using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Tests.Jobs;
@@ -53,7 +50,7 @@ internal sealed partial class AdvisedCommandTests : IDisposable
             await _world.PassAsync(2);
         });
 
-        await TypeAsync(CommandLines.ForFamily("retry", "order/*", team: null));
+        await TypeAsync(CommandLines.ForFamily("retry", new() { Match = "order/*", LastRun = "failed" }));
 
         Assert.That(_world.Calls.Select(static call => call.Task), Is.EquivalentTo(["order/1", "order/2", "order/3"]));
     }
@@ -192,27 +189,14 @@ internal sealed partial class AdvisedCommandTests : IDisposable
     /// <summary>Types the command three times, and says yes to every question. Returns the last output.</summary>
     private async Task<string> TypeAsync(string command)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseKestrelCore().ConfigureKestrel(static kestrel => kestrel.Listen(IPAddress.Loopback, 0));
-        await using var server = builder.Build();
-        server.Run(_world.HandleAsync);
-        await server.StartAsync();
-        var shell = new FakeShell(server.Urls.Single()) { Width = 200, Input = "y\ny\n", Time = new Dated(_world) };
-        var words = Array.ConvertAll(command.Split(' ')[1..], static word => word.Trim('\''));
-
-        var first = await shell.RunAsync(words);
+        await using var desk = new Desk(_world);
+        var first = await desk.TypeAsync(command);
         Assert.That(first.Exit, Is.Zero, $"{command}: {first.Errors}");
         await _world.PassAsync(3);
-        await shell.RunAsync(words);
+        await desk.TypeAsync(command);
         await _world.PassHoursAsync(24);
-        var last = await shell.RunAsync(words);
+        var last = await desk.TypeAsync(command);
         await _world.PassAsync(3);
         return last.Output + last.Errors;
-    }
-
-    private sealed class Dated(JobWorld world) : TimeProvider
-    {
-        public override DateTimeOffset GetUtcNow() => world.Clock.GetUtcNow();
     }
 }

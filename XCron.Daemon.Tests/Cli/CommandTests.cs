@@ -60,7 +60,7 @@ internal sealed class CommandTests : CommandFixture
         var byNumber = await Pipe.RunAsync("get", "4711", "--json");
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That(byId.Output, Does.Contain("get/settle").And.Contain("team:pay").And.Contain("09:00:00 +08:00"));
+        Assert.That(byId.Output, Does.Contain("get/settle").And.Contain("team:pay").And.Contain("01:00:00 +00:00"));
         Assert.That(byId.Output, Does.Contain("Authorization: ***").And.Not.Contain("secret-of"));
         Assert.That(byNumber.Json.GetProperty("name").GetString(), Is.EqualTo("4711"));
         foreach (var wrong in (string[])["get/setle", "月末清算"])
@@ -153,7 +153,7 @@ internal sealed class CommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That((unasked.Exit, outdated.Exit, named.Exit), Is.EqualTo((2, 1, 0)));
-        Assert.That(unasked.Errors, Does.Contain("There are later runs").And.Contain("2024-02-29 09:00:00"));
+        Assert.That(unasked.Errors, Does.Contain("There are later runs").And.Contain("2024-02-29 01:00:00 +00:00"));
         Assert.That(CallbacksOf(id), Has.Length.EqualTo(3));
     }
 
@@ -170,10 +170,11 @@ internal sealed class CommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That((wrongZone.Exit, first.Exit, second.Exit), Is.EqualTo((1, 0, 0)));
-        Assert.That(wrongZone.Errors, Does.Contain("was not due at 2024-02-29 01:00:00 +08:00"));
+        Assert.That(wrongZone.Errors, Does.Contain("was not due at 2024-02-28 17:00:00 +00:00"));
         Assert.That(second.Output, Does.StartWith("Nothing was started"));
         Assert.That(CallbacksOf(id).Select(callback => callback.RunId), Is.EqualTo(new[] { $"{id}-1709168400000" }));
-        Assert.That(day.Lines[1], Does.StartWith("2024-02-29 09:00:00  succeeded").And.Contain($"{id}-1709168400000"));
+        Assert.That(
+            day.Lines[1], Does.StartWith("2024-02-29 01:00:00 +00:00  succeeded").And.Contain($"{id}-1709168400000"));
         Assert.That((recent.Output, recent.Errors), Is.EqualTo(("", "No run matches.\n")));
     }
 

@@ -45,7 +45,7 @@ internal sealed class DaysCommandTests : CommandFixture
         using var _ = Assert.EnterMultipleScope();
         Assert.That(until.Output, Does.Contain("up to 2099-03-01 23:59:59 -05:00"), until.Errors);
         Assert.That(until.Errors, Does.Contain("in the task's zone, America/New_York"));
-        Assert.That(at.Output, Is.EqualTo("Would send days/zoned for 2026-03-01 23:30:00.\n"), at.Errors);
+        Assert.That(at.Output, Is.EqualTo("Would send days/zoned for 2026-03-01 23:30:00 -05:00.\n"), at.Errors);
     }
 
     [Test]

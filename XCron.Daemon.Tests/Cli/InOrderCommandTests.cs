@@ -41,7 +41,7 @@ internal sealed class InOrderCommandTests : CommandFixture
         Assert.That(shown.Output, Does.Match("in_order +true").And.Match("needs +bank/check"));
         Assert.That(hidden.Errors, Does.Contain("Another team's task").And.Not.Contain("bank/"));
         Assert.That((int[])[hidden.Exit, paused.Exit, early.Exit, stuck.Exit], Is.All.EqualTo(1));
-        Assert.That(retried.Output, Does.Contain("Started bank/night for 2020-01-01 09:00:00."));
+        Assert.That(retried.Output, Does.Contain("Started bank/night for 2020-01-01 01:00:00 +00:00."));
         Assert.That((retried.Exit, caughtUp.Exit), Is.EqualTo((0, 0)), retried.Errors + caughtUp.Errors);
         Assert.That(Receiver.Callbacks.Select(static call => call.Path), Has.One.EqualTo("/pay/month"));
     }
@@ -100,9 +100,11 @@ internal sealed class InOrderCommandTests : CommandFixture
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That((script.Exit, refused.Exit, wrong.Exit), Is.EqualTo((1, 1, 1)));
-        Assert.That(due.Output, Does.Contain("2020-01-03").And.Match("2020-01-04 09:00:00 +due, dismissed"));
+        Assert.That(due.Output, Does.Contain("2020-01-03").And.Match("2020-01-04 01:00:00 \\+00:00 +due, dismissed"));
         Assert.That(script.Errors, Does.Contain("add --skip"));
-        Assert.That(agreed.Output, Does.Contain("will never run for 2020-01-01 09:00:00, 2020-01-02 09:00:00."));
+        Assert.That(
+            agreed.Output.ReplaceLineEndings(" "),
+            Does.Contain("will never run for 2020-01-01 01:00:00 +00:00, 2020-01-02 01:00:00 +00:00."));
         Assert.That(first.Output, Does.Contain("Dismissed shop/night, shop/check for 2020-01-04"));
         Assert.That(completed.Errors + first.Errors + second.Errors + caughtUp.Errors, Is.Empty);
         Assert.That((int[])[agreed.Exit, completed.Exit, first.Exit, second.Exit, caughtUp.Exit], Is.All.Zero);

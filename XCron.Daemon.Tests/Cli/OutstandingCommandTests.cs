@@ -32,7 +32,7 @@ internal sealed class OutstandingCommandTests : CommandFixture
         Assert.That(status.Output, Does.Contain("3 runs of pay/settle are outstanding").And.Contain("was skipped"));
         Assert.That(listed.Lines[^1], Does.Match("^2020-01-03 08:00:00 +pay/settle +skipped .*work not_started"));
         Assert.That((one.Exit, madeUp.Exit, last.Exit), Is.EqualTo((0, 0, 0)), one.Errors + madeUp.Errors);
-        Assert.That(last.Output, Does.Contain("2020-01-03 08:00:00 +08:00. Still outstanding: 0."));
+        Assert.That(last.Output, Does.Contain("2020-01-03 00:00:00 +00:00. Still outstanding: 0."));
 
         static string DebtOf(int day) => $$"""
             {"scheduled_time": "2020-01-0{{day}}T00:00:00.250Z", "deadline": "2020-01-0{{day}}T00:01:00.250Z",

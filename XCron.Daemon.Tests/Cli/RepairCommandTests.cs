@@ -109,7 +109,9 @@ internal sealed class RepairCommandTests : CommandFixture
         using var _ = Assert.EnterMultipleScope();
         Assert.That((unasked.Exit, outcome.Exit), Is.EqualTo((ExitCode.Usage, ExitCode.Failed)));
         Assert.That(outcome.Output, Does.Match("2020-02-29 .* left out"));
-        Assert.That(outcome.Lines[^1], Is.EqualTo("Started 18 runs of month. Resolved or retried meanwhile: 1."));
+        Assert.That(
+            outcome.Lines[^1],
+            Is.EqualTo("Started 18 runs of month. Not started, because they have changed meanwhile: 1."));
         Assert.That(SentOf(id).Skip(runs.Count + 1), Is.EqualTo(runs[..^1]));
     }
 

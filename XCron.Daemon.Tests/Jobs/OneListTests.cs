@@ -32,7 +32,7 @@ internal sealed class OneListTests
         Assert.That(CommandsOf(problems[0])[0], Is.EqualTo($"xcron retry {_world.Calls[^1].RunId}"));
         Assert.That(
             CommandsOf(problems[1]),
-            Is.EqualTo(["xcron retry --family 'order/*'", "xcron dismiss --family 'order/*'"]));
+            Is.EqualTo(["xcron retry --family 'order/*' --failing", "xcron dismiss --family 'order/*' --failing"]));
     }
 
     [Test]

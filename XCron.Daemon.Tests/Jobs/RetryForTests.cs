@@ -372,7 +372,7 @@ internal sealed class RetryForTests : IDisposable
         await _world.PassAsync(30);
 
         Assert.That(Text((await _world.FindingsAsync()).Single().GetProperty("next"), "command"),
-            Is.EqualTo("xcron retry --family 'order/*/cancel'"));
+            Is.EqualTo("xcron retry --family 'order/*/cancel' --failing"));
     }
 
     [Test]

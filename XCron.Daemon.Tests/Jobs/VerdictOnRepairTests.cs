@@ -47,7 +47,7 @@ internal sealed class VerdictOnRepairTests : IDisposable
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(problem.GetProperty("run").GetProperty("caution").GetString(), Is.EqualTo(caution));
-        Assert.That(CommandOf(problem), Is.EqualTo("xcron dismiss job --at 2027-01-15T09:00:00+00:00"));
+        Assert.That(CommandOf(problem), Is.EqualTo("xcron get job"));
         Assert.That($"{all.GetProperty("left_out")} {failed.GetProperty("started")}", Is.EqualTo("1 0"));
         Assert.That($"{bulk.GetProperty("left_out")[0].GetProperty("reason")}", Is.EqualTo(caution));
         Assert.That(_world.Calls, Has.Count.EqualTo(sent));
@@ -119,7 +119,7 @@ internal sealed class VerdictOnRepairTests : IDisposable
 
     [TestCase(Twice, 1)]
     [TestCase(""" "retry": {"for": 2} """, 0)]
-    public async Task After_the_deadline_status_advises_a_dismissal_and_each_plan_warns(string retry, int inBulk)
+    public async Task After_the_deadline_status_advises_a_look_and_each_plan_warns(string retry, int inBulk)
     {
         await _world.CreateAsync("job", "+1s", $"{retry}, \"deadline\": 10");
         await _world.PassAsync(6);
@@ -131,7 +131,7 @@ internal sealed class VerdictOnRepairTests : IDisposable
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(inTime, Does.StartWith("xcron retry "));
-        Assert.That(CommandOf(await ProblemAsync()), Does.StartWith("xcron dismiss job --at "));
+        Assert.That(CommandOf(await ProblemAsync()), Is.EqualTo("xcron get job"));
         Assert.That(new[] { WarningsOf(named), WarningsOf(bulk) }, Has.All.Contains("deadline"));
         Assert.That(bulk.GetProperty("runs").GetInt32(), Is.EqualTo(inBulk));
     }

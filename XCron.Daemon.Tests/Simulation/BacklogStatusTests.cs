@@ -146,6 +146,27 @@ internal sealed class BacklogStatusTests
         Assert.That(Problems(Shop).Select(static one => one.Detail), Is.EqualTo(["max_per_host"]));
     }
 
+    [Test]
+    public void An_outage_keeps_its_alert_while_its_families_merge_and_fall_apart()
+    {
+        _cluster.World.Target.Shop = static _ => (500, 10);
+        (string Call, string User)[] steps =
+            [("createTask", "alice"), ("createTask", "bob"), ("deleteTask", "alice"), ("deleteTask", "bob")];
+        List<string?> names = [];
+
+        foreach (var (call, user) in steps)
+        {
+            const string Rest =
+                ""","type":2,"format":"+1s","retry":{"for":"1h"},"callback":{"url":"http://shop1.test/1"}""";
+            _cluster.Ask(call, 0, $$"""{"name":"user/{{user}}/trial"{{(call == "createTask" ? Rest : "")}}}""");
+            _cluster.GoOn(90_000);
+            names.AddRange(Problems().Select(static found => found.Name));
+        }
+
+        Assert.That(names, Is.EqualTo(["user/alice/trial", "user/*/trial", "user/bob/trial"]));
+        Assert.That(Alerts(), Is.EqualTo("runs_retrying, end of runs_retrying"));
+    }
+
     private void GoOnTo(int seconds) => _cluster.GoOnTo(_dueMs + (seconds * 1000L));
 
     private void SetQueue(string fields)

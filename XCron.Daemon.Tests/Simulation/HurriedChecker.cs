@@ -9,8 +9,6 @@ internal sealed class HurriedChecker(History history, HurriedOperator person)
 {
     private static readonly string[] WarningsOfSecondRun = ["second time", "twice", "may have succeeded", "two runs"];
 
-    private bool HadWrongClock => history.Troubles.Exists(static trouble => trouble.Kind.Contains("clock"));
-
     public SimulationReport Judge() => new()
     {
         Wrongs =
@@ -91,7 +89,7 @@ internal sealed class HurriedChecker(History history, HurriedOperator person)
         let retries = history.Operations.FindAll(call => call.Call == "retryRun" && call.Story == dismissal.Story)
         from call in history.Calls
         where call.Story == dismissal.Story || call.Story == dismissal.Story - Payout + Refund
-        where call.StartMs > dismissal.EndedMs && !HadWrongClock
+        where call.StartMs > dismissal.EndedMs
         where !retries.Exists(retry => Opens(retry) && retry.InvokedMs <= call.StartMs)
         select $"{NameOf(call.Story)} is sent after the payout was dismissed: {call}";
 
@@ -114,7 +112,7 @@ internal sealed class HurriedChecker(History history, HurriedOperator person)
             var late = history.Calls.Find(call => call.Story == story
                 && call.StartMs + Math.Min(0, call.AheadMs) > deadlineMs + (HourMs / 60)
                 && !asked.Exists(retry => retry.InvokedMs <= call.StartMs));
-            if (late is not null && KindOf(story) == InsistentSale && !HadWrongClock)
+            if (late is not null && KindOf(story) == InsistentSale)
                 yield return $"{NameOf(story)} is sent after its deadline: {late}";
         }
     }

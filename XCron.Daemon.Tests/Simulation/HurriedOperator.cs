@@ -6,7 +6,7 @@ using static XCron.Daemon.Tests.Simulation.HurriedShop;
 namespace XCron.Daemon.Tests.Simulation;
 
 /// <summary>
-/// A person who types what status advises, sometimes twice and sometimes a day later. In between, that person uses
+/// A person who types any action of status, sometimes twice and sometimes a day later. In between, that person uses
 /// every repair, and changes hours, days of the month, zones and calendars. <see cref="HurriedChecker"/> judges.
 /// </summary>
 internal sealed class HurriedOperator(SimulationPlan plan, SimulationWorld world)
@@ -220,14 +220,25 @@ internal sealed class HurriedOperator(SimulationPlan plan, SimulationWorld world
     private void TypeInAHurry(JsonElement found)
     {
         long[][] delays = [[0], [0], [0, HourMs / 6], [DayMs], [0, DayMs]];
+        JsonElement[] steps = Has(found, "actions", out var actions) ? [.. actions.EnumerateArray()] : [];
+        var place = Random.Next(2 * steps.Length);
         foreach (var delayMs in delays[Random.Next(delays.Length)])
-            world.Agenda.After(delayMs, () => Type(found));
+            world.Agenda.After(delayMs, place < steps.Length ? () => Type(found, steps[place]) : () => Type(found));
     }
 
-    /// <summary>Makes the calls that the command line makes for the advised command.</summary>
     private void Type(JsonElement found)
     {
-        if (!Has(found, "next", out var next) || !Has(next, "command", out var command))
+        if (!Has(found, "next", out var next))
+            return;
+
+        Assert.That(next.GetProperty("action").GetString(), Is.Not.EqualTo("dismiss"), $"{found}");
+        Type(found, next);
+    }
+
+    /// <summary>Makes the calls that the command line makes for the command of a step.</summary>
+    private void Type(JsonElement found, JsonElement next)
+    {
+        if (!Has(next, "command", out var command))
             return;
 
         Advised++;
@@ -239,8 +250,11 @@ internal sealed class HurriedOperator(SimulationPlan plan, SimulationWorld world
         var story = Enumerable.Range(0, Order + OfEachKind).FirstOrDefault(one => NameOf(one) == name, -1);
         switch (command.GetString()!.Split(' ')[1..])
         {
-            case ["retry", "--family", var family]:
-                Ask("changeTasks", -1, $"{{\"action\":\"retry\",\"family\":\"{family.Trim('\'')}\"}}");
+            case [("retry" or "dismiss") and var action, ("--family" or "--match") and var filter, var tasks, ..]:
+                ChangeFailed(action, $"\"{filter[2..]}\":\"{tasks.Trim('\'')}\"");
+                break;
+            case ["retry", _, "--all"]:
+                Call("retryRun", story, "\"all\":true");
                 break;
             case ["retry", var id]:
                 Retry(story, $"\"run_id\":\"{id}\"");
@@ -254,17 +268,38 @@ internal sealed class HurriedOperator(SimulationPlan plan, SimulationWorld world
             case ["backfill", ..]:
                 Call("backfill", story, "\"cancel\":true");
                 break;
-            case ["get", _] when next.GetProperty("action").GetString() == "verify":
+            case ["get", _] when Has(run, "caution", out _):
                 AskService(story, run.GetProperty("scheduled_time").GetString()!);
                 break;
         }
+    }
+
+    /// <summary>With --yes, or with a plan that is confirmed up to an hour later.</summary>
+    private void ChangeFailed(string action, string tasks)
+    {
+        var fields = $"\"action\":\"{action}\",{tasks},\"last_run\":\"failed\"";
+        if (Random.Next(2) == 0)
+        {
+            Ask("changeTasks", -1, $"{{{fields}}}");
+            return;
+        }
+
+        _client.Ask("changeTasks", -1, $"{{{fields},\"dry_run\":true,\"list_ids\":true}}", shown =>
+        {
+            if (!shown.IsAcknowledged)
+                return;
+
+            var body = $"{{\"action\":\"{action}\",\"task_ids\":{shown.Data.GetProperty("task_ids")}}}";
+            world.Agenda.After(Random.NextInt64(HourMs), () => Ask("changeTasks", -1, body));
+        });
     }
 
     private void AskService(int story, string time)
     {
         var period = PeriodOf(story, (long)(decimal.Parse(time, CultureInfo.InvariantCulture) * 1000));
         var paid = History.Calls.Where(call => call.IsOk && call.Story == story);
-        if (paid.Any(call => PeriodOf(story, call.ScheduledMs) == period))
+        var isUnwanted = KindOf(story) is Sale or InsistentSale or Refund;
+        if (isUnwanted || paid.Any(call => PeriodOf(story, call.ScheduledMs) == period))
             Call("dismissRun", story, $"\"scheduled_time\":{time}");
         else
             Retry(story, $"\"name\":\"{NameOf(story)}\",\"scheduled_time\":{time}");

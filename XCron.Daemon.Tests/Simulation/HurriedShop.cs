@@ -1,4 +1,5 @@
 using System.Globalization;
+using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Simulation;
 
@@ -39,8 +40,8 @@ internal sealed class HurriedShop(SimulationPlan plan, SimulationWorld world)
         Receipt => $"receipt/{story}",
         Refund => $"refund/{story}",
         Sale => $"sale/{story}/start",
-        InsistentSale => $"price/{story}",
-        _ => $"sale/{story}/end",
+        InsistentSale => $"price/{RandomIds.Of("nanoid", new Random(story))}/now",
+        _ => $"sale/{RandomIds.Of("word", new Random(story))}/end",
     };
 
     /// <summary>All hours are such that the date is the same in UTC as in the task's zone.</summary>

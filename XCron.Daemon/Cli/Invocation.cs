@@ -62,11 +62,13 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
 
     public string? Variable(string name) => shell.Variable(name);
 
-    /// <summary>From now on, times are shown in a task's zone. It says so if this machine has another offset.</summary>
-    public void ShowTimesIn(Zone zone)
+    /// <summary>From now on, times are shown in a task's zone.</summary>
+    /// <param name="zone">That of its chain.</param>
+    /// <param name="hasReadDate">Then it names the zone, if this machine has another offset.</param>
+    public void ShowTimesIn(Zone zone, bool hasReadDate = true)
     {
         var (now, there) = (Times.Now, new LocalTimes(shell.Time, zone.Clock));
-        if (Times.Problem is not null || there.WithOffset(now) != Times.WithOffset(now))
+        if (hasReadDate && (Times.Problem is not null || there.WithOffset(now) != Times.WithOffset(now)))
             Terminal.Note($"Dates and times are in the task's zone, {zone.Timezone}.");
         Times = there;
     }

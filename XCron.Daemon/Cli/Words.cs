@@ -100,7 +100,7 @@ internal static class Words
 
     /// <summary>A time in a table: short on a terminal, and exact in a pipe.</summary>
     public static Styled Cell(this Invocation cli, Moment? moment) => moment is not { } time ? Nothing
-        : cli.Terminal.Width is null ? cli.Times.Exact(time)
+        : cli.Terminal.Width is null || cli.Times.IsOfTask ? cli.Times.Exact(time)
         : cli.Times.Short(time);
 
     /// <summary>When the next attempt comes. One whose time has passed waits for its service or its queue.</summary>

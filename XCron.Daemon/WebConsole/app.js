@@ -77,6 +77,7 @@ function drawFrame(page) {
           class: 'button primary', href: '/new', title: 'n', 'aria-keyshortcuts': 'n',
         }, text.action.create))),
     h('main', { id: 'main', tabindex: -1, class: connection.isGone && 'old' }, page.draw()),
+    !page.isLoaded && h('p', { key: 'loading', class: 'loading' }, text.loading),
     drawNotices(connection.isGone && [text.gone, time(connection.heard)]),
   ];
 }

@@ -41,7 +41,7 @@ internal sealed class MessagePageTests
             "retry 7-1798736400000"),
         With(Failed with { Error = "timed out after 30 s", Work = "unknown" }, "retry", "retry 7-1798736400000"),
         With(Failed with { Failures = 1, Error = "connection reset", Work = "in_doubt" }, "verify"),
-        With(Failed with { OwnBody = true }, "dismiss"),
+        With(Failed with { OwnBody = true, Caution = "body_forgotten" }, "inspect"),
         With(
             Blocking with { Cause = "running", HeardTime = new(NightMs), GiveUpTime = new(NightMs + (72 * HourMs)) },
             "check_worker"),
@@ -62,6 +62,9 @@ internal sealed class MessagePageTests
         Blocking with { Cause = "missing", Next = new() { Action = "create_task" } },
         Blocking with { Cause = "failed", TaskId = null, Name = null, Next = new() { Action = "ask_owner" } },
         With(Failed with { Blocks = true, FormerBody = true }, "retry", "retry 7-1798736400000"),
+        With(Failed with { Caution = "paused_by_person", PausedBy = "ops", PauseNote = "booked by hand" }, "inspect"),
+        .. ((string[])["past_deadline", "run_by_hand", "day_is_dismissed", "predecessor_repaired", "day_is_done"])
+            .Select(static caution => With(Failed with { Caution = caution }, "inspect")),
     ];
 
     private static readonly BackfillProgress Backfill = new()
@@ -110,6 +113,7 @@ internal sealed class MessagePageTests
         Of("queue_backlog", "max_per_host", "prices") with { Until = null },
         Of("queue_backlog", "max_concurrent", "prices") with { RunningOut = true, Count = 600, AtRisk = 240 },
         Of("queue_backlog", "max_concurrent", "prices") with { RunningOut = true },
+        Of("response_cut_off", name: "pay/transfer"), Of("retry_failed", name: "pay/transfer") with { Run = Runs[^1] },
         Of("history_short", "max_bytes"), Of("history_short", "keep"),
         Of("tasks_failing") with { Rest = true }, Of("failures_dropped"), Of("restore_unfinished"),
         Of("ahead_of_clock"), Of("tasks_paused"), Of("tasks_held_back"),
@@ -125,7 +129,8 @@ internal sealed class MessagePageTests
         Assert.That(All.Select(static found => found.Kind).Distinct(), Is.EquivalentTo(ValuesOf(typeof(FindingKinds))));
         Assert.That(Runs.Select(static run => run.Cause), Is.SupersetOf(ValuesOf(typeof(RunCauses))));
         Assert.That(
-            Messages().Select(static one => one.Next?.Action).Distinct(), Is.SupersetOf(ValuesOf(typeof(NextActions))));
+            Messages().Select(static one => one.Next?.Action).Distinct(),
+            Is.SupersetOf(ValuesOf(typeof(NextActions)).Except([NextActions.Dismiss])));
     }
 
     [Test]
@@ -159,7 +164,8 @@ internal sealed class MessagePageTests
     private static IEnumerable<Message> Messages()
     {
         var (task, time) = (AlertMessages.Task("pay/transfer", 7), Phrase.TimeInZone(NightMs, Shanghai));
-        var ends = All.Select(static found => AlertMessages.OfEnd(found, isRemoved: false, Shanghai));
+        var ends = All.Where(static found => !found.EndsAfterADay())
+            .Select(static found => AlertMessages.OfEnd(found, isRemoved: false, Shanghai));
         return
         [
             .. Runs.Select(static run => RunMessages.Of(run)),
@@ -188,7 +194,8 @@ internal sealed class MessagePageTests
     private static Finding OfFamily(string kind, string action, string verb) => Of(kind, name: "order/*/cancel") with
     {
         Family = "order/*/cancel",
-        Actions = [new() { Action = action, Command = CommandLines.ForFamily(verb, "order/*/cancel", team: null) }],
+        Actions =
+            [new() { Action = action, Command = CommandLines.ForFamily(verb, new() { Family = "order/*/cancel" }) }],
     };
 
     private static Finding Of(string kind, string? detail = null, string? name = Node) => new()

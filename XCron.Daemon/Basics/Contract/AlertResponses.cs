@@ -37,6 +37,9 @@ internal sealed record IncidentResponse
     [Description("The family of a one-time task.")]
     public string? Family { get; init; }
 
+    [Description("The pattern that its task shares with failed tasks of other families.")]
+    public string? Match { get; init; }
+
     [Description("When it began.")]
     public required Moment Since { get; init; }
 

@@ -17,6 +17,9 @@ internal sealed record FamilyResponse
     [Description("The name of its tasks, or their URL if they have none, with * in place of each id.")]
     public required string Family { get; init; }
 
+    [Description("With merge, for a row of several families: the value for the filter match.")]
+    public string? Match { get; init; }
+
     [Description("The number of its tasks that match.")]
     public required long Tasks { get; init; }
 
@@ -25,6 +28,9 @@ internal sealed record FamilyResponse
 
     [Description("How many of them have a failure that is neither repaired nor dismissed.")]
     public required long Failing { get; init; }
+
+    [Description("How many of them have a failed attempt, and get another.")]
+    public long Retrying { get; init; }
 
     [Description("When the next of them runs.")]
     public required Moment? NextRunTime { get; init; }

@@ -41,7 +41,11 @@ internal static class Findings
 
     public static bool IsOfUndoneRuns(this Finding found) =>
         found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired
-            or FindingKinds.RunsWaiting or FindingKinds.QueueBacklog;
+            or FindingKinds.RunsWaiting or FindingKinds.QueueBacklog || found.EndsAfterADay();
+
+    /// <summary>Its end says nothing about the work, so it is no news.</summary>
+    public static bool EndsAfterADay(this Finding found) =>
+        found.Kind is FindingKinds.ResponseCutOff or FindingKinds.RetryFailed;
 
     /// <summary>
     /// The first items, and one for the rest of the count. That one is a consequence if all that it counts are.

@@ -161,6 +161,9 @@ internal sealed record TimelineStep
     [Description("Runs in progress.")]
     public int Running { get; init; }
 
+    [Description("Those of the runs in progress that have a failed attempt.")]
+    public int Retrying { get; init; }
+
     [Description("Runs that started late, or are overdue.")]
     public int Late { get; init; }
 

@@ -230,6 +230,12 @@ internal sealed record TaskTime
     [Description(Cautions.Description)]
     public string? Caution { get; init; }
 
+    [Description("Who has paused the task, if a person has.")]
+    public string? PausedBy { get; init; }
+
+    [Description("The note of that pause.")]
+    public string? PauseNote { get; init; }
+
     [Description("The queue of the task.")]
     public string? Queue { get; init; }
 
@@ -275,9 +281,17 @@ internal static class Cautions
     public const string RunIsNearby = "run_is_nearby";
     public const string InDoubt = "in_doubt";
     public const string PastDeadline = "past_deadline";
+    public const string BodyForgotten = "body_forgotten";
+
+    // A person has acted.
+    public const string PausedByPerson = "paused_by_person";
+    public const string RunByHand = "run_by_hand";
+    public const string DayIsDismissed = "day_is_dismissed";
+    public const string PredecessorRepaired = "predecessor_repaired";
 
     public const string Description = "Why xcron does not advise a retry: "
-        + $"{DayIsDone}, {DayHasOtherRun}, {RunIsNearby}, {InDoubt} or {PastDeadline}.";
+        + $"{DayIsDone}, {DayHasOtherRun}, {RunIsNearby}, {InDoubt}, {PastDeadline}, {BodyForgotten}, "
+        + $"{PausedByPerson}, {RunByHand}, {DayIsDismissed} or {PredecessorRepaired}.";
 }
 
 /// <summary>The values of the field repair.</summary>

@@ -40,6 +40,9 @@ internal sealed record Finding
     [Description("The family, if it is about one.")]
     public string? Family { get; init; }
 
+    [Description("In place of family, if the item joins several: the value for the filter match.")]
+    public string? Match { get; init; }
+
     [Description("Whether it only counts what the other items of its kind have no place for.")]
     public bool Rest { get; init; }
 
@@ -115,11 +118,35 @@ internal sealed record NextStep
     [Description("Such as retry, resume or fix_service. Later versions add actions.")]
     public required string Action { get; init; }
 
-    [Description("The same in words.")]
+    [Description("The same in words. In actions: its consequence.")]
     public string? Text { get; init; }
 
     [Description("What to type, if there is a command.")]
     public string? Command { get; init; }
+
+    [Description("For an action on several one-time tasks: the fields of changeTasks that select them.")]
+    public ActionFilter? Filter { get; init; }
+}
+
+[Schema("ActionFilter")]
+internal sealed record ActionFilter
+{
+    private const string Same = "As in changeTasks.";
+
+    [Description(Same)]
+    public string? Family { get; init; }
+
+    [Description(Same)]
+    public string? Match { get; init; }
+
+    [Description(Same)]
+    public string? State { get; init; }
+
+    [Description(Same)]
+    public string? LastRun { get; init; }
+
+    [Description(Same)]
+    public IReadOnlyList<string>? TaskIds { get; init; }
 }
 
 /// <summary>The values of <see cref="NextStep.Action"/>. Scripts use these, so they never change.</summary>
@@ -151,7 +178,7 @@ internal static class OtherActions
 {
     public const string Description =
         "What a person can do about it, such as retry, try_now, dismiss, resume, retry_all, dismiss_all or resume_all. "
-        + "xcron does not advise one that has no command.";
+        + "Each reaches only the runs that the item counts. xcron advises only the one in next.";
 
     public const string TryNow = "try_now";
     public const string RetryAll = "retry_all";
@@ -263,6 +290,12 @@ internal static class FindingKinds
     /// <summary>For one task or one family: with name, count, since, tasks, endpoint, and the limit as detail.
     /// </summary>
     public const string RunsWaiting = "runs_waiting";
+
+    /// <summary>For one task or one family: with name, count, since and tasks. A problem or a notice.</summary>
+    public const string ResponseCutOff = "response_cut_off";
+
+    /// <summary>For one periodic task: with name, count, since, tasks, error and run.</summary>
+    public const string RetryFailed = "retry_failed";
 
     /// <summary>With the count of further items, and their kind as detail.</summary>
     public const string More = "more";

@@ -30,6 +30,9 @@ internal sealed record UpcomingRow
     [Description("The family, such as order/*/cancel.")]
     public string? Family { get; init; }
 
+    [Description("With merge, for a row of several families: the value for the filter match.")]
+    public string? Match { get; init; }
+
     [Description("The schedule in words.")]
     public string? Description { get; init; }
 

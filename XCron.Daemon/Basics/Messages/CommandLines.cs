@@ -43,18 +43,25 @@ internal static partial class CommandLines
 
     public static string ResumeQueue(string name) => $"xcron queue resume {(name.StartsWith('-') ? "-- " : "")}{name}";
 
-    public static string Rewind(IEnumerable<FoundTask> tasks) =>
-        $"xcron update {string.Join(' ', tasks.Select(static task => TargetOf(task.Name, task.TaskId)))} --rewind";
+    public static string Rewind(IEnumerable<FoundTask> tasks) => $"{ForTasks("update", tasks)} --rewind";
 
     /// <summary>The clients declare their tasks again by themselves, so the names are usually taken.</summary>
     public static string Restore(string path) => $"xcron restore {Quoted(path)} --paused --replace";
 
     /// <param name="verb">Such as retry.</param>
-    /// <param name="family">The tasks.</param>
+    /// <param name="tasks">Has a family or a pattern.</param>
     /// <param name="team">Null for all of them. Teams whose prefixes differ only in a number share a family.</param>
-    public static string ForFamily(string verb, string family, string? team) =>
-        $"xcron {verb} {Option("family", family)}"
-        + (team is null || family.StartsWith(team, StringComparison.Ordinal) ? "" : $" {Option("prefix", team)}");
+    public static string ForFamily(string verb, ActionFilter tasks, string? team = null)
+    {
+        var name = (tasks.Match ?? tasks.Family)!;
+        return $"xcron {verb} {Option(tasks.Match is null ? "family" : "match", name)}"
+            + (team is null || name.StartsWith(team, StringComparison.Ordinal) ? "" : $" {Option("prefix", team)}")
+            + (tasks.State is null ? "" : $" --state {tasks.State}")
+            + (tasks.LastRun is null ? "" : " --failing");
+    }
+
+    public static string ForTasks(string verb, IEnumerable<FoundTask> tasks) =>
+        $"xcron {verb} {string.Join(' ', tasks.Select(static task => TargetOf(task.Name, task.TaskId)))}";
 
     private static string Option(string name, string value) =>
         $"--{name}{(value.StartsWith('-') ? '=' : ' ')}{Quoted(value)}";

@@ -18,6 +18,8 @@ internal static class FamilyMessages
         FindingKinds.QueueBacklog => BacklogMessages.Of(found, zone),
         FindingKinds.RunsPaused => OfPaused(found, names),
         FindingKinds.RunsExpired => OfExpired(found, names),
+        FindingKinds.ResponseCutOff => OfCutOff(found, zone),
+        FindingKinds.RetryFailed => OfFailedRetry(found, names),
         FindingKinds.FailuresDropped => OfDropped(found, names, zone),
         _ => null,
     };
@@ -39,7 +41,7 @@ internal static class FamilyMessages
     public static Message OfFailed(Finding found)
     {
         var error = PlainText.Of(found.Error ?? "").TrimEnd('.');
-        var title = AlertMessages.OfFamily(TaskNews.Failed, PlainText.Of(found.Family!), found.Count);
+        var title = AlertMessages.OfFamily(TaskNews.Failed, PlainText.Of(found.Match ?? found.Family!), found.Count);
         var latest = found.Run is null ? new Message(Phrase.None, Phrase.None) : RunMessages.Of(found.Run);
         var message = latest with
         {
@@ -59,9 +61,16 @@ internal static class FamilyMessages
     private static string? CommandOf(Finding found, string action) =>
         found.Actions?.FirstOrDefault(step => step.Action == action)?.Command;
 
-    private static Phrase NameOf(Finding found) => (found.Name ?? (found.Rest ? null : found.Run?.TaskId)) is { } name
-        ? new(PlainText.Of(name), $"{PlainText.Of(name)} ")
-        : new("further tasks", "其他任务");
+    /// <summary>A command that only shows the tasks.</summary>
+    private static string LookAt(Finding found, string state) =>
+        found.Tasks?.ToArray() is [var only] && !found.Rest ? CommandLines.ForTasks("get", [only])
+        : (found.Match ?? found.Family) is null ? $"xcron list --state {state} --type once"
+        : CommandLines.ForFamily("list", new() { Family = found.Family, Match = found.Match, State = state });
+
+    private static Phrase NameOf(Finding found) =>
+        (found.Name ?? (!found.Rest && found.Tasks?.ToArray() is [var only] ? only.TaskId : null)) is { } name
+            ? new(PlainText.Of(name), $"{PlainText.Of(name)} ")
+            : new("further tasks", "其他任务");
 
     /// <summary>Such as "60 runs of order/*/cancel", followed by what they do.</summary>
     private static Phrase TitleOf(Finding found, string single, string several, string chinese) => new(
@@ -125,29 +134,63 @@ internal static class FamilyMessages
                 "Their time is running out, and those without any left are not sent at the resume.",
                 "它们的时间即将用尽，已用尽的在恢复时不会发送。")
             : new("They wait until their tasks are resumed.", "任务恢复之前，它们会一直等待。");
-        Phrase advice = found.Detail == TaskWords.PausedByRestore
+        var isByRestore = found.Detail == TaskWords.PausedByRestore;
+        var hasNotes = found.Tasks?.Any(static task => task.Detail is not null) == true;
+        var command = isByRestore || hasNotes ? null : CommandOf(found, OtherActions.ResumeAll);
+        Phrase advice = isByRestore
             ? new(
                 "A restore has paused them. Delete those that were done since the backup, and resume the others.",
                 "它们是恢复备份时暂停的。请删除备份之后已完成的任务，再恢复其余任务。")
-            : new("Resume them when their service is ready.", "服务就绪后请恢复这些任务。");
-        var command = CommandOf(found, OtherActions.ResumeAll);
+            : command is null
+                ? new("Look at why each was paused, and resume those that are wanted.", "请查看各自暂停的原因，再恢复仍然需要的任务。")
+                : new("Resume them when their service is ready.", "服务就绪后请恢复这些任务。");
         return new Message(TitleOf(found, "is due, but paused", "are due, but paused", "已到期，但任务处于暂停"), names).Advise(
             command is null ? NextActions.Inspect : NextActions.Resume,
             $"{next.English} {advice.English}", $"{next.Chinese}{advice.Chinese}",
-            command ?? "xcron list --state paused --type once");
+            command ?? LookAt(found, "paused"));
     }
 
     private static Message OfExpired(Finding found, Phrase names)
     {
         var title = TitleOf(found, "has expired at its deadline", "have expired at their deadline", "错过了最晚开始时间");
-        var command = CommandOf(found, OtherActions.DismissAll) ?? CommandOf(found, NextActions.Dismiss);
         var body = Phrase.Sentences(
             BacklogMessages.OfMissed(found), found.Run is null ? names : RunMessages.Of(found.Run).Body);
         return new Message(title, body).Advise(
-            command is null ? NextActions.Inspect : NextActions.Dismiss,
-            "xcron will not send them. Check what that means for your business, and then dismiss them.",
-            "xcron 不会再发送。请确认对业务的影响，然后忽略它们。",
-            command ?? "xcron runs --status skipped");
+            NextActions.Inspect,
+            "xcron will not send them. Check what that means for your business.",
+            "xcron 不会再发送。请确认对业务的影响。",
+            found.Rest ? "xcron runs --status skipped" : LookAt(found, TaskWords.Expired));
+    }
+
+    private static Message OfCutOff(Finding found, Zone zone)
+    {
+        var since = Phrase.TimeInZone(found.Since!.Value.UnixMs, zone);
+        return new Message(
+                TitleOf(found, "was cut off at its timeout", "were cut off at their timeout", "因超时被断开"),
+                new(
+                    $"The service had answered with a success, but was still sending on {since.English}.",
+                    $"服务已返回成功，但到 {since.Chinese}仍在发送响应。"))
+            .Advise(
+                NextActions.Inspect,
+                "This counts as a success, but may have ended the work. Check that the service has finished it. Then "
+                    + "raise the timeout, or make the task a long job.",
+                "这仍算成功，但工作可能因此中断。请确认服务已经做完，然后调高 timeout，或改用长任务。",
+                LookAt(found, "completed"));
+    }
+
+    private static Message OfFailedRetry(Finding found, Phrase names)
+    {
+        var run = found.Run is null ? null : RunMessages.Of(found.Run);
+        return new Message(
+                TitleOf(
+                    found, "was dismissed, and its retry has failed", "were dismissed, and their retries have failed",
+                    "已忽略，之后的重试失败了"),
+                run is null ? names : Phrase.Sentences(run.Title.WithFullStop(), run.Body))
+            .Advise(
+                NextActions.Inspect,
+                "It stays dismissed, so this is shown only for a day. If the work is needed, retry it again.",
+                "它仍处于已忽略状态，因此这条提示只显示一天。如果工作仍需完成，请再次重试。",
+                found.Run?.Next?.Command ?? "xcron runs --status dismissed");
     }
 
     private static Message OfDropped(Finding found, Phrase names, Zone zone)

@@ -13,12 +13,13 @@ internal static class FindingMessages
     public static Finding WithWords(this Finding found, Language language, Zone zone)
     {
         var message = Of(found, zone);
+        var run = found.WaitsFor ?? found.Backfill?.Run ?? found.Run;
         var isShort = found.CausedBy is not null && found.WaitsFor is null;
         return found with
         {
             Message = isShort ? message.Title.In(language) : message.In(language),
             Next = message.NextIn(language),
-            Actions = found.Actions ?? (found.WaitsFor ?? found.Backfill?.Run)?.Actions ?? ActionsOf(message),
+            Actions = ActionMessages.Describe(found.Actions ?? run?.Actions ?? ActionsOf(message), run, language),
             Tasks = found.Tasks?.Take(Findings.MaxOfKind),
             WaitsFor = found.WaitsFor?.WithWords(language, LabelsOf(found)),
             Run = found.Run?.WithWords(language),
@@ -273,7 +274,7 @@ internal static class FindingMessages
         return found.Kind switch
         {
             FindingKinds.TimesWaiting => RunMessages.Of(found.WaitsFor!, LabelsOf(found)),
-            FindingKinds.TasksFailing when found.Family is not null => FamilyMessages.OfFailed(found),
+            FindingKinds.TasksFailing when (found.Family ?? found.Match) is not null => FamilyMessages.OfFailed(found),
             FindingKinds.TasksFailing or FindingKinds.RunsOutstanding when found.Run is not null => OfTask(found),
             FindingKinds.TasksFailing or FindingKinds.RunsOutstanding when count > 0 => OfCount(found, names),
             FindingKinds.BackfillStopped => BackfillMessages.Of(found.Backfill!),

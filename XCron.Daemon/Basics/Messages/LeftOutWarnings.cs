@@ -3,9 +3,15 @@ using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Basics.Messages;
 
-/// <summary>What a retry or a dismissal in bulk has left out, and how to reach it.</summary>
+/// <summary>What a change in bulk has left out, and how to reach it.</summary>
 internal static class LeftOutWarnings
 {
+    public static Wording OfOtherFamilies(long count, string family) => new(
+        "Left out, because xcron does not recognise their ids: {0}. To reach them, use the filter match (--match) "
+        + "with {2} in place of family.",
+        "xcron 无法识别另外 {1} 个任务的 ID，已排除。要包含它们，请把筛选条件 family 换成 match（--match），值仍为 {2}。",
+        Phrase.Count(count, "task", "tasks"), count, family);
+
     public static Wording Of(string reason, long count)
     {
         var runs = Phrase.Count(count, "run", "runs");
@@ -45,8 +51,14 @@ internal static class LeftOutWarnings
                 "已排除已过最晚开始时间的 {1} 次执行。请单独重试或忽略。",
                 runs, count),
             Cautions.DayIsDone or Cautions.DayHasOtherRun => new(
-                "Left out, because their day has a run at another hour: {0}. Dismiss them.",
-                "已排除当天其他钟点另有执行的 {1} 次执行。请忽略它们。",
+                "Left out, because their day has a run at another hour: {0}. Look at each.",
+                "已排除当天其他钟点另有执行的 {1} 次执行。请逐一查看。",
+                runs, count),
+            Cautions.PausedByPerson or Cautions.RunByHand or Cautions.DayIsDismissed
+                or Cautions.PredecessorRepaired => new(
+                "Left out, because a person may have dealt with them: {0}. Status says how. Retry or dismiss each by "
+                + "name.",
+                "已排除可能已有人处理的 {1} 次执行，详情见 status。请单独重试或忽略。",
                 runs, count),
             _ => new(
                 "Left out, because their work may be done: {0}. Ask the service, and retry or dismiss each by name.",

@@ -16,7 +16,8 @@ internal static class RunMessages
     public static TaskTime WithWords(this TaskTime run, Language language, string[]? waiters = null)
     {
         var message = Of(run, waiters);
-        return run with { Message = message.In(language), Next = message.NextIn(language) };
+        var actions = ActionMessages.Describe(run.Actions, run, language);
+        return run with { Message = message.In(language), Next = message.NextIn(language), Actions = actions };
     }
 
     /// <param name="run">Without a cause, it has just not succeeded.</param>
@@ -33,8 +34,9 @@ internal static class RunMessages
                     : null,
             run.OwnBody ? new("It had its own body.", "这次执行自带请求体。") : null,
             run.FormerBody ? new("It still sends the body from before the update.", "它发送的仍是修改之前的请求体。") : null,
+            PauseOf(run),
             WorkOf(run),
-            run.Answer?.Trim() is { Length: > 0 } answer && Cut(answer, MaxAnswerBytes) is var cut
+            PageWords.Of(run.Answer ?? "") is { Length: > 0 } answer && Cut(answer, MaxAnswerBytes) is var cut
                 ? new($"The service said: \"{cut}\".", $"服务的回应：“{cut}”。")
                 : null);
         return new(TitleOf(run, label ?? LabelOf(run)), body) { Advice = AdviceOf(run, zone), Next = run.Next };
@@ -117,6 +119,35 @@ internal static class RunMessages
             $"，阻塞了 {string.Join("、", named)} {(hasMore ? "等任务" : "")}的 {run.Waiting} 次执行");
     }
 
+    private static Phrase? PauseOf(TaskTime run)
+    {
+        if (run.PausedBy is null)
+            return null;
+
+        var (who, note) = (Cut(run.PausedBy, MaxAnswerBytes), Cut(run.PauseNote ?? "", MaxAnswerBytes));
+        return note.Length == 0
+            ? new($"The task was paused by {who}.", $"任务由 {who} 暂停。")
+            : new($"The task was paused by {who}: \"{note}\".", $"任务由 {who} 暂停：“{note}”。");
+    }
+
+    /// <summary>Why xcron advises no retry. Null if there is no such reason.</summary>
+    private static Phrase? CautionOf(TaskTime run) => run.Caution switch
+    {
+        Cautions.DayIsDone => new("Its day has succeeded at another hour.", "当天已在其他钟点执行成功。"),
+        Cautions.DayHasOtherRun => new("Its day has a run at another hour.", "当天在其他钟点另有一次执行。"),
+        Cautions.PastDeadline => new("Its deadline has passed, so xcron will not send it.", "已过最晚开始时间，xcron 不会再发送。"),
+        Cautions.PausedByPerson =>
+            new("A person has paused the task, and may be doing the work by hand.", "有人暂停了任务，可能正在手工处理。"),
+        Cautions.RunByHand =>
+            new("A run by hand has succeeded since, and may have done the work.", "之后有一次手动执行已成功，工作可能已经完成。"),
+        Cautions.DayIsDismissed => new("A person has dismissed another run of that day.", "有人忽略了当天的另一次执行。"),
+        Cautions.PredecessorRepaired => new(
+            "A person has retried or dismissed the failure of its predecessor.", "有人已重试或忽略了前置任务的那次失败。"),
+        Cautions.BodyForgotten =>
+            new("Its body is forgotten, so only a new run can do the work.", "它的请求体已不再保留，只能另起一次执行。"),
+        _ => null,
+    };
+
     private static Phrase? WorkOf(TaskTime run)
     {
         var detail = run.WorkDetail is { } own && ErrorOf(own, MaxErrorBytes) is var error
@@ -154,19 +185,11 @@ internal static class RunMessages
                 "The schedule has changed, and a later run may be for the same period. If it is, dismiss this run. If "
                     + "not, retry it.",
                 "计划已经修改，之后的一次执行可能属于同一周期。如果是，请忽略这次执行；否则请重试。"),
-            NextActions.Dismiss when run.Caution == Cautions.DayIsDone =>
-                new("Its day has succeeded at another hour. Dismiss this run.", "当天已在其他钟点执行成功，请忽略这次执行。"),
-            NextActions.Dismiss when run.Caution == Cautions.DayHasOtherRun =>
-                new("Its day has a run at another hour. Dismiss this one.", "当天在其他钟点另有一次执行，请忽略这一次。"),
-            NextActions.Dismiss when run.Caution == Cautions.PastDeadline => new(
-                "Its deadline has passed. Dismiss the run. If the work is still wanted so late, retry it by name.",
-                "已过最晚开始时间，请忽略这次执行。如果仍然需要，请单独重试它。"),
+            NextActions.Inspect when CautionOf(run) is { } caution => Phrase.Sentences(
+                caution, new("Look at the run, and decide whether its work is still needed.", "请查看这次执行，判断工作是否仍需完成。")),
             NextActions.Verify => new(
                 "Ask the service whether it did the work. If it did, dismiss the run. If not, retry it.",
                 "请先向服务核实：已完成则忽略，未完成则重试。"),
-            NextActions.Dismiss => new(
-                "It cannot be sent again. Do the work in a new run, and dismiss this one.",
-                "它无法再次发送。请另起一次执行完成工作，再忽略这一次。"),
             NextActions.FixService => Phrase.Sentences(
                 retryTime is null
                     ? new("xcron is retrying.", "xcron 正在重试。")

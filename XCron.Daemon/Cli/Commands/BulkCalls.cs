@@ -12,6 +12,9 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
     /// <summary>As in one response.</summary>
     private const int MaxNamed = 20;
 
+    /// <summary>The filter state of a repair, if it also selects runs. A confirmed plan keeps it.</summary>
+    public string? RunState { get; init; }
+
     private string Past => action switch { "retry" => "retried", "dismiss" => "dismissed", _ => $"{action}d" };
 
     public async Task<ChangeTasksResponse> SendAsync(JsonObject filters, bool isDryRun, bool listsIds = false)
@@ -61,7 +64,13 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
         return elements;
     }
 
-    public Task<ChangeTasksResponse> ChangeAsync(string[] elements) => SendAsync(Only(elements), isDryRun: false);
+    public Task<ChangeTasksResponse> ChangeAsync(string[] elements)
+    {
+        var filters = Only(elements);
+        if (RunState is not null)
+            filters["state"] = RunState;
+        return SendAsync(filters, isDryRun: false);
+    }
 
     /// <summary>Changes the tasks of a dry run. The result also counts those that the dry run has left out.</summary>
     public async Task<ChangeTasksResponse> ChangeAsync(ChangeTasksResponse plan)
@@ -81,7 +90,7 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
                     Unchanged = total.Unchanged + part.Unchanged,
                     RunsNow = total.RunsNow + part.RunsNow,
                     Runs = total.Runs + part.Runs,
-                    LeftOut = total.LeftOut is null ? null : [.. total.LeftOut, .. part.LeftOut ?? []],
+                    LeftOut = total.LeftOut is null ? null : [.. total.LeftOut, .. (part.LeftOut ?? []).Where(IsNew)],
                     Refused = total.Refused + part.Refused,
                     Tasks = [.. total.Tasks.Concat(part.Tasks).Take(MaxNamed)],
                     Errors = [.. total.Errors.Concat(part.Errors).Take(MaxNamed)],
@@ -97,6 +106,9 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
         }
 
         return total;
+
+        // A task can have runs of the plan beside others that the plan has already counted as left out.
+        bool IsNew(LeftOutRuns left) => plan.LeftOut!.All(known => known.Reason != left.Reason);
     }
 
     /// <summary>Tells the person about the tasks that have come to match since the dry run.</summary>

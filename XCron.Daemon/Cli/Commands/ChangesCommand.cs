@@ -48,6 +48,7 @@ internal static class ChangesCommand
             return ExitCode.Ok;
         }
 
+        dates.ShowInZone();
         var table = new Table(
             "TIME", "ACTION", new("WHAT", MinCells: Words.NameCells), new("BY", MinCells: 12),
             new("DETAIL", MinCells: 20));

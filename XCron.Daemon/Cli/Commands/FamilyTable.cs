@@ -7,11 +7,13 @@ namespace XCron.Daemon.Cli.Commands;
 internal static class FamilyTable
 {
     /// <summary>Null if no family has several tasks, so that a list of the tasks is as short.</summary>
-    public static async Task<FamilyListResponse?> ReadAsync(ApiClient api, params (string, string?)[] filters) =>
-        await api.TryReadAsync<FamilyListResponse>("listFamilies", filters) is { } found
-        && (found.OtherTasks > 0 || found.Families.Any(static family => family.Tasks > 1))
-            ? found
-            : null;
+    public static async Task<FamilyListResponse?> ReadAsync(ApiClient api, params (string, string?)[] filters)
+    {
+        // A node before 0.9 refuses merge.
+        var found = await api.TryReadAsync<FamilyListResponse>("listFamilies", [.. filters, ("merge", "true")])
+            ?? await api.TryReadAsync<FamilyListResponse>("listFamilies", filters);
+        return found?.OtherTasks > 0 || found?.Families.Any(static family => family.Tasks > 1) == true ? found : null;
+    }
 
     public static void Show(Invocation cli, FamilyListResponse list, int rows)
     {
@@ -29,9 +31,10 @@ internal static class FamilyTable
 
         table.WriteTo(cli.Terminal);
         var rest = list.OtherTasks + list.Families.Skip(rows).Sum(static family => family.Tasks);
+        var option = list.Families.Any(static family => family.Match is not null) ? "--match" : "--family";
         cli.Terminal.Line(Styled.Dim(Words.Join(
             " ",
             rest == 0 ? null : $"Other families have {Words.Count(rest, "task")}.",
-            "For the tasks of a family: xcron list --family 'NAME'")));
+            $"For the tasks of a family: xcron list {option} 'NAME'")));
     }
 }

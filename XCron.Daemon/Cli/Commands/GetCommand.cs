@@ -43,6 +43,7 @@ internal static class GetCommand
     private static async Task<int> ShowAsync(Invocation cli)
     {
         var (task, run) = await cli.Api.FindTaskOrRunAsync(cli.Get(Task)!);
+        (await TaskDates.OfAsync(cli, task.Data)).ShowInZone();
         if (cli.IsJson)
         {
             cli.Terminal.Json(run?.Json ?? task.Json);
@@ -124,6 +125,7 @@ internal static class GetCommand
             ("task", Words.Join("  ", run.Name ?? run.TaskId, run.Title)),
             ("status", run.Outcome),
             ("repair", run.NeedsRepair ? $"xcron retry {run.RunId}" : null),
+            ("caution", Styled.Yellow(run.Caution?.Replace('_', ' '))),
             ("waits for", run.WaitsFor is { } wait ? cli.NameOf(wait) : null),
             ("work", WorkOf(run)),
             ("detail", run.Detail),

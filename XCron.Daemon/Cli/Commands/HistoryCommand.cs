@@ -47,8 +47,8 @@ internal static class HistoryCommand
         Takes =
         [
             Task, TaskFilters.NamePart, Status, Since, Until, EndedSince, EndedUntil, TaskFilters.Prefix,
-            TaskFilters.Type, TaskFilters.Family, TaskFilters.Queue, TaskFilters.UrlPrefix, Limit, AsCsv, ForExcel,
-            OutputFile.Option,
+            TaskFilters.Type, TaskFilters.Match, TaskFilters.Family, TaskFilters.Queue, TaskFilters.UrlPrefix, Limit,
+            AsCsv, ForExcel, OutputFile.Option,
         ],
         Remarks = "The nodes keep these rows for 30 days by default, also after their task is gone.",
         Examples =
@@ -114,6 +114,7 @@ internal static class HistoryCommand
                 ("name_prefix", cli.Get(TaskFilters.Prefix)),
                 ("type", TaskFilters.TypeOf(cli)),
                 ("family", cli.Get(TaskFilters.Family)),
+                ("match", cli.Get(TaskFilters.Match)),
                 ("queue", cli.Get(TaskFilters.Queue)),
                 ("url_prefix", cli.Get(TaskFilters.UrlPrefix)),
             ],
@@ -125,6 +126,8 @@ internal static class HistoryCommand
         }
 
         var showsTask = text is null || text != cli.Get(Task);
+        if (isTable)
+            dates.ShowInZone();
         await (isCsv ? WriteCsvAsync(cli, rows) : WriteTableAsync(cli, rows, showsTask));
         if (rows.HasMore && cli.Get(Limit) is null)
             cli.Terminal.Note(Styled.Dim($"These are the latest {limit}. Use --limit for more."));

@@ -29,7 +29,7 @@ internal static class ListCommand
         [
             "xcron list --prefix pay/",
             "xcron list --failing",
-            "xcron list --family 'order/*/cancel' --failing",
+            "xcron list --match 'order/*/cancel' --failing",
             "xcron list --order next_run -n 10",
             "xcron list --state paused --json | jq -r '.tasks[].name'",
             "xcron list --prefix pay/ --toml --output pay.toml",
@@ -49,7 +49,7 @@ internal static class ListCommand
 
         var limit = cli.Get(Limit) ?? (cli.Terminal.Width is null || cli.IsJson ? int.MaxValue : TerminalRows);
         var isOverview = limit == TerminalRows && cli.Get(Limit) is null && cli.Get(Order) is null
-            && !filters.Exists(static filter => filter.Name is "family" or "q" or "type");
+            && !filters.Exists(static filter => filter.Name is "family" or "match" or "q" or "type");
         var families = isOverview ? await FamilyTable.ReadAsync(cli.Api, [.. filters]) : null;
         if (families is not null)
             filters.Add(("type", "1"));

@@ -27,7 +27,9 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
     /// <returns>The exit code.</returns>
     public async Task<int> RunAsync()
     {
-        var (calls, filters) = (new BulkCalls(cli, action, until), TaskFilters.Body(cli));
+        var filters = TaskFilters.Body(cli);
+        var runState = (string?)filters["state"] == TaskWords.Retrying ? TaskWords.Retrying : null;
+        var calls = new BulkCalls(cli, action, until) { RunState = runState };
         var older = default(OlderRepair);
         ChangeTasksResponse plan;
         try

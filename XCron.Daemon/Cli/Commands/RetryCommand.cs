@@ -28,7 +28,7 @@ internal static class RetryCommand
             "xcron retry pay/settle --wait",
             "xcron retry pay/settle --at '2026-12-24 01:00'",
             "xcron retry pay/settle --all --dry-run",
-            "xcron retry --family 'order/*/cancel'",
+            "xcron retry --match 'order/*/cancel'",
         ],
     };
 

@@ -27,8 +27,8 @@ internal static class RunsCommand
     {
         Takes =
         [
-            Task, Status, Since, Until, TaskFilters.Prefix, TaskFilters.Type, TaskFilters.Family, TaskFilters.Queue,
-            TaskFilters.UrlPrefix, TaskFilters.NamePart, Limit,
+            Task, Status, Since, Until, TaskFilters.Prefix, TaskFilters.Type, TaskFilters.Match, TaskFilters.Family,
+            TaskFilters.Queue, TaskFilters.UrlPrefix, TaskFilters.NamePart, Limit,
         ],
         Remarks = "A run is unresolved until it has succeeded or was dismissed; that status needs a task. The ids of "
             + "runs are shown if there is room, and always in a pipe.",
@@ -96,6 +96,7 @@ internal static class RunsCommand
                 ("q", cli.Get(TaskFilters.NamePart)),
                 ("type", TaskFilters.TypeOf(cli)),
                 ("family", cli.Get(TaskFilters.Family)),
+                ("match", cli.Get(TaskFilters.Match)),
                 ("queue", cli.Get(TaskFilters.Queue)),
                 ("url_prefix", cli.Get(TaskFilters.UrlPrefix)),
             ],
@@ -106,6 +107,7 @@ internal static class RunsCommand
             return ExitCode.Ok;
         }
 
+        dates.ShowInZone();
         var behind = new List<TaskRunResponse>();
         string? logged = null;
         var table = await TableOfAsync(cli, runs, showsTask: task is null, run =>

@@ -79,7 +79,8 @@ internal static class StatusCommand
             found.Next?.Command is { } command ? $"Next: {command}" : null,
             .. from action in found.Actions ?? []
                where !isBrief && action.Command is not null && action.Command != found.Next?.Command
-               select $"Or:   {action.Command}",
+               from line in (string?[])[$"Or:   {action.Command}", action.Text is null ? null : $"      {action.Text}"]
+               select line,
         ];
         return [(mark, lines[0] + since), .. rest.OfType<string>().Select(static line => ((Styled)" ", (Styled)line))];
     }

@@ -9,9 +9,10 @@ namespace XCron.Daemon.Cli.Commands;
 /// one-time task has no zone, so there it is the day of this machine.
 /// </summary>
 /// <param name="cli">The command.</param>
-/// <param name="first">The first task of the chain. Null if no date needs it.</param>
+/// <param name="first">The first task of the chain. Null if it has no zone.</param>
 /// <param name="zone">Its zone. Null for the zone of this machine.</param>
-internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone)
+/// <param name="hasDate">Whether an option has a date without a time.</param>
+internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone, bool hasDate = false)
 {
     private const int MaxDepth = 200;
     private const int MaxRuns = 100;
@@ -21,24 +22,22 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone)
     /// <param name="options">Those that can have a date.</param>
     public static async Task<TaskDates> OfAsync(Invocation cli, TaskResponse? task, params Option<string>[] options)
     {
-        if (task is null || !Array.Exists(options, option => IsDate(cli, option)))
+        if (task is null)
             return new(cli, null, null);
 
         var first = await FindFirstAsync(cli.Api, task);
         if (first.Type != 1 || first.Text("timezone") is not { } name)
             return new(cli, null, null);
 
-        return ZoneCatalog.TryFind(name, out var zone)
-            ? new(cli, first, zone)
+        var hasDate = Array.Exists(options, option => IsDate(cli, option));
+        return ZoneCatalog.TryFind(name, out var zone) ? new(cli, first, zone, hasDate)
+            : !hasDate ? new(cli, null, null)
             : throw CommandException.Usage($"this machine does not know the zone {name}; give a time with its offset");
     }
 
     /// <summary>For lists, which also show tasks that are gone.</summary>
-    public static async Task<TaskDates> OfNameAsync(Invocation cli, string? text, params Option<string>[] options)
-    {
-        var needsTask = text is not null && Array.Exists(options, option => IsDate(cli, option));
-        return await OfAsync(cli, needsTask ? (await cli.Api.FindIfAnyAsync(text!))?.Data : null, options);
-    }
+    public static async Task<TaskDates> OfNameAsync(Invocation cli, string? text, params Option<string>[] options) =>
+        await OfAsync(cli, text is null ? null : (await cli.Api.FindIfAnyAsync(text))?.Data, options);
 
     public static async Task<TaskResponse> FindFirstAsync(ApiClient api, TaskResponse task)
     {
@@ -77,11 +76,11 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone)
         return (meant ?? rows.FirstOrDefault())?.ScheduledTime ?? (hasDueTime ? due : start);
     }
 
-    /// <summary>Call this after all times are read. The plan then shows the zone of its dates.</summary>
+    /// <summary>Call this after all times are read. From then on, times are shown in the task's zone.</summary>
     public void ShowInZone()
     {
         if (zone is not null)
-            cli.ShowTimesIn(zone);
+            cli.ShowTimesIn(zone, hasDate);
     }
 
     private static bool IsDate(Invocation cli, Option<string> option) =>

@@ -14,7 +14,10 @@ internal static class TaskFilters
         Options.Text("--url-prefix", "URL", "Only callback URLs that begin with this");
 
     public static readonly Option<string> Family =
-        Options.Text("--family", "NAME", "Only one-time tasks of this family, such as 'order/*/cancel'");
+        Options.Text("--family", "NAME", "Only one-time tasks of this family. --match works with any id");
+
+    public static readonly Option<string> Match =
+        Options.Text("--match", "PATTERN", "Only one-time tasks with a name such as 'order/*/cancel'");
 
     public static readonly Option<string> Type = Options.OneOf("--type", "TYPE", "Only", "periodic", "once");
 
@@ -39,7 +42,7 @@ internal static class TaskFilters
         new("--tag") { HelpName = "NAME:VALUE", Description = "Only tasks with this tag. Can be repeated" };
 
     public static Option[] All =>
-        [Prefix, Family, Search, Tag, Set, State, PausedBy, Failing, Type, Queue, Calendar, UrlPrefix];
+        [Prefix, Match, Family, Search, Tag, Set, State, PausedBy, Failing, Type, Queue, Calendar, UrlPrefix];
 
     public static string? TypeOf(Invocation cli) =>
         cli.Get(Type) switch { "periodic" => "1", "once" => "2", _ => null };
@@ -58,6 +61,7 @@ internal static class TaskFilters
             ("last_run", cli.Get(Failing) ? "failed" : null),
             ("type", TypeOf(cli)),
             ("family", cli.Get(Family)),
+            ("match", cli.Get(Match)),
             ("queue", cli.Get(Queue)),
             ("calendar", cli.Get(Calendar)),
             ("url_prefix", cli.Get(UrlPrefix)),

@@ -24,19 +24,29 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
             || (Holdup.Of(task) is { Root.Cause: "retrying" } root && root.Is(row)));
         var held = rows.Count(static row => row.InDoubt);
         Show(rows.FindAll(static row => row.WaitsFor is null), held);
-        var what = $"{Words.Count(wanted.Count, "run")} of {task.Label}";
+
+        // The node decides what is left out, and its warnings must come before the question.
+        var plan = wanted.Count == 0
+            ? null
+            : await RepairRequest.SendAllAsync(cli.Api, task.TaskId, wanted[0].ScheduledTime, isDryRun: true);
+        var planned = Math.Min(wanted.Count, (plan?.Started ?? 0) + (plan?.Remaining ?? 0));
+        var leftOut = Math.Min(wanted.Count - planned, plan?.LeftOut ?? 0);
+        var what = $"{Words.Count(wanted.Count - leftOut, "run")} of {task.Label}";
         var result = new JsonObject
         {
             ["runs"] = new JsonArray([.. listed.Select(static row => JsonObject.Create(row.Json))]),
             ["in_doubt"] = held,
+            ["left_out"] = held + leftOut,
         };
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would repair {what}.", result);
-        if (wanted.Count > 0)
+        if (wanted.Count > leftOut)
+        {
             await cli.ConfirmAsync(task, $"Repair {what}, oldest first?");
-
-        if (wanted.Count > 0)
             await StartAllAsync(wanted);
+        }
+
+        var others = wanted.Count - leftOut - _started;
         result["started"] = _started;
         var failed = 0;
         if (cli.Get(RunCommand.Wait))
@@ -45,13 +55,15 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
             Words.Join(
                 " ",
                 wanted.Count == 0 ? "Nothing was started." : $"Started {Words.Count(_started, "run")} of {task.Label}.",
-                _started < wanted.Count ? $"Resolved or retried meanwhile: {wanted.Count - _started}." : null,
+                leftOut > 0 ? $"Left out, and still unresolved: {leftOut}." : null,
+                others > 0 ? $"Not started, because they have changed meanwhile: {others}." : null,
                 failed > 0 ? $"Did not succeed: {failed}. See xcron runs {task.Label} --status unresolved" : null),
             JsonElement.Parse(result.ToJsonString()));
         var holdup = await Holdup.ReadAsync(cli.Api, task);
         if (holdup is not null)
             cli.Terminal.Note(holdup.Describe(cli.Times));
-        return held + failed == 0 && holdup is not { Root.NeedsPerson: true } ? ExitCode.Ok : ExitCode.Failed;
+        var isComplete = held + leftOut + failed == 0;
+        return isComplete && holdup is not { Root.NeedsPerson: true } ? ExitCode.Ok : ExitCode.Failed;
     }
 
     /// <summary>In order, the times that are still due follow by themselves.</summary>

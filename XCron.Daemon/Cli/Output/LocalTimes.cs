@@ -15,9 +15,12 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
 
     private readonly ZoneClock? _zone = LocalZone.Find(tz, time);
 
-    /// <summary>For another zone than the local one.</summary>
+    /// <summary>For the zone of a task.</summary>
     public LocalTimes(TimeProvider time, ZoneClock zone)
-        : this(time, tz: null, static _ => { }) => _zone = zone;
+        : this(time, tz: null, static _ => { }) => (_zone, IsOfTask) = (zone, true);
+
+    /// <summary>Commands read a time without an offset in the local zone. So these times must show theirs.</summary>
+    public bool IsOfTask { get; }
 
     /// <summary>Why local times cannot be read, or null.</summary>
     public string? Problem => _zone is null
@@ -34,8 +37,8 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
     public Moment? Find(long localMs) =>
         _zone is null ? null : new Moment((_zone.FirstReached(localMs / 1000) * 1000) + (localMs % 1000));
 
-    /// <summary>Such as "2026-12-24 08:00:00".</summary>
-    public string Exact(Moment moment) => Format(moment, "yyyy-MM-dd HH:mm:ss");
+    /// <summary>Such as "2026-12-24 08:00:00", with the offset in the zone of a task.</summary>
+    public string Exact(Moment moment) => IsOfTask ? WithOffset(moment) : Format(moment, "yyyy-MM-dd HH:mm:ss");
 
     /// <summary>Such as "2026-12-24 08:00:00 +08:00".</summary>
     public string WithOffset(Moment moment) => Format(moment, "yyyy-MM-dd HH:mm:ss zzz");

@@ -25,13 +25,15 @@ internal sealed class AlertMessage
     private readonly long _told;
     private readonly long _nowMs;
     private readonly NamePrefix? _team;
+    private readonly Dictionary<Incident, FamilyNews> _families = [];
     private readonly Dictionary<Incident, TaskAlert> _details = new(ReferenceEqualityComparer.Instance);
 
     private AlertMessage(
         AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long told, long upTo,
-        long nowMs = 0, NamePrefix? team = null)
+        long nowMs = 0, NamePrefix? team = null, IEnumerable<Incident>? all = null)
     {
-        (_nowMs, _team) = (nowMs, team);
+        (_nowMs, _team, AllIncidents) = (nowMs, team, all ?? incidents);
+        _families = FamilyNews.Of(AllIncidents, tasks);
         (_options, _tasks, _told, Incidents, Count, UpTo) = (options, tasks, told, incidents, incidents.Count, upTo);
         Lines = [.. incidents.Index().GroupBy(one => CauseOf(one.Item, one.Index), static one => one.Item)
             .Select(same =>
@@ -41,7 +43,7 @@ internal sealed class AlertMessage
 
     private AlertMessage(AlertOptions options)
     {
-        (_options, Incidents) = (options, []);
+        (_options, Incidents, AllIncidents) = (options, [], []);
         Summary = Say(AlertMessages.TestSummary);
         Lines = [new AlertLine("xcron", Say(AlertMessages.Test), LinkTo("alerts"))];
     }
@@ -58,6 +60,9 @@ internal sealed class AlertMessage
     public IReadOnlyList<AlertLine> Lines { get; }
 
     public IReadOnlyList<Incident> Incidents { get; }
+
+    /// <summary>With those of earlier messages. The id in a name shows only beside other names.</summary>
+    public IEnumerable<Incident> AllIncidents { get; }
 
     /// <summary>The number of incidents, including those that a shorter form leaves out.</summary>
     public int Count { get; private init; }
@@ -85,7 +90,9 @@ internal sealed class AlertMessage
             .OrderBy(static incident =>
                 (IsOver(incident), incident.IsOfTask(), incident.Kind == IncidentKind.TaskFailing, incident.Final))
             .ToArray();
-        return news.Length == 0 ? null : new AlertMessage(options, tasks, news, told ?? 0, state.News, nowMs, team);
+        return news.Length == 0
+            ? null
+            : new AlertMessage(options, tasks, news, told ?? 0, state.News, nowMs, team, state.Incidents);
     }
 
     /// <summary>A test message.</summary>
@@ -192,7 +199,7 @@ internal sealed class AlertMessage
     }
 
     /// <summary>The same for all open incidents that one run causes, and for the same news of one family.</summary>
-    private object CauseOf(Incident incident, int place) => (object?)FamilyNews.Of(incident, _tasks)
+    private object CauseOf(Incident incident, int place) => (object?)_families.GetValueOrDefault(incident)
         ?? (!IsOver(incident) && DetailsOf(incident)?.Run is { } run
             ? $"{run.TaskId} {run.Name} {run.ScheduledTime.UnixMs}"
             : $"{place}");
@@ -201,11 +208,11 @@ internal sealed class AlertMessage
     {
         var latest = same.MaxBy(static one => one.LastNews())!;
         var what = !news.IsOver ? TaskNews.Failed : latest.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered;
-        var example = MessageOf(latest);
+        var (example, filter) = (MessageOf(latest), news.Name.IsPattern ? "match" : "family");
         return new(
-            Say(AlertMessages.OfFamily(what, news.Name, same.Length).WithFullStop()),
+            Say(AlertMessages.OfFamily(what, news.Name.Text, same.Length).WithFullStop()),
             Say(Phrase.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.Body)),
-            LinkTo($"tasks?family={Uri.EscapeDataString(news.Name)}&order=last_failure"))
+            LinkTo($"tasks?{filter}={Uri.EscapeDataString(news.Name.Text)}&order=last_failure"))
         {
             Advice = news.IsOver ? "" : Say(AlertMessages.Next("xcron list --failing")),
             Incidents = same.Length,

@@ -1,4 +1,5 @@
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -6,23 +7,42 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>The same for all incidents of one family that have one cause, or that have ended in the same way.</summary>
-internal sealed record FamilyNews(string Name, bool IsOver, string Cause)
+internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
 {
-    /// <summary>Null unless the incident is the failure of a one-time task that can have siblings.</summary>
-    public static FamilyNews? Of(Incident incident, ITaskReader? tasks)
+    /// <summary>Has the incidents that are the failure of a one-time task that can have siblings.</summary>
+    public static Dictionary<Incident, FamilyNews> Of(IEnumerable<Incident> incidents, ITaskReader? tasks)
     {
-        if (incident.Kind != IncidentKind.TaskFailing
-            || tasks?.Find(new TaskId((long)incident.Subject)) is not { Definition.Type: TaskType.OneShot } task)
-            return null;
-        var family = Family.Of(task.Definition.Name, task.Definition.Url);
-        if (family == task.Definition.Name)
-            return null;
+        var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentTable.MostTasks);
+        foreach (var incident in incidents.Where(static one => one.Kind == IncidentKind.TaskFailing))
+        {
+            if (tasks?.Find(new TaskId((long)incident.Subject)) is { Definition.Type: TaskType.OneShot } task)
+                families.Find(task.Definition)?.Incidents.Add(incident);
+        }
 
+        var news = new Dictionary<Incident, FamilyNews>(ReferenceEqualityComparer.Instance);
+        foreach (var (family, members) in families.Take())
+        {
+            foreach (var incident in members.Incidents.Where(one => one.Name != family.Text))
+                news[incident] = Of(incident, family);
+        }
+
+        return news;
+    }
+
+    private static FamilyNews Of(Incident incident, FamilyName family)
+    {
         // An error often names the order.
         var error = string.Concat(incident.Detail.Where(static sign => !char.IsAsciiDigit(sign)));
         return AlertMessage.IsOver(incident)
             ? new(family, IsOver: true, $"{incident.Dismissed}")
             : new(family, IsOver: false, $"{incident.HttpStatus} {incident.Work} {error}");
+    }
+
+    private sealed class Members : IFamilyGroup<Members>
+    {
+        public List<Incident> Incidents { get; } = [];
+
+        public void Add(Members other) => Incidents.AddRange(other.Incidents);
     }
 }
 
@@ -57,6 +77,12 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
         }
     }
 
-    private IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(AlertMessage message) =>
-        message.Incidents.GroupBy(incident => FamilyNews.Of(incident, tasks));
+    /// <summary>Whether a family is merged can change from one message to the next.</summary>
+    private IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(AlertMessage message)
+    {
+        var families = FamilyNews.Of(message.AllIncidents, tasks);
+        return message.Incidents.GroupBy(incident => families.GetValueOrDefault(incident) is { } news
+            ? news with { Name = news.Name with { IsPattern = false } }
+            : null);
+    }
 }

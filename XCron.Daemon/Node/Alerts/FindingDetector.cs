@@ -32,6 +32,7 @@ internal sealed class FindingDetector(
     private static readonly TimeSpan OutageIsShownFor = TimeSpan.FromDays(1);
 
     private readonly ReusedResults<Audience, Finding[]> _problems = new(to => [.. problems(to.Team)], time);
+    private readonly FindingSubjects _subjects = new();
 
     // By the number of each open incident: its lowest count since it was told. A node that takes over begins again.
     private Dictionary<long, long> _lowestCounts = [];
@@ -43,6 +44,7 @@ internal sealed class FindingDetector(
 
         Incident[] findings = [.. open.Values.Where(static incident => incident.Kind == IncidentKind.Finding)];
         var byShare = findings.ToLookup(static incident => incident.Name);
+        _subjects.KeepOnly(findings);
         _lowestCounts = findings.ToDictionary(
             static one => one.Opened, one => _lowestCounts.GetValueOrDefault(one.Opened, long.MaxValue));
 
@@ -87,11 +89,14 @@ internal sealed class FindingDetector(
     private IEnumerable<Reading> Read(Audience audience, IEnumerable<Incident> open)
     {
         var reported = open.ToDictionary(static incident => incident.Subject);
-        var current = _problems.Find(audience)
-            .Where(found => tasks.Version.Has(Rule.AllProblemsAlert) || AlertsIn07(found));
-        foreach (var found in current.DistinctBy(static found => StoredFindings.SubjectOf(found, "")))
+        var told = reported.Values.OrderBy(static one => one.Opened)
+            .Select(static one => (one, one.ToFinding())).ToList();
+        var current = Array.FindAll(
+            _problems.Find(audience), found => tasks.Version.Has(Rule.AllProblemsAlert) || AlertsIn07(found));
+        foreach (var same in current.GroupBy(found => _subjects.Of(found, current, told, audience.Share)))
         {
-            var reading = ReadingOf(found, audience.Share);
+            var found = same.First();
+            var reading = ReadingOf(found, audience.Share) with { Subject = same.Key };
             var isOpen = reported.Remove(reading.Subject, out var incident);
             yield return reading with { Replaces = isOpen && reading.Begins && IsNews(incident!, found) };
         }
@@ -100,7 +105,9 @@ internal sealed class FindingDetector(
         foreach (var incident in reported.Values)
         {
             var gone = incident.ToFinding();
-            if (gone.Kind != FindingKinds.Outage)
+            if (gone.EndsAfterADay() || Array.Exists(current, found => FindingSubjects.Includes(found, gone)))
+                yield return EndOf(incident) with { MustLast = RunsMustBeGone, IsQuiet = true };
+            else if (gone.Kind != FindingKinds.Outage)
                 yield return EndOf(incident) with { MustLast = gone.IsOfUndoneRuns() ? RunsMustBeGone : MustLast };
             else if (Math.Abs(nowMs - gone.Until!.Value.UnixMs) > OutageIsShownFor.TotalMilliseconds)
                 yield return EndOf(incident) with { MustLast = MustLast, IsQuiet = true };

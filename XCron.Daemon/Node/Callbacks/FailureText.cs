@@ -15,6 +15,8 @@ internal static class FailureText
     /// <summary>The highest length of a recorded error.</summary>
     public const int MaxCharacters = 256;
 
+    private static readonly string[] SecretNames = ["token", "key", "secret", "sig", "pass", "auth"];
+
     public static string OfTimeout(long timeoutMs) => RunErrors.Timeout.With(timeoutMs / 1000.0);
 
     public static string OfStatus(int status) => RunErrors.HttpStatus.With(status);
@@ -53,11 +55,18 @@ internal static class FailureText
         _ => exception.GetBaseException().GetType().FullName!,
     };
 
-    /// <summary>Masks the task's headers in a response that quotes them: the role "read" must not see them.</summary>
-    public static string WithoutSecrets(string response, TaskDefinition definition) =>
-        response.Length == 0
-            ? response
-            : WithoutSecrets(response, definition.Headers.SelectMany(static one => SecretsOf(one.Name, one.Value)));
+    /// <summary>
+    /// Masks the task's headers and query in a response that quotes them. The role "read" must not see the headers, and
+    /// a chat must see neither.
+    /// </summary>
+    public static string WithoutSecrets(string response, TaskDefinition definition)
+    {
+        if (response.Length == 0)
+            return response;
+
+        var ofHeaders = definition.Headers.SelectMany(static one => SecretsOf(one.Name, one.Value));
+        return WithoutSecrets(response, ofHeaders.Concat(SecretsOfQuery(definition.Url)));
+    }
 
     /// <summary>Masks these words, also if the response has escaped them.</summary>
     public static string WithoutSecrets(string response, IEnumerable<string> words)
@@ -94,6 +103,14 @@ internal static class FailureText
         SocketError.AccessDenied => RunErrors.ConnectionDenied.English,
         _ => exception.Message,
     };
+
+    /// <summary>A value without its name is often the order that the response is about, so most stay.</summary>
+    private static IEnumerable<string> SecretsOfQuery(string url) =>
+        from pair in url.Split('?', 2) is [_, var query] ? query.Split('&') : []
+        let parts = pair.Split('=', 2)
+        let isSecret = Array.Exists(SecretNames, name => parts[0].Contains(name, StringComparison.OrdinalIgnoreCase))
+        from secret in isSecret ? [pair, parts[^1], Uri.UnescapeDataString(parts[^1])] : new[] { pair }
+        select secret;
 
     private static string[] SecretsOf(string header, string value) =>
         header.ToUpperInvariant() is "CONTENT-TYPE" or "ACCEPT" or "USER-AGENT" or "HOST" or "X-XCRON-TASK-NAME"

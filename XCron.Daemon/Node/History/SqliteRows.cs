@@ -121,7 +121,7 @@ internal static class SqliteRows
 
         if (query.Run != 0)
             yield return ("run = ?", [query.Run]);
-        if ((query.Family is null ? query.Type : TaskType.OneShot) is { } type)
+        if (((query.Family ?? query.Match) is null ? query.Type : TaskType.OneShot) is { } type)
             yield return ("type = ?", [(long)type]);
         if (query.Queue is { } queue)
             yield return ("coalesce(queue, ?) = ?", [TaskQueue.Default, queue]);
@@ -136,7 +136,7 @@ internal static class SqliteRows
         (string Column, string Prefix)[] prefixes =
         [
             ("name", query.NamePrefix), ("name", query.Team), ("url", query.UrlPrefix),
-            ("coalesce(name, url)", query.Family?.Split('*')[0] ?? ""),
+            ("coalesce(name, url)", (query.Match ?? query.Family)?.Split('*')[0] ?? ""),
         ];
         foreach (var (column, prefix) in prefixes.Where(static one => one.Prefix.Length > 0))
             yield return ($"{column} BETWEEN ? AND ?", [prefix, prefix + "\U0010FFFF"]);

@@ -27,6 +27,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>A run that starts later than this after its scheduled time counts as late.</summary>
     private const long OnTimeMs = 1000;
 
+    private readonly SettledInDoubt _inDoubt = new(tasks);
     private readonly Lock _lock = new();
 
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
@@ -67,6 +68,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
         Backlogs.RunEnded(before, run);
+        _inDoubt.RunEnded(before, run);
         var ended = TaskRun.Of(before, run).Shorten(MostCharacters);
 
         // Runs that waited for their queue are not late.
@@ -110,6 +112,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         // A task that was just created is in none of the lists.
         if (record is { Revision: 1, IsNew: true })
             return;
+        if (record is null)
+            _inDoubt.Remove(id);
         lock (_lock)
         {
             NoteOpen(id, record);
@@ -129,6 +133,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public void StateReplaced()
     {
         Backlogs.QueuesChanged();
+        _inDoubt.Clear();
         int replaced;
         lock (_lock)
         {
@@ -186,7 +191,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public UndoneFamily[] FindUndone(UndoneQuery query)
     {
         lock (_lock)
-            _undone ??= new(tasks, CandidatesFor, Time);
+            _undone ??= new(tasks, CandidatesFor, _inDoubt, Time);
         return _undone.Find(query);
     }
 
@@ -339,6 +344,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
                 NoteNow(record);
             var account = new RecordAccount(record);
             var history = account.Rows;
+            _inDoubt.Seed(account);
             seenSkips += record.MissedCount;
             if (record.MissedCount > 0 && history.Find(RunEnding.IsExpiry) is { } expiry)
                 NoteExpiry(record, expiry);

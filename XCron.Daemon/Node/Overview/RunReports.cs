@@ -30,6 +30,10 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         RepairOutcome.RunIsNearby => Cautions.RunIsNearby,
         RepairOutcome.InDoubt => Cautions.InDoubt,
         RepairOutcome.PastDeadline => Cautions.PastDeadline,
+        RepairOutcome.PausedByPerson => Cautions.PausedByPerson,
+        RepairOutcome.RunByHand => Cautions.RunByHand,
+        RepairOutcome.DayIsDismissed => Cautions.DayIsDismissed,
+        RepairOutcome.PredecessorRepaired => Cautions.PredecessorRepaired,
         _ => null,
     };
 
@@ -140,6 +144,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         var work = open is { IsUnderWay: true } ? Work.None : time.Work;
         var check = new RepairCheck(tasks, tasks.AccountOf(task), nowMs);
         var outcome = Judge(check, time);
+        var pause = task.IsPausedByPerson ? task.Pause : null;
+        var caution = CautionOf(outcome) ?? OtherCautionOf(task, time, cause);
         var run = new TaskTime
         {
             TaskId = task.Id.ToString(),
@@ -148,7 +154,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Timezone = ZoneOf(task).Timezone,
             RunId = sequence == 0 ? null : RunId.Format(task.Id, sequence),
             Repair = RepairOf(time, outcome),
-            Caution = CautionOf(outcome),
+            Caution = caution,
+            PausedBy = ResponseValue.OrNull(pause?.User ?? "") ?? ResponseValue.OrNull(pause?.By ?? ""),
+            PauseNote = ResponseValue.OrNull(pause?.Note ?? ""),
             Cause = cause.Name(),
             Outstanding = time.Debt is { State: DebtState.Outstanding },
             Failures = last is { Status: RunStatus.Failed } ? last.Attempt : 0,
@@ -164,22 +172,49 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             HeardTime = Moment.OrNull(job?.SilentSinceMs ?? 0),
             GiveUpTime = Moment.OrNull(job?.ExpiryMs(outageEndMs: 0) ?? 0),
         };
-        var (action, command) = Decide(check, time, cause, outcome);
+        var (action, command) = Decide(check, time, cause, outcome, caution);
         var next = new NextStep { Action = action, Command = command };
-        return run with { Next = next, Actions = [.. ActionsOf(task, time, cause, next)] };
+        return run with { Next = next, Actions = [.. ActionsOf(check, time, cause, next)] };
     }
 
-    private IEnumerable<NextStep> ActionsOf(TaskRecord task, TimeAccount time, DebtCause cause, NextStep advised)
+    /// <summary>
+    /// For a time that has no verdict. A resume sends a run just as a retry does, so it is not advised if the pause has
+    /// a reason: a note, or an attempt that has failed.
+    /// </summary>
+    private static string? OtherCautionOf(TaskRecord task, TimeAccount time, DebtCause cause)
     {
+        var hasReason = task.Pause is { Note.Length: > 0 } || time.Latest is { Attempt: > 0 };
+        return cause == DebtCause.Paused && task.IsPausedByPerson && hasReason ? Cautions.PausedByPerson
+            : time is { IsBodyForgotten: true, Latest: not { IsOpen: true } } ? Cautions.BodyForgotten
+            : null;
+    }
+
+    /// <summary>The repairs that would be accepted, and would do something.</summary>
+    private IEnumerable<NextStep> ActionsOf(RepairCheck check, TimeAccount time, DebtCause cause, NextStep advised)
+    {
+        var task = check.Account.Task;
+        var (retry, dismiss) = CommandsOf(task, time);
         if (advised.Action is NextActions.Retry or NextActions.Resume or NextActions.ResumeQueue)
             yield return advised;
-        if (advised.Action == NextActions.Verify)
+        else if (advised.Action == NextActions.Verify)
             yield return new() { Action = NextActions.Retry };
-        if (advised.Action == NextActions.FixService && (task.IsInOrder || task.RetriesForTime))
-            yield return new() { Action = OtherActions.TryNow, Command = CommandsOf(task, time).Retry };
-        if (cause != DebtCause.Running)
-            yield return new() { Action = NextActions.Dismiss, Command = CommandsOf(task, time).Dismiss };
+        else if (cause == DebtCause.Paused)
+            yield return new() { Action = NextActions.Resume, Command = ResumeOf(task) };
+        else if (advised.Action == NextActions.Inspect && ByName() == RepairOutcome.Opens)
+            yield return new() { Action = NextActions.Retry, Command = retry };
+        else if (advised.Action == NextActions.FixService && ByName() == RepairOutcome.Hastens)
+            yield return new() { Action = OtherActions.TryNow, Command = retry };
+
+        var isAtWork = task.Ordering.DismissalStopsSending
+            && time.Latest?.Open is { CanExpire: true } or { State: RunState.Claimed };
+        if (cause != DebtCause.Running && !isAtWork && time.Standing != Standing.Dismissed)
+            yield return new() { Action = NextActions.Dismiss, Command = dismiss };
+
+        RepairOutcome ByName() => check.Of(time, new(RepairAsker.ByName)).Outcome;
     }
+
+    private static string ResumeOf(TaskRecord task) =>
+        $"xcron resume {CommandLines.TargetOf(task.Definition.Name, task.Id.ToString())}";
 
     /// <summary>A command names its run, so it means the same whenever it is typed.</summary>
     private (string Retry, string Dismiss) CommandsOf(TaskRecord task, TimeAccount time)
@@ -199,14 +234,15 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         !time.Result!.IsUrlChanged && time.Latest?.Open is not { IsUrlChanged: true } && !task.Definition.IsAsync
         && Uri.TryCreate(task.Definition.Url, UriKind.Absolute, out var url) ? url.Authority : null;
 
-    /// <summary>The first line that fits decides.</summary>
+    /// <summary>The first line that fits decides. It is never a dismissal: only a person knows what is needless.
+    /// </summary>
     private (string Action, string Command) Decide(
-        RepairCheck check, TimeAccount time, DebtCause cause, RepairOutcome? outcome)
+        RepairCheck check, TimeAccount time, DebtCause cause, RepairOutcome? outcome, string? caution)
     {
         var task = check.Account.Task;
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
         var look = $"xcron get {target}";
-        var (retry, dismiss) = CommandsOf(task, time);
+        var retry = CommandsOf(task, time).Retry;
         var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
             && tasks.Version.Has(Rule.RetriesTakeNewBodies);
         return cause switch
@@ -214,13 +250,12 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ when outcome is RepairOutcome.LeftToBackfill => (NextActions.Inspect, look),
             DebtCause.Paused when !task.IsPausedOnPurpose && task.Definition.Type == TaskType.Periodic =>
                 (NextActions.Resume, CommandLines.ResumeRestored),
-            DebtCause.Paused => (NextActions.Resume, $"xcron resume {target}"),
-            _ when time.IsBodyForgotten && time.Latest is not { IsOpen: true } => (NextActions.Dismiss, look),
+            _ when caution is Cautions.PausedByPerson or Cautions.BodyForgotten => (NextActions.Inspect, look),
+            DebtCause.Paused => (NextActions.Resume, ResumeOf(task)),
             _ when outcome is not null && !tasks.Version.Has(Rule.RetriesById) =>
                 (NextActions.Upgrade, "xcron node list"),
             _ when outcome is RepairOutcome.Opens => (NextActions.Retry, retry),
             _ when outcome is RepairOutcome.InDoubt or RepairOutcome.RunIsNearby => (NextActions.Verify, look),
-            _ when CautionOf(outcome) is not null => (NextActions.Dismiss, dismiss),
             _ when outcome is not null => (NextActions.Inspect, look),
             _ when needsNewBody && check.Of(time, RepairAsk.Advice).Outcome == RepairOutcome.Hastens =>
                 (NextActions.Retry, retry),

@@ -1,4 +1,3 @@
-using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
@@ -22,6 +21,12 @@ internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
     public long RetryDueMs { get; init; } = long.MaxValue;
 
     public UndoneTraits Traits { get; init; }
+
+    /// <summary>The note of its pause, or null.</summary>
+    public string? Note { get; init; }
+
+    /// <summary>Whether the filter of its kind selects it. See <see cref="UndoneFilters"/>.</summary>
+    public bool IsSelected { get; init; }
 }
 
 /// <summary>What changes the advice for a whole family, if one of its runs has it.</summary>
@@ -29,7 +34,10 @@ internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
 internal enum UndoneTraits
 {
     None = 0,
-    HasDeadline = 1,
+
+    /// <summary>A retry in bulk could send it after its deadline, or out of a person's pause.</summary>
+    NeedsDecision = 1,
+
     PausedByRestore = 2,
 
     /// <summary>It waits in a paused queue that its team cannot see.</summary>
@@ -37,10 +45,18 @@ internal enum UndoneTraits
 
     /// <summary>All places of its host are taken.</summary>
     HostIsFull = 8,
+
+    PastDeadline = 16,
+
+    /// <summary>It has failed, and no deadline of it has passed.</summary>
+    InTime = 32,
+
+    /// <summary>It is sent at most once, and its work may be done.</summary>
+    InDoubt = 64,
 }
 
 /// <summary>The undone runs of one family, endpoint or periodic task. Only its search changes it.</summary>
-internal sealed class UndoneFamily(string? name, bool isProblem)
+internal sealed class UndoneFamily(bool isProblem)
 {
     private const int MaxNamedTasks = 100;
 
@@ -49,12 +65,21 @@ internal sealed class UndoneFamily(string? name, bool isProblem)
 
     private readonly List<FoundTask> _tasks = [];
 
-    // A run that has ended is a better example than one that is being retried. Then the latest counts.
-    private (bool HasEnded, long EndMs) _exampleRank = (false, -1);
+    // The best example is a run that a person can retry now. Then the latest counts.
+    private (bool HasEnded, bool CanBeSent, long EndMs) _exampleRank = (false, false, -1);
     private long _retryDueMs = long.MaxValue;
 
     /// <summary>Null for the one that stands for all families without a place.</summary>
-    public string? Name => name;
+    public string? Name { get; set; }
+
+    /// <summary>Whether the name is a value of the filter match, and not of family.</summary>
+    public bool IsPattern { get; set; }
+
+    /// <summary>Whether its name and the filter of its kind select some of its tasks, and no others.</summary>
+    public bool HasExactFilter { get; set; }
+
+    /// <summary>How many of its tasks the filter of its kind selects.</summary>
+    public long Selected { get; private set; }
 
     public bool IsProblem => isProblem;
 
@@ -77,18 +102,31 @@ internal sealed class UndoneFamily(string? name, bool isProblem)
     {
         Add(run.Count, run.SinceMs, run.RetryDueMs, run.Traits);
         IsPeriodic = task.Definition.Type == TaskType.Periodic;
-        if ((!task.IsRunning, run.Last?.EndMs ?? 0) is var rank && rank.CompareTo(_exampleRank) > 0)
+        Selected += run.IsSelected ? 1 : 0;
+        var canBeSent = (run.Traits & (UndoneTraits.PastDeadline | UndoneTraits.InDoubt)) == 0;
+        if ((!task.IsRunning, canBeSent, run.Last?.EndMs ?? 0) is var rank && rank.CompareTo(_exampleRank) > 0)
             (_exampleRank, Example) = (rank, (task.Id, run.Last, EndpointUrl.Of(task.Definition.Utf8Url)));
-        if (_tasks.Count < MaxNamedTasks)
-            _tasks.Add(FoundTasks.Of(task.Id, task.Definition));
+        if (_tasks.Count < MaxNamedTasks || run.Note is not null)
+            Keep(FoundTasks.Of(task.Id, task.Definition) with { Detail = run.Note });
     }
 
-    public void Add(UndoneFamily other)
+    public void Add(UndoneFamily other, int maxNamed = MaxNamedTasks)
     {
         Add(other.Count, other.SinceMs, other._retryDueMs, other.Traits);
+        Selected += other.Selected;
         if (other._exampleRank.CompareTo(_exampleRank) > 0)
             (_exampleRank, Example) = (other._exampleRank, other.Example);
-        _tasks.AddRange(other._tasks.Take(Math.Min(1, MaxNamedTasks - _tasks.Count)));
+        foreach (var task in other._tasks.Take(maxNamed))
+            Keep(task);
+    }
+
+    /// <summary>A message names only the first tasks, so each new note comes first.</summary>
+    private void Keep(FoundTask task)
+    {
+        var hasNewNote = task.Detail is not null && !_tasks.Exists(other => other.Detail == task.Detail);
+        _tasks.Insert(hasNewNote ? 0 : _tasks.Count, task);
+        if (_tasks.Count > MaxNamedTasks)
+            _tasks.RemoveAt(MaxNamedTasks);
     }
 
     private void Add(long count, long sinceMs, long retryDueMs, UndoneTraits traits)
@@ -100,46 +138,63 @@ internal sealed class UndoneFamily(string? name, bool isProblem)
     }
 }
 
-/// <summary>Sorts the problems, or the notices, of one search into families. Not thread-safe.</summary>
-internal sealed class UndoneFamilies(bool isProblem, bool isByEndpoint)
+/// <summary>Sorts the runs of one search into families. Not thread-safe.</summary>
+internal sealed class UndoneFamilies(bool isByEndpoint)
 {
     private const int MaxCounted = 1000;
 
-    private readonly Dictionary<string, UndoneFamily> _families = new(StringComparer.Ordinal);
-    private readonly List<UndoneFamily> _periodic = [];
-    private readonly UndoneFamily _others = new(null, isProblem);
-    private readonly byte[] _bytes = new byte[Family.MaxBytes];
-    private readonly char[] _letters = new char[Family.MaxBytes];
+    private readonly FamilyGroups<Pair> _families =
+        new(isByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, MaxCounted);
 
-    public void Add(in TaskFrame task, in UndoneRun run) => FamilyOf(task).Add(task, run);
+    private readonly List<(FamilyName Name, Pair Group)> _periodic = [];
+    private readonly Pair _others = new();
 
-    /// <summary>The oldest are named. The last one stands for all others, if there are any. Call it once.</summary>
-    public IEnumerable<UndoneFamily> Take()
+    public void Add(in TaskFrame task, in UndoneRun run) => (PairOf(task) ?? _others).Of(run.IsProblem).Add(task, run);
+
+    /// <summary>The problems, and then the notices. Call it once.</summary>
+    public UndoneFamily[] Take()
     {
-        var named = isByEndpoint ? MaxCounted : Findings.MaxOfKind;
-        var oldestFirst = _periodic.Concat(_families.Values)
-            .OrderBy(static one => one.SinceMs).ThenBy(static one => one.Name, StringComparer.Ordinal).ToList();
-        foreach (var family in oldestFirst.Skip(named))
-            _others.Add(family);
-        return oldestFirst.Take(named).Concat(_others.Count == 0 ? [] : [_others]);
+        List<(FamilyName Name, Pair Group)> all = [.. _periodic, .. _families.Take()];
+        return [.. Take(all, isProblem: true), .. Take(all, isProblem: false)];
     }
 
-    private UndoneFamily FamilyOf(in TaskFrame task)
+    /// <summary>The oldest are named. The last one stands for all others, if there are any.</summary>
+    private IEnumerable<UndoneFamily> Take(List<(FamilyName Name, Pair Group)> all, bool isProblem)
     {
-        var hasRoom = _families.Count + _periodic.Count < MaxCounted;
-        if (task.Definition.Type == TaskType.Periodic)
-        {
-            if (hasRoom)
-                _periodic.Add(new(task.Definition.Name, isProblem));
-            return hasRoom ? _periodic[^1] : _others;
-        }
+        foreach (var (name, pair) in all)
+            (pair.Of(isProblem).Name, pair.Of(isProblem).IsPattern) = name;
 
-        var bytes =
-            isByEndpoint ? EndpointUrl.Write(task.Definition.Utf8Url, _bytes) : task.Definition.WriteFamily(_bytes);
-        var name = _letters.AsSpan(0, Encoding.UTF8.GetChars(bytes, _letters));
-        var byName = _families.GetAlternateLookup<ReadOnlySpan<char>>();
-        return byName.TryGetValue(name, out var family) ? family
-            : hasRoom ? byName[name] = new(name.ToString(), isProblem)
-            : _others;
+        var (named, others) = (isByEndpoint ? MaxCounted : Findings.MaxOfKind, _others.Of(isProblem));
+        var oldestFirst = all.Select(one => one.Group.Of(isProblem)).Where(static one => one.Count > 0)
+            .OrderBy(static one => one.SinceMs).ThenBy(static one => one.Name, StringComparer.Ordinal).ToList();
+        foreach (var family in oldestFirst.Skip(named))
+            others.Add(family, maxNamed: 1);
+        return oldestFirst.Take(named).Concat(others.Count == 0 ? [] : [others]);
+    }
+
+    private Pair? PairOf(in TaskFrame task)
+    {
+        if (task.Definition.Type != TaskType.Periodic)
+            return _families.Find(task.Definition);
+        if (_periodic.Count == MaxCounted)
+            return null;
+
+        _periodic.Add((new(task.Definition.Name, IsPattern: false), new()));
+        return _periodic[^1].Group;
+    }
+
+    /// <summary>They are merged together, so the first late run of an outage already has the name of all.</summary>
+    private sealed class Pair : IFamilyGroup<Pair>
+    {
+        private readonly UndoneFamily _problem = new(isProblem: true);
+        private readonly UndoneFamily _notice = new(isProblem: false);
+
+        public UndoneFamily Of(bool isProblem) => isProblem ? _problem : _notice;
+
+        public void Add(Pair other)
+        {
+            _problem.Add(other._problem);
+            _notice.Add(other._notice);
+        }
     }
 }

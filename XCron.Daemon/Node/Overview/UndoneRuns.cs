@@ -22,14 +22,19 @@ internal sealed class UndoneRuns
 
     private readonly ITaskReader _tasks;
     private readonly Func<Undone, TaskId[]> _candidates;
+    private readonly SettledInDoubt _inDoubt;
     private readonly TimeProvider _time;
     private readonly ReusedResults<UndoneQuery, UndoneFamily[]> _results;
 
     /// <param name="tasks">The state.</param>
     /// <param name="candidates">The tasks that may have a failed run, or an expired one.</param>
+    /// <param name="inDoubt">Judges its runs by itself.</param>
     /// <param name="time">The clock.</param>
-    public UndoneRuns(ITaskReader tasks, Func<Undone, TaskId[]> candidates, TimeProvider time) =>
-        (_tasks, _candidates, _time, _results) = (tasks, candidates, time, new(Search, time));
+    public UndoneRuns(ITaskReader tasks, Func<Undone, TaskId[]> candidates, SettledInDoubt inDoubt, TimeProvider time)
+    {
+        (_tasks, _candidates, _inDoubt, _time) = (tasks, candidates, inDoubt, time);
+        _results = new(Search, time);
+    }
 
     private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -42,7 +47,7 @@ internal sealed class UndoneRuns
             Undone.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
                 || _tasks.Queues.All.Any(queue => IsPausedOutside(queue, query.Team)),
             Undone.Waiting => LateNodes.IncidentsOf(_tasks).Any(),
-            Undone.Failed or Undone.Expired => true,
+            Undone.Failed or Undone.Expired or Undone.CutOff or Undone.FailedAgain => true,
         };
         return mayHaveAny ? _results.Find(query) : [];
     }
@@ -73,12 +78,24 @@ internal sealed class UndoneRuns
         return (run, sinceMs);
     }
 
-    private static UndoneRun? JudgeFailed(in TaskFrame task) =>
-        task.ToRecord(queue: null).OpenFailure is not { } failure ? null : new(failure.EndMs, IsProblem: true)
+    /// <summary>There can be very many, so only the example of a family gets the full <c>RepairCheck</c>.</summary>
+    private static UndoneRun? JudgeFailed(TaskRecord task, long nowMs)
+    {
+        if (task.OpenFailure is not { } failure)
+            return null;
+
+        var deadlineMs = task.Definition.DeadlineMs;
+        var isPast = deadlineMs != 0 && nowMs > failure.ScheduledMs + deadlineMs;
+        var needsDecision = (deadlineMs != 0 && !task.RetriesForTime) || task.IsPausedByPerson;
+        var isInDoubt = task.Definition.IsSentAtMostOnce && failure.Work >= Work.Unknown;
+        return new(failure.EndMs, IsProblem: true)
         {
             Last = failure,
-            Traits = task.Definition.DeadlineMs != 0 ? UndoneTraits.HasDeadline : UndoneTraits.None,
+            Traits = (isPast ? UndoneTraits.PastDeadline : UndoneTraits.InTime)
+                | (needsDecision ? UndoneTraits.NeedsDecision : UndoneTraits.None)
+                | (isInDoubt ? UndoneTraits.InDoubt : UndoneTraits.None),
         };
+    }
 
     private UndoneFamily[] Search(UndoneQuery query)
     {
@@ -86,15 +103,21 @@ internal sealed class UndoneRuns
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
         var heldBy07 = _tasks.TargetWaits.EndpointsHeldBy07(nowMs);
         var late = query.What == Undone.Waiting ? new LateNodes(_tasks, query.Places, nowMs, lateByMs) : null;
-        var problems = new UndoneFamilies(isProblem: true, query.IsByEndpoint);
-        var notices = new UndoneFamilies(isProblem: false, query.IsByEndpoint);
-        using var scan = query.What is Undone.Failed or Undone.Expired
-            ? new TaskScan(_tasks, _candidates(query.What))
-            : new TaskScan(_tasks) { DueByMs = lateByMs };
+        var inDoubt = query.What switch
+        {
+            Undone.CutOff => _inDoubt.FindCutOff(nowMs),
+            Undone.FailedAgain => _inDoubt.FindFailedRetries(nowMs),
+            _ => null,
+        };
+        var ids =
+            query.What is Undone.Failed or Undone.Expired ? _candidates(query.What) : inDoubt?.Keys.Order().ToArray();
+        var isOfAnyType = query.What is not (Undone.Retrying or Undone.Paused or Undone.Failed);
+        var families = new UndoneFamilies(query.IsByEndpoint);
+        using var scan = ids is null ? new TaskScan(_tasks) { DueByMs = lateByMs } : new TaskScan(_tasks, ids);
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            var isWanted = (task.Definition.Type == TaskType.OneShot || query.What is Undone.Expired or Undone.Waiting)
+            var isWanted = (task.Definition.Type == TaskType.OneShot || isOfAnyType)
                 && query.Team?.Covers(task.Definition.Utf8Name) != false
                 && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
             var found = !isWanted ? null : query.What switch
@@ -102,14 +125,23 @@ internal sealed class UndoneRuns
                 Undone.Retrying => JudgeRetrying(task, lateByMs, heldBy07),
                 Undone.Paused => JudgePaused(task, nowMs, query.Team),
                 Undone.Waiting => late!.Judge(task),
-                Undone.Failed => JudgeFailed(task),
+                Undone.Failed => JudgeFailed(task.ToRecord(queue: null), nowMs),
                 Undone.Expired => JudgeExpired(task, nowMs),
+                Undone.CutOff or Undone.FailedAgain => inDoubt![task.Id],
             };
             if (found is { } run)
-                (run.IsProblem ? problems : notices).Add(task, run);
+                families.Add(task, run with { IsSelected = UndoneFilters.Selects(query.What, task) });
         }
 
-        return [.. problems.Take(), .. notices.Take()];
+        var all = families.Take();
+        var several = Array.FindAll(all, static one => one is { Name: not null, IsPeriodic: false, Selected: > 1 });
+        if (several.Length > 0)
+        {
+            using var others = query.What == Undone.Failed ? new TaskScan(_tasks, ids!) : new TaskScan(_tasks);
+            UndoneFilters.Check(several, query, others);
+        }
+
+        return all;
     }
 
     /// <summary>
@@ -146,10 +178,12 @@ internal sealed class UndoneRuns
         var retriesSinceMs = run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs;
         var isHalfOver = (forMs != 0 && nowMs - retriesSinceMs >= forMs / 2)
             || (deadlineMs != 0 && nowMs - (run?.ScheduledMs ?? task.NextRunMs) >= deadlineMs / 2);
-        var isByRestore = task.ToRecord(queue: null).Pause?.By == TaskWords.PausedByRestore;
+        var pause = task.ToRecord(queue: null).Pause;
+        var (isByRestore, note) = (pause?.By == TaskWords.PausedByRestore, ResponseValue.OrNull(pause?.Note ?? ""));
         return new(sinceMs, IsProblem: isInForeignQueue || isHalfOver)
         {
             Last = run?.LastAttempt,
+            Note = note,
             Traits = (isByRestore ? UndoneTraits.PausedByRestore : UndoneTraits.None)
                 | (isInForeignQueue ? UndoneTraits.InForeignQueue : UndoneTraits.None),
         };
@@ -187,6 +221,12 @@ internal enum Undone
 
     /// <summary>Runs of any task that were skipped at their deadline.</summary>
     Expired,
+
+    /// <summary>Tasks with a success whose response was still open at the timeout.</summary>
+    CutOff,
+
+    /// <summary>Dismissed runs of periodic tasks that a person has sent again, and that have failed.</summary>
+    FailedAgain,
 }
 
 internal sealed record UndoneQuery(Undone What)

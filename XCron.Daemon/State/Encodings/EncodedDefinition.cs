@@ -179,6 +179,13 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     public ReadOnlySpan<byte> WriteFamily(Span<byte> buffer) =>
         Utf8Name is [_, ..] name ? Family.Of(name, [], buffer) : Family.Of([], Utf8Url, buffer);
 
+    public bool IsInFamily(ReadOnlySpan<byte> family) =>
+        Type == TaskType.OneShot && WriteFamily(stackalloc byte[Family.MaxBytes]).SequenceEqual(family);
+
+    /// <summary>Whether it is a one-time task that matches a <see cref="NamePattern"/>.</summary>
+    public bool HasPattern(ReadOnlySpan<byte> pattern) =>
+        Type == TaskType.OneShot && NamePattern.Matches(pattern, Utf8Name is [_, ..] name ? name : Utf8Url);
+
     public static implicit operator EncodedDefinition(ReadOnlySpan<byte> bytes) => new(bytes);
 
     public static implicit operator EncodedDefinition(byte[]? bytes) => new(bytes);

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using XCron.Daemon.Basics.Contract;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
@@ -10,6 +11,8 @@ internal record RunSelector
     public TaskType? Type { get; init; }
 
     public string? Family { get; init; }
+
+    public string? Match { get; init; }
 
     public string? Queue { get; init; }
 
@@ -36,6 +39,7 @@ internal record RunSelector
         && name.StartsWith(NamePrefix, StringComparison.Ordinal)
         && HasUrlPrefix(url)
         && (name.Length > 0 ? name : url).Contains(Part, StringComparison.OrdinalIgnoreCase)
+        && (Match is null || (type == TaskType.OneShot && NamePattern.Matches(Match, name, url)))
         && (Family is null || (type == TaskType.OneShot && Basics.Contract.Family.Of(name, url) == Family));
 
     /// <summary>Whether one of the scheduled times from the first to the last is within since and until.</summary>

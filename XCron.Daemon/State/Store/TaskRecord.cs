@@ -257,6 +257,8 @@ internal sealed record TaskRecord
     /// <summary>Whether the task is paused, and not just by a restore, whose pause anybody can take over.</summary>
     public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
 
+    public bool IsPausedByPerson => IsPausedOnPurpose && Pause?.By != TaskWords.PausedBy410;
+
     /// <summary>Whether it stays paused until a person resumes it, so that another pause changes nothing.</summary>
     public bool IsPausedWithoutEnd => IsPausedOnPurpose && Pause is not { UntilMs: not 0 };
 

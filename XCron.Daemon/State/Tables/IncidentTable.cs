@@ -50,9 +50,10 @@ internal sealed class IncidentTable
 
     /// <summary>Whether the invariants of the open and the ended incidents hold. For the applier.</summary>
     public bool IsSound() => _open.Count + _ended.Count == Count
-        && _finishedTasks == _incidents.Values.Count(IsOfFinishedTask) && (Count == 0 || _incidents.Values.All(one =>
-        (one.Closed == 0 ? _open : _ended).GetValueOrDefault((one.Kind, one.Subject)) == one.Opened
-        && !IsDone(one, ToldToAll())));
+        && _finishedTasks == (Count == 0 ? 0 : _incidents.Values.Count(IsOfFinishedTask))
+        && (Count == 0 || _incidents.Values.All(one =>
+            (one.Closed == 0 ? _open : _ended).GetValueOrDefault((one.Kind, one.Subject)) == one.Opened
+            && !IsDone(one, ToldToAll())));
 
     /// <summary>The whole table at one moment, in the format of a snapshot. Do not modify the content.</summary>
     public AlertState Read()

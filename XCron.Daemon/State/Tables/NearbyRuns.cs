@@ -8,8 +8,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Finds other times of a task that do the same work as one time, or may do it, because the schedule has changed. It
-/// needs time zones, so the applier does not use it. Not thread-safe.
+/// Finds other times of a task that do the same work as one time, or may do it, because the schedule has changed or
+/// a person has acted. It needs time zones, so the applier does not use it. Not thread-safe.
 /// </summary>
 internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long nowMs)
 {
@@ -84,6 +84,45 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
             .Concat(wasScheduled ? MayShareFormerDay(time) : [])
             .Select(static other => other.ScheduledMs).Distinct().Order();
     }
+
+    /// <summary>The time of an extra run with the task's body that has succeeded before the next scheduled time.
+    /// </summary>
+    public long? FindSuccessByHand(TimeAccount time)
+    {
+        if (time.HasOwnBody || Head.Definition is { Type: TaskType.OneShot } or { IsManual: true })
+            return null;
+
+        var firstMs = account.Rows.Where(IsSuccessByHand).Select(static run => run.ScheduledMs)
+            .Concat(account.Task.Settled?.ExtraBetween(time.ScheduledMs, nowMs) ?? [])
+            .Where(timeMs => timeMs > time.ScheduledMs).Min(static timeMs => (long?)timeMs);
+        if (firstMs is not { } byHandMs)
+            return null;
+
+        var isAfterNextTime = HasCron
+            ? NextAfter(time.ScheduledMs) is not 0 and var nextMs && nextMs < byHandMs
+            : Array.Exists(Named, timeMs => time.ScheduledMs < timeMs && timeMs < byHandMs && !IsByHand(timeMs));
+        return isAfterNextTime ? null : byHandMs;
+
+        bool IsByHand(long timeMs) => account.At(timeMs).Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true;
+    }
+
+    /// <summary>Another time of the same day that a person has dismissed, if the task runs at most daily.</summary>
+    public long? FindDismissedOfSameDay(TimeAccount time)
+    {
+        if (time.HasOwnBody || !HasCron)
+            return null;
+
+        var day = Zone.DateOf(time.ScheduledMs);
+        var (firstMs, lastMs) = (Zone.StartOf(day), Zone.EndOf(day));
+        var others = (account.Task.Settled?.Between(firstMs, lastMs) ?? []).Concat(Named)
+            .Where(timeMs => timeMs != time.ScheduledMs && firstMs <= timeMs && timeMs <= lastMs);
+        return !others.Any() || !RunsOnceADay.Value ? null : others.Select(account.At)
+            .FirstOrDefault(static other => other is { Standing: Standing.Dismissed, HasOwnBody: false })?.ScheduledMs;
+    }
+
+    /// <summary>Only a task that stores its settled times marks such a run. No cron time has milliseconds.</summary>
+    private bool IsSuccessByHand(FinishedRun run) => run is { Status: RunStatus.Ok, HasOwnBody: false }
+        && (run.Marks.HasFlag(RunMarks.OffSchedule) || (HasCron && !BusinessDays.IsOfCron(run.ScheduledMs)));
 
     /// <summary>Today's zone and schedule do not say which runs were on the same day in a former zone.</summary>
     private IEnumerable<TimeAccount> MayShareFormerDay(TimeAccount time) =>

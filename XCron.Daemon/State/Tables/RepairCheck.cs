@@ -148,7 +148,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
             return InDoubt;
 
         Doubt?[] found = [opens ? FindOtherRun(time, ofSameDay) : null, FindDeadline(time)];
-        var doubts = found.OfType<Doubt>().ToList();
+        var doubts = FindActs(time, ask).Concat(found.OfType<Doubt>()).ToList();
         var stop = doubts.Find(doubt =>
             ask.Asker == RepairAsker.Advice || (ask.Asker == RepairAsker.Bulk && doubt.StopsBulk));
         if (stop is not null)
@@ -156,6 +156,26 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
 
         Wording?[] warnings = [WhyNotNeeded(time), .. doubts.Select(static doubt => doubt.Text)];
         return new(opens ? RepairOutcome.Opens : RepairOutcome.Hastens) { Warnings = [.. warnings.OfType<Wording>()] };
+    }
+
+    /// <summary>What people have done about a time that still needs a success. xcron cannot know what it was for.
+    /// </summary>
+    private IEnumerable<Doubt> FindActs(TimeAccount time, RepairAsk ask)
+    {
+        if (!time.IsUnsettled)
+            yield break;
+
+        var followsFailure = Task.Definition.After?.When == AfterWhen.Fails;
+        var stopsBulk = !ask.NamesTask && (Task.IsInOrder || followsFailure);
+        if (Task.IsPausedByPerson)
+            yield return new(RepairOutcome.PausedByPerson, RunWarnings.PausedByPerson, stopsBulk);
+        if (Nearby.FindSuccessByHand(time) is { } byHandMs)
+            yield return new(RepairOutcome.RunByHand, RunWarnings.RunByHand(Show(byHandMs)), stopsBulk);
+        if (Nearby.FindDismissedOfSameDay(time) is { } dismissedMs)
+            yield return new(RepairOutcome.DayIsDismissed, RunWarnings.DayIsDismissed(Show(dismissedMs)), stopsBulk);
+        if (followsFailure && PredecessorAt(time)
+                is { Standing: Standing.Succeeded or Standing.Dismissed } or { Latest.Open.IsByHand: true })
+            yield return new(RepairOutcome.PredecessorRepaired, RunWarnings.PredecessorRepaired, stopsBulk);
     }
 
     private Doubt? FindOtherRun(TimeAccount time, TimeAccount? ofSameDay)
@@ -178,12 +198,21 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         if (Task.Definition.DeadlineMs == 0 || Task.Ordering.SendsEveryTime || isOfBackfill || isLaterAttempt)
             return null;
 
-        var deadlineMs =
-            open is null ? time.ScheduledMs + Task.Definition.DeadlineMs : RetryWindow.DeadlineOf(Task, open);
+        var deadlineMs = open is null ? DueMsOf(time) + Task.Definition.DeadlineMs : RetryWindow.DeadlineOf(Task, open);
         var stopsBulk = Task.RetriesForTime || Task.KeptUntilMs != 0;
         return nowMs > deadlineMs
             ? new(RepairOutcome.PastDeadline, RunWarnings.PastDeadline(Show(deadlineMs)), stopsBulk)
             : null;
+    }
+
+    /// <summary>A follower is due when its predecessor ends. If that is forgotten, its own attempt stands in.</summary>
+    private long DueMsOf(TimeAccount time)
+    {
+        if (time.Latest?.Ended is not { AfterRun.Length: > 0 } run)
+            return time.ScheduledMs;
+
+        var triedMs = run.StartMs != 0 ? run.StartMs : run.EndMs;
+        return Math.Max(time.ScheduledMs, Math.Min(triedMs, PredecessorAt(time)?.Latest?.Ended?.EndMs ?? triedMs));
     }
 
     /// <summary>Null if the time is known to need a success.</summary>
@@ -205,9 +234,10 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     }
 
     private bool PredecessorOwes(TimeAccount time) =>
-        Task.Definition.After?.When == AfterWhen.Succeeds
-        && tasks.Find(Task.Predecessor) is { } earlier
-        && tasks.AccountOf(earlier).At(time.ScheduledMs).IsUnsettled;
+        Task.Definition.After?.When == AfterWhen.Succeeds && PredecessorAt(time) is { IsUnsettled: true };
+
+    private TimeAccount? PredecessorAt(TimeAccount time) =>
+        tasks.Find(Task.Predecessor) is { } earlier ? tasks.AccountOf(earlier).At(time.ScheduledMs) : null;
 
     private string Show(long timeMs) => DebtCauses.Format(timeMs, tasks.ZoneOf(Task) ?? Zone.Utc);
 

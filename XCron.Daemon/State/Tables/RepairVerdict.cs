@@ -51,6 +51,13 @@ internal enum RepairOutcome
 
     InDoubt,
     PastDeadline,
+
+    // A person has acted, and may have done the work or made it needless.
+    PausedByPerson,
+    RunByHand,
+    DayIsDismissed,
+    PredecessorRepaired,
+
     LeftToBackfill,
     NoRoom,
     NoMemory,
@@ -63,6 +70,11 @@ internal sealed record RepairAsk(RepairAsker Asker)
     public static RepairAsk Advice { get; } = new(RepairAsker.Advice) { UnlessSettled = true };
 
     public static RepairAsk InBulk { get; } = new(RepairAsker.Bulk) { UnlessSettled = true };
+
+    public static RepairAsk AllOfTask { get; } = InBulk with { NamesTask = true };
+
+    /// <summary>Whether a person has named the task, although not its runs.</summary>
+    public bool NamesTask { get; init; }
 
     /// <summary>Whether a success or a dismissal stops the call, also one that comes first in the log.</summary>
     public bool UnlessSettled { get; init; }

@@ -1,16 +1,21 @@
 // What the API answers: types for tsc, which no browser loads. AnswerTypesTests generates this file from
 // /openapi/v1.json, which describes each field. Times are strings of unix seconds.
 
+interface ActionFilter {
+  family?: string; match?: string; state?: string; last_run?: string; task_ids?: string[];
+}
+
 interface NextStep {
-  action: string; text?: string; command?: string;
+  action: string; text?: string; command?: string; filter?: ActionFilter;
 }
 
 interface TaskTime {
   task_id?: string; name?: string; scheduled_time: string; repair?: string; cause?: string; waiting?: number;
   needs_person?: boolean; blocks?: boolean; outstanding?: boolean; run_id?: string; timezone?: string;
   failures?: number; error?: string; error_text?: string; host?: string; work?: string; work_detail?: string;
-  answer?: string; own_body?: boolean; former_body?: boolean; caution?: string; queue?: string; retry_time?: string;
-  heard_time?: string; give_up_time?: string; message?: string; next?: NextStep; actions?: NextStep[];
+  answer?: string; own_body?: boolean; former_body?: boolean; caution?: string; paused_by?: string; pause_note?: string;
+  queue?: string; retry_time?: string; heard_time?: string; give_up_time?: string; message?: string; next?: NextStep;
+  actions?: NextStep[];
 }
 
 interface Backfill {
@@ -70,9 +75,9 @@ interface UpcomingRowSteps {
 }
 
 interface UpcomingRow {
-  task_id?: string; name?: string; title?: string; family?: string; description?: string; predecessor?: string;
-  paused?: boolean; paused_until?: string; waits_for?: TaskTime; queue_paused?: boolean; frequent?: boolean;
-  steps: UpcomingRowSteps[];
+  task_id?: string; name?: string; title?: string; family?: string; match?: string; description?: string;
+  predecessor?: string; paused?: boolean; paused_until?: string; waits_for?: TaskTime; queue_paused?: boolean;
+  frequent?: boolean; steps: UpcomingRowSteps[];
 }
 
 interface Run {
@@ -117,10 +122,10 @@ interface FindingTasks {
 
 interface Finding {
   kind: string; message?: string; next?: NextStep; actions?: NextStep[]; caused_by?: string; name?: string;
-  family?: string; rest?: boolean; error?: string; error_text?: string; sparing?: boolean; running_out?: boolean;
-  at_risk?: number; queue?: string; peer?: string; endpoint?: string; detail?: string; since?: string; until?: string;
-  expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[]; waits_for?: TaskTime; run?: TaskTime;
-  backfill?: Backfill;
+  family?: string; match?: string; rest?: boolean; error?: string; error_text?: string; sparing?: boolean;
+  running_out?: boolean; at_risk?: number; queue?: string; peer?: string; endpoint?: string; detail?: string;
+  since?: string; until?: string; expired?: boolean; count?: number; more?: boolean; tasks?: FindingTasks[];
+  waits_for?: TaskTime; run?: TaskTime; backfill?: Backfill;
 }
 
 interface CreateTaskAnswerChangesEffectTasksChanges {
@@ -243,8 +248,8 @@ interface ListTasksAnswer {
 }
 
 interface ListFamiliesAnswerFamilies {
-  family: string; tasks: number; states: Record<string, number>; failing: number; next_run_time: string | null;
-  error?: string; error_text?: string; task_id?: string; name?: string;
+  family: string; match?: string; tasks: number; states: Record<string, number>; failing: number; retrying?: number;
+  next_run_time: string | null; error?: string; error_text?: string; task_id?: string; name?: string;
 }
 
 interface ListFamiliesAnswer {
@@ -359,8 +364,8 @@ interface StatusAnswer {
 }
 
 interface TimelineAnswerSteps {
-  time: string; ok?: number; failed?: number; skipped?: number; running?: number; late?: number; overdue?: number;
-  due?: number;
+  time: string; ok?: number; failed?: number; skipped?: number; running?: number; retrying?: number; late?: number;
+  overdue?: number; due?: number;
 }
 
 interface TimelineAnswer {
@@ -393,8 +398,9 @@ interface TestCallbackAnswer {
 }
 
 interface ListAlertsAnswerIncidents {
-  kind: string; name: string | null; title?: string; family?: string; since: string; detail: string | null;
-  detail_text?: string; task_id?: string; run_id?: string; failed_runs?: number; outstanding?: number;
+  kind: string; name: string | null; title?: string; family?: string; match?: string; since: string;
+  detail: string | null; detail_text?: string; task_id?: string; run_id?: string; failed_runs?: number;
+  outstanding?: number;
 }
 
 interface ListAlertsAnswerHeldBack {

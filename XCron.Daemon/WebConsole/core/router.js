@@ -9,6 +9,7 @@ import { ownPath, prefix } from './paths.js';
  * @property {() => import('./elements.js').Content} draw Called after every change, and each second.
  * @property {() => Promise<unknown>} refresh Asks the API for what may be new.
  * @property {boolean} [isPolled] It shows things that change without an event.
+ * @property {boolean} [isLoaded] Set after its first refresh.
  */
 
 /**
@@ -103,6 +104,7 @@ function refresher(own) {
       askedAt = performance.now();
       const pause = new Promise(resolve => setTimeout(resolve, ShortestPause));
       await page.refresh();
+      own.isLoaded = true;
       redraw();
       await pause;
     }

@@ -79,11 +79,12 @@ const drawMessage = ({ time: sent, address, title, status, error }) => h('li', {
     h('small', { class: 'wide-only' }, address), time(sent), drawOutcome(status)));
 
 /** @param {Incident[]} incidents */
-const groupsOf = incidents => [...Map.groupBy(incidents, incident => incident.family ?? incident).values()];
+const groupsOf = incidents => [...Map.groupBy(incidents, one => one.match ?? one.family ?? one).values()];
 
 /** @param {Incident[]} incidents Of one family, newest first. */
 function drawFamily(incidents) {
-  const [{ family, detail, detail_text }] = incidents;
+  const [{ detail, detail_text }] = incidents;
+  const family = incidents[0].match ?? incidents[0].family;
   return h('li', { key: `family ${family}` },
     h('a', { class: 'name', href: '/failures' }, family),
     h('span', { class: 'error' }, text.families.failing(number(incidents.length)), detail_text ?? detail),

@@ -4,6 +4,7 @@ import { Question } from '../core/api.js';
 import { h, loadStyles } from '../core/elements.js';
 import { clock, date, dateAndClock, now, number, text, time, zone } from '../core/language.js';
 import { holdStill, release } from '../core/router.js';
+import { tasksOf } from '../parts/families.js';
 import { linkTo } from '../parts/runs.js';
 import { words } from '../texts/upcoming.js';
 
@@ -39,7 +40,7 @@ export function open() {
   const given = new URLSearchParams(location.search);
   const wanted = { span: given.get('span')?.match(/^(week|[1-7])$/)?.[0] ?? '', q: given.get('q') ?? '' };
   let limit = PageSize;
-  const filter = () => ({ ...spanOf(wanted.span), q: wanted.q.trim(), limit });
+  const filter = () => ({ ...spanOf(wanted.span), q: wanted.q.trim(), limit, merge: 'true' });
   const ask = () => list.ask(filter(), () => release('upcoming'));
   release('upcoming');
 
@@ -109,7 +110,7 @@ function drawRow(row, span, ticks) {
   const runs = steps.reduce((sum, step) => sum + step.runs, 0);
   return h('li', { key: keyOf(row), class: predecessor && 'follower' },
     row.task_id ? linkTo({ ...row, url: family })
-      : h('a', { class: 'name', href: `/tasks?family=${encodeURIComponent(family)}&order=next_run` }, family),
+      : h('a', { class: 'name', href: `${tasksOf(row)}&order=next_run` }, family),
     h('span', { class: isHeldAt(row, 0) ? 'status late' : 'when', title: blocker?.message ?? row.description },
       paused ? [text.state.paused, until && [words.until, time(until)]]
         : blocker ? [words.blocked, time(blocker.scheduled_time)]

@@ -145,7 +145,7 @@ function groupsOf(runs) {
     // common go by their host.
     const host = run.url.match(/\/\/(?:[^/?]*@)?([^/?#]*)/)?.[1] ?? text.runs.earlierUrl;
     const subject = run.family && Number(families.get(run.family)?.length) > 1 ? run.family : host;
-    const key = `${subject} ${run.family ? run.error_kind : failureOf(run)}`;
+    const key = `${subject} ${run.family ? run.error_kind : failureOf(run)} ${isOver(run)}`;
     /** @type {Group} */
     const group = groups.get(key) ?? { key, subject, runs: [], latest: new Map() };
     groups.set(key, group);
@@ -157,6 +157,9 @@ function groupsOf(runs) {
   return [...groups.values()].sort((one, other) => Number(urgent.has(other)) - Number(urgent.has(one))
     || other.latest.size - one.latest.size || one.key.localeCompare(other.key));
 }
+
+/** Such runs have groups of their own, so that dismissing them dismisses nothing else. @param {Run} run */
+const isOver = run => run.caution === 'past_deadline';
 
 /** @param {Group} group @param {import('../parts/remedies.js').After} after */
 function drawGroup({ key, subject, runs, latest }, after) {
@@ -177,7 +180,8 @@ function drawGroup({ key, subject, runs, latest }, after) {
           : [words.at, time(last.end_time), words.scheduled, time(last.scheduled_time)],
         dismissed > 0 && ` · ${number(dismissed)} ${text.outcome.dismissed}`)),
       may.operate && open.length > 0 && h('div', { class: 'buttons' },
-        drawAction(after, isOne ? text.action.retry : words.retryAll, () => repair(part => part.retryRuns(open))),
+        (isOne || !isOver(last))
+          && drawAction(after, isOne ? text.action.retry : words.retryAll, () => repair(part => part.retryRuns(open))),
         drawAction(after, isOne ? text.action.dismiss : text.action.dismissAll, () => dismissEach(open)))),
     last.answer && h('pre', { tabindex: 0 }, last.answer),
     h('ul', { class: 'names' },

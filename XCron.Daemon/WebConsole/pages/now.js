@@ -83,7 +83,7 @@ export function open() {
     }
     await Promise.all([
       periodic.refresh({ order: 'next_run', state: 'scheduled', type: Repeating, limit: Rows }),
-      comingFamilies.refresh({ state: 'scheduled', until: Math.floor(now() + 24 * Hour) }),
+      comingFamilies.refresh({ state: 'scheduled', until: Math.floor(now() + 24 * Hour), merge: 'true' }),
     ]);
   };
 

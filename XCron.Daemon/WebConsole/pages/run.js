@@ -2,7 +2,7 @@
 
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { dateAndClock, exact, text, textOf, time } from '../core/language.js';
+import { dateAndClock, exact, inZone, text, textOf, time } from '../core/language.js';
 import { cancel } from '../parts/actions.js';
 import { drawCode } from '../parts/curl.js';
 import { PastRuns } from '../parts/history.js';
@@ -58,7 +58,8 @@ export function open(id) {
         h('header', { class: 'title' },
           h('div', {},
             h('h1', {}, known ? linkTo(run, run.scheduled_time) : nameOf(run)),
-            h('p', {}, drawStatus(statusOf(run)), ' · ', words.scheduled, time(run.scheduled_time, dateAndClock),
+            h('p', {}, drawStatus(statusOf(run)), ' · ', words.scheduled,
+              time(run.scheduled_time, inZone(known?.timezone ?? known?.next_repair?.timezone, dateAndClock)),
               drawNextAttempt(run)),
             h('p', { class: 'quiet' }, known ? isRepaired && words.needsNothing : [words.taskGone, changes])),
           may.operate && known && h('div', { class: 'buttons' }, drawButton(known, run))),

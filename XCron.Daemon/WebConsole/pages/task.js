@@ -2,7 +2,7 @@
 
 import { may, Question } from '../core/api.js';
 import { h } from '../core/elements.js';
-import { ahead, dateAndClock, duration, now, number, text, time, zone } from '../core/language.js';
+import { ahead, dateAndClock, duration, inZone, now, number, text, time, zone } from '../core/language.js';
 import { drawMenu } from '../core/menu.js';
 import { navigate, redraw, release } from '../core/router.js';
 import { cancel, isPausedByRestore, pause, remove, resume, zoneOf } from '../parts/actions.js';
@@ -10,7 +10,7 @@ import { drawRetryAll, openAttention } from '../parts/attention.js';
 import { backfill, openHistory, pauseWithNote, retry, runAgain, runNow } from '../parts/on-demand.js';
 import { curlLine, drawCode } from '../parts/curl.js';
 import { drawAdvice } from '../parts/findings.js';
-import { drawAction, drawLink } from '../parts/remedies.js';
+import { drawAction, drawNextStep, drawLink } from '../parts/remedies.js';
 import { drawDurations, drawJobs, drawRunButton, drawRuns, Runs } from '../parts/run-list.js';
 import {
   drawNextAttempt, drawSchedule, drawState, drawStatus, holderOf, isHeld, isManual, nameOf, needsRepair, statusOf,
@@ -159,7 +159,7 @@ export function open(id) {
       const known = runs.data?.runs ?? [];
 
       // The strip of days is in the task's zone. Below it, the same date must not mean another run.
-      const timeZone = task.watched && zoneOf(task) !== zone() ? zoneOf(task) : undefined;
+      const timeZone = task.type === Repeating && zoneOf(task) !== zone() ? zoneOf(task) : undefined;
       const format = timeZone ? (/** @type {number} */ unix) => dateAndClock(unix, timeZone) : undefined;
       const actions = {
         retry: act((/** @type {Run} */ run) => retry(task, run)),
@@ -227,16 +227,17 @@ const drawBackfill = ({ backfill: own }, { after }) => own && !own.end_time
   && h('div', { key: 'backfill', id: 'backfill', class: own.stopped_by ? 'job stuck' : 'job' },
     h('strong', {}, text.task.backfill(number(own.done), number(own.total))),
     own.message && drawAdvice({ message: own.message }),
-    may.write && h('div', { class: 'buttons' },
-      own.next?.action === 'continue_backfill'
+    h('div', { class: 'buttons' },
+      own.run && drawNextStep(own.run, after),
+      may.write && own.next?.action === 'continue_backfill'
         && drawAction(after, text.action.goOn, () => backfill(part => part.goOn(own))),
-      drawAction(after, text.action.end, () => backfill(part => part.cancel(own)))));
+      may.write && drawAction(after, text.action.end, () => backfill(part => part.cancel(own)))));
 
 /** @param {Task} task @param {boolean} isRetrying */
 const drawNext = (task, isRetrying) => isHeld(task)
-  ? h('p', { class: 'warning' }, text.task.due, time(task.next_run_time), ' · ', holderOf(task))
+  ? h('p', { class: 'warning' }, text.task.due, time(task.next_run_time, inZone(task.timezone)), ' · ', holderOf(task))
   : h('p', { class: 'quiet' }, task.next_run_time
-    ? [text.task.next, time(task.next_run_time), ' · ', ahead(task.next_run_time)]
+    ? [text.task.next, time(task.next_run_time, inZone(task.timezone)), ' · ', ahead(task.next_run_time)]
     : isRetrying ? drawStatus('retrying') : drawState(task), drawNextAttempt(task));
 
 /** Tasks with @after, @delay or retry.for go on although they have no next time. @param {Task} task */
@@ -292,7 +293,10 @@ function drawFacts(task) {
     [words.jobTimeout, task.async && duration(task.async.timeout)],
     [words.heartbeat, task.async?.heartbeat && duration(task.async.heartbeat)],
     [words.mustReport, task.async?.must_report && words.report],
-    [words.counts, words.countsOf(number(task.run_count), number(task.fail_count))],
+    [words.counts, [
+      words.countsOf(number(task.run_count), number(task.fail_count)),
+      task.next_attempt_time && ` · ${text.outcome.retrying}`,
+    ]],
     [words.owner, task.owner],
     [words.created, time(task.create_time)],
     [words.set, task.set && h('a', { class: 'name', href: `/tasks?set=${encodeURIComponent(task.set)}` }, task.set)],

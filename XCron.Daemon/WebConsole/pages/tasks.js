@@ -91,17 +91,17 @@ export function open() {
   });
 
   // A family that would fill the page is one row, unless the reader looks for certain tasks.
-  const isOverview = () => !wanted.q && !wanted.type && !wanted.family;
+  const isOverview = () => !wanted.q && !wanted.type && !wanted.family && !wanted.match;
   const isFolded = () => isOverview() && areMany(families.data, PageSize);
   const filter = () => ({
     ...common(), q: wanted.q, type: isFolded() ? Repeating : wanted.type, family: wanted.family,
-    order: wanted.order, limit: size,
+    match: wanted.match, order: wanted.order, limit: size,
   });
 
   /** @param {'ask' | 'refresh'} how */
   const loadFamilies = async how => {
     const wasFolded = isFolded();
-    if (isOverview()) await families[how](common());
+    if (isOverview()) await families[how]({ ...common(), merge: 'true' });
     if (isFolded() !== wasFolded) await search();
   };
 
@@ -213,7 +213,7 @@ export function open() {
       task.open_failure
         && h('p', { class: 'error narrow-only' }, words.states[LastRunFailed], ' · ', errorOf(task.open_failure))),
     h('td', { class: 'wide-only quiet', title: task.description }, drawSchedule(task)),
-    h('td', { class: 'wide-only' }, drawHistory(task.recent ?? [])),
+    h('td', { class: 'wide-only' }, drawHistory([...task.next_attempt_time ? ['retrying'] : [], ...task.recent ?? []])),
     h('td', {}, task.next_run_time && task.state === 'scheduled'
       ? [time(task.next_run_time), ' ', h('small', { class: 'wide-only' }, ahead(task.next_run_time))]
       : drawProgress(task.current_run) || drawState(task)));
@@ -247,7 +247,7 @@ export function open() {
               if (event.key === 'Enter' && !event.isComposing) openResult();
             },
           }),
-          ['family', 'tag', 'calendar', 'set', 'paused_by'].map(name => wanted[name] && h('button', {
+          ['family', 'match', 'tag', 'calendar', 'set', 'paused_by'].map(name => wanted[name] && h('button', {
             'aria-label': words.without(wanted[name]), onclick: () => want(name, ''),
           }, wanted[name], ' ×')),
           drawChoice('state', words.states),

@@ -9,16 +9,21 @@ import { errorOf, linkTo } from './runs.js';
 /** Whether rows of families are shorter than rows of tasks. @param {Families} list @param {number} [few] */
 export const areMany = (list, few = 1) => Boolean(list?.other_tasks || list?.families.some(one => one.tasks > few));
 
+/** The page with the tasks of a row. @param {{ family?: string, match?: string }} row */
+export const tasksOf = ({ family = '', match }) =>
+  `/tasks?${match ? 'match' : 'family'}=${encodeURIComponent(match ?? family)}`;
+
 /** @param {Families} list @param {number} rows @param {string} [search] What else the links ask for. */
 export function drawFamilies(list, rows, search = '') {
   const families = list?.families ?? [];
   const rest = families.slice(rows).reduce((sum, family) => sum + family.tasks, list?.other_tasks ?? 0);
   return [
-    families.slice(0, rows).map(({ family, tasks, failing, next_run_time, task_id, name, ...about }) =>
+    families.slice(0, rows).map(({ family, match, tasks, failing, retrying, next_run_time, task_id, name, ...about }) =>
       h('li', { key: family, class: 'family' },
         task_id ? linkTo({ task_id, name, url: family }) : h('a', {
-          class: 'name', title: family, href: `/tasks?family=${encodeURIComponent(family)}${search}`,
+          class: 'name', title: family, href: tasksOf({ family, match }) + search,
         }, family),
+        retrying && h('span', { class: 'status retrying' }, text.now.tasks(number(retrying), text.outcome.retrying)),
         failing > 0 && h('span', { class: 'error' },
           failing < tasks && text.families.failing(number(failing)), errorOf(about)),
         h('span', { class: 'end' }, time(next_run_time), !task_id && h('small', {}, text.tasks.count(number(tasks)))))),

@@ -9,13 +9,13 @@ import { nameOf } from './runs.js';
 
 const TasksInOneCall = 1000;
 
-/** @param {'retry' | 'dismiss' | 'resume'} action @param {string} family @param {string} [state] */
-export async function askAndChange(action, family, state) {
+/** @param {'retry' | 'dismiss' | 'resume'} action @param {ActionFilter} filter */
+export async function askAndChange(action, filter) {
   const { title, loss, button, done } = words[action];
 
-  // A dismissal cannot be undone, so it names the runs that were shown. The others are one call.
+  // A dismissal and a resume reach only what was shown. A retry is one call, which goes on without the page.
   /** @type {Answers['changeTasks']} */
-  const plan = await post('changeTasks', { action, family, state, dry_run: true, list_ids: action === 'dismiss' });
+  const plan = await post('changeTasks', { action, ...filter, dry_run: true, list_ids: action !== 'retry' });
   const warning = plan.warnings?.join(' ');
   if (plan.changed === 0) return say(warning || words.nothing, { kind: 'warning' });
 
@@ -33,9 +33,9 @@ export async function askAndChange(action, family, state) {
 
   let count = 0;
   const lists = plan.task_ids && chunks(plan.task_ids, TasksInOneCall);
-  for (const filter of lists?.map(task_ids => ({ task_ids })) ?? [{ family }]) {
+  for (const tasks of lists?.map(task_ids => ({ task_ids })) ?? [filter]) {
     /** @type {Answers['changeTasks']} */
-    const answer = await post('changeTasks', { action, ...filter, note: note || undefined });
+    const answer = await post('changeTasks', { action, ...tasks, note: note || undefined });
     count += answer.runs ?? answer.changed;
     const news = [
       ...answer.warnings?.filter(one => !plan.warnings?.includes(one)) ?? [],

@@ -29,9 +29,9 @@ export const dismiss = (task, runs) => import('./dismissal.js').then(part => par
 /** @param {Run[]} runs */
 export const dismissEach = runs => import('./dismissal.js').then(part => part.dismissEach(runs)).catch(sayFailure);
 
-/** @param {'retry' | 'dismiss' | 'resume'} action @param {string} family @param {string} [state] */
-export const changeFamily = (action, family, state) =>
-  import('./family-actions.js').then(part => part.askAndChange(action, family, state)).catch(sayFailure);
+/** @param {'retry' | 'dismiss' | 'resume'} action @param {ActionFilter} filter */
+export const changeFamily = (action, filter) =>
+  import('./family-actions.js').then(part => part.askAndChange(action, filter)).catch(sayFailure);
 
 /** @param {(part: typeof import('./backfill.js')) => Promise<void>} action */
 export const backfill = action => import('./backfill.js').then(action).catch(sayFailure);

@@ -6,6 +6,7 @@ import { text, time } from '../core/language.js';
 import { holdStill, redraw, release } from '../core/router.js';
 import { words } from '../texts/problems.js';
 import { resume, resumeQueue } from './actions.js';
+import { tasksOf } from './families.js';
 import { drawProblems, findingsOf, problemOf } from './findings.js';
 import { backfill, changeFamily, repair } from './on-demand.js';
 import { drawAction, drawLink, drawNextStep } from './remedies.js';
@@ -50,14 +51,16 @@ export class Problems {
  * @returns {import('./findings.js').Problem}
  */
 export function lineOf(status, found, after) {
-  const { kind, family, tasks = [] } = found;
+  const { kind, match, family = match, tasks = [] } = found;
   const run = family ? undefined : found.run ?? found.waits_for ?? found.backfill?.run;
-  const href = family ? `/tasks?family=${encodeURIComponent(family)}&state=${States[kind] ?? ''}`
+  const href = family ? `${tasksOf(found)}&state=${States[kind] ?? ''}`
     : run?.task_id && `/tasks/${run.task_id}`;
   const list = !family && !run && tasks.length > 0
     && h('ul', { class: 'lines' }, tasks.map(task => drawTask(task, kind, after)));
   const buttons = [drawButtons(found, after), run && drawNextStep(run, after)].flat().filter(Boolean);
-  return { ...problemOf(status, found, href, list), buttons: buttons.length > 0 ? buttons : drawPlace(found, href) };
+  const looksFirst = may.operate && found.next?.action === 'inspect' && Boolean(found.actions?.length);
+  const place = (looksFirst || buttons.length === 0) && drawPlace(found, href);
+  return { ...problemOf(status, found, href, list), buttons: [place, buttons] };
 }
 
 /** @param {FoundTask} task @param {string} kind @param {After} after */
@@ -70,20 +73,20 @@ const drawTask = (task, kind, after) => h('li', { key: task.task_id },
       () => get('queryTask', { task_id: task.task_id }).then(known => resume([known])))));
 
 /** The actions that are about more than one run. @param {Finding} found @param {After} after */
-function drawButtons({ kind, name = '', family, run, waits_for, backfill: stopped, actions = [] }, after) {
+function drawButtons({ name = '', match, family = match, run, waits_for, backfill: stopped, actions = [] }, after) {
   const isOfRun = !family && Boolean(run ?? waits_for ?? stopped?.run);
 
-  /** @param {'retry' | 'dismiss' | 'resume'} action @param {string} label */
-  const forFamily = (action, label) => family
-    && drawAction(after, label, () => changeFamily(action, family, kind === 'runs_expired' ? 'expired' : undefined));
+  /** @param {'retry' | 'dismiss' | 'resume'} action @param {string} label @param {ActionFilter} [filter] */
+  const forFamily = (action, label, filter) => filter && drawAction(after, label, () => changeFamily(action, filter));
 
   const retryTask = () => repair(async part => part.retryTask(await get('queryTask', { task_id: run?.task_id })));
-  return (may.operate ? actions : []).map(({ action }) => {
+  return (may.operate ? actions : []).map(({ action, filter }) => {
     switch (action) {
       case 'retry_all':
-        return forFamily('retry', text.failures.retryAll) || drawAction(after, text.failures.retryAll, retryTask);
-      case 'dismiss_all': return forFamily('dismiss', text.action.dismissAll);
-      case 'resume_all': return forFamily('resume', words.resumeAll);
+        return forFamily('retry', text.failures.retryAll, filter)
+          || drawAction(after, text.failures.retryAll, retryTask);
+      case 'dismiss_all': return forFamily('dismiss', text.action.dismissAll, filter);
+      case 'resume_all': return forFamily('resume', words.resumeAll, filter);
       case 'resume_queue': return !isOfRun && drawAction(after, text.action.resumeQueue, () => resumeQueue(name));
       case 'continue_backfill':
         return may.write && stopped && drawAction(after, text.action.goOn, () => backfill(part => part.goOn(stopped)));
@@ -93,7 +96,7 @@ function drawButtons({ kind, name = '', family, run, waits_for, backfill: stoppe
 }
 
 /** The page on which a person goes on. @param {Finding} found @param {string} [own] That of its task or family. */
-function drawPlace({ kind, name = '', family, tasks = [] }, own) {
+function drawPlace({ kind, name = '', match, family = match, tasks = [] }, own) {
   switch (own ? '' : kind) {
     case '': return drawLink(String(own), family ? words.showTasks : text.action.open);
     case 'tasks_paused': return drawLink('/tasks?state=paused&type=1', words.showTasks);

@@ -119,9 +119,11 @@ export const retryRuns = async runs =>
  */
 async function retryAll(rows, task) {
   const shown = rows.filter(needsRepair).sort((one, other) => +one.scheduled_time - +other.scheduled_time);
-  const runs = shown.filter(run => !run.in_doubt);
+  const runs = shown.filter(run => !isLeftOut(run, task));
   const late = runs.filter(run => run.caution === 'past_deadline').length;
+  const doubted = runs.filter(run => run.caution).length - late;
   const warning = [
+    doubted && words.doubted(number(doubted)),
     runs.length < shown.length && words.inDoubt(number(shown.length - runs.length)), late && words.late(number(late)),
   ].filter(Boolean).join(' ');
   if (runs.length === 0) return say(warning || words.nothing, { kind: 'warning' });
@@ -145,11 +147,18 @@ async function retryAll(rows, task) {
   ].filter(Boolean).join(' · '));
 }
 
+/**
+ * The periodic runs of a list are sent by name, which the node takes for a decision about each.
+ * @param {Run} run @param {Known} [task]
+ */
+const isLeftOut = ({ in_doubt, type, caution }, task) =>
+  in_doubt || !task && type !== Once && caution && caution !== 'past_deadline';
+
 /** The times, under what their service may have done. @param {Run[]} runs @param {Known} [task] */
 function linesOf(runs, task) {
   const timeZone = task && zoneOf(task) || zone();
-  const groups = Map.groupBy(runs, ({ in_doubt, work, status }) =>
-    in_doubt ? words.held : textOf(text.work, work ?? (status === 'skipped' ? 'not_started' : 'unknown')));
+  const groups = Map.groupBy(runs, run => isLeftOut(run, task) ? words.held
+    : textOf(text.work, run.work ?? (run.status === 'skipped' ? 'not_started' : 'unknown')));
   return [...groups].flatMap(([heading, some]) => [
     h('strong', {}, heading),
     ...some.slice(0, MaxLines).map(run => [

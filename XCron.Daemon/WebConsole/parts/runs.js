@@ -20,9 +20,11 @@ export const failureOf = run => `${run.error} ${run.answer}`.replace(Incidental,
 /** The last runs as small squares, the newest on the right. @param {string[]} statuses Newest first. */
 export function drawHistory(statuses) {
   const failed = statuses.filter(status => status === 'failed').length;
+  const label = text.runs.history(statuses.length, failed)
+    + (statuses.includes('retrying') ? ` · ${text.outcome.retrying}` : '');
   const end = MostSquares * SquareEvery - 2;
   return h('svg', {
-    class: 'history', width: end, height: 12, role: 'img', 'aria-label': text.runs.history(statuses.length, failed),
+    class: 'history', width: end, height: 12, role: 'img', 'aria-label': label,
   }, statuses.slice(0, MostSquares).map((status, place) =>
     h('rect', { class: status, x: end - 6 - place * SquareEvery, y: 1, width: 6, height: 10, rx: 1.5 })));
 }

@@ -17,7 +17,7 @@ const Ground = 180;
 const Height = 202;
 
 /** From the ground up: what went wrong stands where it is seen first. */
-const Outcomes = /** @type {const} */ (['failed', 'late', 'running', 'ok', 'skipped', 'due']);
+const Outcomes = /** @type {const} */ (['failed', 'retrying', 'late', 'running', 'ok', 'skipped', 'due']);
 
 /** How wide the axis is, and how much time that is. A narrow one shows less time, not smaller columns. */
 function scale() {
@@ -118,7 +118,7 @@ function drawColumn(slot, width, most) {
   const height = Math.max(4, Math.sqrt(all / most) * (Ground - Top));
   const { ok = 0, overdue = 0 } = slot;
   const late = Math.min((slot.late ?? 0) - overdue, ok);
-  const counts = { ...slot, late: late + overdue, ok: ok - late };
+  const counts = { ...countsOf(slot), late: late + overdue, ok: ok - late };
   let y = Ground;
   return Outcomes.filter(outcome => counts[outcome]).map(outcome => {
     const part = Math.round(Math.max(outcome === 'failed' ? 4 : 1, height * (counts[outcome] ?? 0) / all));
@@ -127,17 +127,21 @@ function drawColumn(slot, width, most) {
   });
 }
 
+/** The node counts a run that is retrying also as running. @param {Slot} [slot] */
+const countsOf = slot => ({ ...slot, running: (slot?.running ?? 0) - (slot?.retrying ?? 0) });
+
 /** Each run once: late ones are among those that succeeded, failed or are overdue. @param {Slot} slot */
 const total = ({ ok = 0, failed = 0, running = 0, skipped = 0, overdue = 0, due = 0 }) =>
   ok + failed + running + skipped + overdue + due;
 
 /** @param {Slot[]} slots @param {number} time @returns {string} "10:31:20: 12 succeeded, 3 failed" */
 function describe(slots, time) {
-  const slot = slots.find(slot => Number(slot.time) === time);
-  const counts = Outcomes.filter(outcome => slot?.[outcome])
-    .map(outcome => `${number(slot?.[outcome] ?? 0)} ${text.outcome[outcome]}`);
+  const slot = countsOf(slots.find(slot => Number(slot.time) === time));
+  const counts = Outcomes.filter(outcome => slot[outcome])
+    .map(outcome => `${number(slot[outcome] ?? 0)} ${text.outcome[outcome]}`);
   return `${clockWithSeconds(time)}: ${counts.join(', ') || text.axis.nothing}`;
 }
 
-const drawLegend = () => h('ul', { class: 'legend' }, /** @type {const} */ (['ok', 'late', 'failed', 'running', 'due'])
-  .map(outcome => h('li', { class: outcome }, text.outcome[outcome])));
+const drawLegend = () => h('ul', { class: 'legend' },
+  /** @type {const} */ (['ok', 'late', 'retrying', 'failed', 'running', 'due'])
+    .map(outcome => h('li', { class: outcome }, text.outcome[outcome])));

@@ -4,6 +4,7 @@
 export const chinese = {
   otherLanguage: 'English',
   signOut: '退出',
+  loading: '加载中…',
   skip: '跳到正文',
   pages: '页面',
   gone: '此节点没有响应。页面保留它最后的数据，时间为 ',

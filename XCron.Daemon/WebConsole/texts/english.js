@@ -5,6 +5,7 @@
 export const english = {
   otherLanguage: '中文',
   signOut: 'Sign out',
+  loading: 'Loading …',
   skip: 'Skip to content',
   pages: 'Pages',
   gone: 'This node is not responding. This is its last data, from ',

@@ -30,6 +30,7 @@ const english = {
   held: 'Left out',
   inDoubt: (count = '') => `Left out: ${count}. The work may be done, and the task allows only one attempt. `
     + 'Ask the service, and then retry or dismiss each time by itself.',
+  doubted: (count = '') => `A person or another run may have done the work of ${count} of them.`,
   late: (count = '') => `The deadline has passed for ${count} of them.`,
   noRoom: 'A task has had no room for more open runs for 10 minutes. The other runs were not started.',
   waiting: 'A task has no room for more open runs. Keep this tab open until all runs have started.',
@@ -62,6 +63,7 @@ const chinese = {
   nothing: '没有需要重试的时间',
   held: '暂不发送',
   inDoubt: count => `有 ${count} 次暂不发送：工作可能已经完成，而任务只允许尝试一次。请先到业务侧核实，再逐个重试或忽略。`,
+  doubted: count => `其中 ${count} 次的工作可能已由人工或其他执行完成。`,
   late: count => `其中 ${count} 次已过最晚开始时间。`,
   noRoom: '有任务的未结束执行已连续 10 分钟达到上限，其余执行没有开始。',
   waiting: '有任务的未结束执行已达上限。全部开始之前，请不要关闭此标签页。',

@@ -4,6 +4,7 @@ using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
@@ -37,14 +38,15 @@ internal sealed class ListAlertsOperation(
     private AlertListResponse ResponseOf(AlertState alerts, Language language)
     {
         var open = alerts.Incidents.Where(static one => one.Closed == 0 && !one.IsShare()).Reverse().ToArray();
-        var targets = sender.AlertTargets();
+        var (targets, families) = (sender.AlertTargets(), FamilyNews.Of(open, state.Tasks));
         return new AlertListResponse
         {
             Addresses = targets.Select(static target => target.Name),
 
             // A flood of failed orders must not hide a settlement that is not done, or a node that is gone.
             Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MostIncidents)
-                .OrderByDescending(static incident => incident.Opened).Select(one => IncidentOf(one, language)),
+                .OrderByDescending(static incident => incident.Opened)
+                .Select(one => IncidentOf(one, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),
             More = Math.Max(0, open.Length - MostIncidents),
             HeldBack = FindHeldBack(state, settings, recentRuns),
             Messages = alerts.Messages.Reverse().Select(message => MessageOf(message, targets)),

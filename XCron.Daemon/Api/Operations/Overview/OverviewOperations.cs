@@ -100,8 +100,11 @@ internal sealed class TimelineOperation(StateAccess state, IRecentRuns recentRun
         foreach (var run in recentRuns.ReadOpen())
         {
             var place = (run.ScheduledMs - timeline.FromMs) / timeline.StepMs;
-            if (run.ScheduledMs >= timeline.FromMs && place < timeline.Running.Length)
-                timeline.Running[place]++;
+            if (run.ScheduledMs < timeline.FromMs || place >= timeline.Running.Length)
+                continue;
+
+            timeline.Running[place]++;
+            timeline.Retrying[place] += run.Open!.IsFailing ? 1 : 0;
         }
 
         timeline.IsComplete = await comingRuns.AddToAsync(
@@ -119,6 +122,7 @@ internal sealed class TimelineOperation(StateAccess state, IRecentRuns recentRun
             Failed = ended.Failed,
             Skipped = ended.Skipped,
             Running = timeline.Running[step],
+            Retrying = timeline.Retrying[step],
             Late = ended.Late + timeline.Overdue[step],
             Overdue = timeline.Overdue[step],
             Due = timeline.Due[step],
@@ -135,6 +139,8 @@ internal sealed class TimelineOperation(StateAccess state, IRecentRuns recentRun
         public Outcomes[] Ended { get; } = new Outcomes[steps];
 
         public int[] Running { get; } = new int[steps];
+
+        public int[] Retrying { get; } = new int[steps];
 
         /// <summary>Runs that are due and have not started.</summary>
         public int[] Overdue { get; } = new int[steps];

@@ -17,6 +17,7 @@ internal static class BulkRetries
     public static RepairItem ItemOf(TaskAccount account, TimeAccount time) =>
         new(account.Task.Id, time.ScheduledMs, time.Latest);
 
-    public static RepairVerdict Judge(RepairGate gate, RepairCheck check, RepairItem item, int opening) =>
-        gate.Of(check, check.Account.At(item.TimeMs), RepairAsk.InBulk, opening, item.Means);
+    public static RepairVerdict Judge(
+        RepairGate gate, RepairAsk ask, RepairCheck check, RepairItem item, int opening) =>
+        gate.Of(check, check.Account.At(item.TimeMs), ask, opening, item.Means);
 }

@@ -46,6 +46,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             new("queue", FieldType.Text, Names.Expected) { Doc = "Only rows of tasks in this queue." },
             KindFilter.TypeField,
             KindFilter.FamilyField,
+            KindFilter.MatchField,
             new("run_id", FieldType.Text, "the id of a run, such as 289057701458138645-1")
             {
                 Doc = "Only rows of this run, in place of task_id and name. Each retry by hand has its own.",
@@ -86,6 +87,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
 
             // The family of a task without a name has the query of its URL, which no row has.
             Family = selector.Family?.Split('?', '#')[0],
+            Match = selector.Match?.Split('?', '#')[0],
         };
         request = new Request(rows, limit, consistency);
         return null;

@@ -61,6 +61,7 @@ internal sealed class ListRunsOperation(
             new(Queue, FieldType.Text, Names.Expected) { Doc = "Only runs of tasks in this queue." },
             KindFilter.TypeField,
             KindFilter.FamilyField,
+            KindFilter.MatchField,
             new(OneRun, FieldType.Text, "the id of a run, such as 289057701458138645-1")
             {
                 Doc = "Only this run, in place of task_id and name. A recent run is found even if its task is gone.",

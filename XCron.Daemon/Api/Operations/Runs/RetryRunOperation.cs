@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
@@ -136,14 +137,14 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         List<(RepairItem Item, RepairVerdict Verdict)> ended = [];
         var loop = new RepairLoop(
             state,
-            (check, item, opening) => BulkRetries.Judge(gate, check, item, opening),
+            (check, item, opening) => BulkRetries.Judge(gate, RepairAsk.AllOfTask, check, item, opening),
             (item, verdict) => ended.Add((item, verdict)))
         {
             IsDryRun = request.IsDryRun,
             WaitsForRoom = false,
         };
-        var times = BulkRetries.Find(state, account)
-            .Where(time => time.ScheduledMs >= request.TimeMs && !BulkRetries.IsHeld(time));
+        var times = BulkRetries.Find(state, account).Where(time => time.ScheduledMs >= request.TimeMs).ToList();
+        var held = times.RemoveAll(BulkRetries.IsHeld);
         var error = await loop.RunAsync(times.Select(time => BulkRetries.ItemOf(account, time)), default)
             ?? ended.Find(static one => one.Verdict.Outcome is RepairOutcome.Refused or RepairOutcome.NoMemory)
                 .Verdict?.Error;
@@ -155,7 +156,10 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         }
 
         var remaining = ended.FindAll(static one => one.Verdict.Outcome == RepairOutcome.NoRoom);
+        var leftOut = ended.Select(static one => RunReports.CautionOf(one.Verdict.Outcome)).OfType<string>()
+            .Concat(Enumerable.Repeat(LeftOutRuns.Paused, held)).ToList();
         var warnings = new WarningList();
+        warnings.Add(leftOut.CountBy(static why => why).Select(static one => LeftOutWarnings.Of(one.Key, one.Value)));
         warnings.Add(ended.SelectMany(static one => one.Verdict.Warnings));
         return new ChangeResponse
         {
@@ -163,7 +167,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             Running = loop.Repaired > 0 || !account.Task.Runs.IsEmpty,
             Started = loop.Repaired,
             Remaining = remaining.Count,
-            LeftOut = ended.Count(static one => RunReports.CautionOf(one.Verdict.Outcome) is not null),
+            LeftOut = leftOut.Count,
             ScheduledTime = remaining.Count == 0 ? null : new Moment(remaining.Min(static one => one.Item.TimeMs)),
             Warnings = warnings.ToArray(),
         };

@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Overview;
@@ -41,6 +42,8 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             AcceptsDoubt = request.Error is not null,
         };
         var (gate, tally) = (new RepairGate(state, budget, caller.Role), new Tally());
+        var family = request is { InFamily: { } given, Match: null } ? Encoding.UTF8.GetBytes(given) : null;
+        tally.Warnings.Add(FamilyReach.WarningsOf(state.Tasks, new() { InFamily = family, HasFailed = true }));
         var loop = new RepairLoop(state, (check, item, opening) => Judge(gate, ask, check, item, opening), tally.Count);
         var items = RunsByTask(request, tally)
             .SelectMany(runs => runs.Where(request.Matches).OrderBy(static run => run.ScheduledMs))

@@ -54,6 +54,7 @@ internal sealed class RunFilter
             },
             static (filter, name) => filter.Set = Encoding.UTF8.GetBytes(name))
         .CheckedText(KindFilter.FamilyField, static (filter, text) => Family.IsValid(filter.InFamily = text))
+        .CheckedText(KindFilter.MatchField, static (filter, text) => Family.IsValid(filter.Match = text))
         .Flag(
             SameId,
             "Retries each run with its own run id, as retryRun does. This is no filter.",
@@ -71,6 +72,7 @@ internal sealed class RunFilter
     public string UrlPrefix = "";
     public string? Queue;
     public string? InFamily;
+    public string? Match;
     public byte[]? Set;
     public string? Error;
     public HashSet<(TaskId Task, long Sequence)>? Runs;
@@ -84,6 +86,7 @@ internal sealed class RunFilter
         UrlPrefix = UrlPrefix,
         Queue = Queue,
         Family = InFamily,
+        Match = Match,
     };
 
     public static FieldTable Fields => Reader.Fields;

@@ -19,7 +19,7 @@ internal static class SelectorQuery
     {
         var (sinceMs, untilMs, endedSinceMs) = (0L, long.MaxValue, 0L);
         var part = query[PartField.Name];
-        var error = KindFilter.Read(query, out var type, out var family)
+        var error = KindFilter.Read(query, out var type, out var family, out var match)
             ?? (part is { Length: 0 or > MaxPartChars } ? query.Refuse(PartField.Name, part) : null)
             ?? query.ReadTime("since", nowMs, ref sinceMs)
             ?? query.ReadTime("until", nowMs, ref untilMs)
@@ -28,6 +28,7 @@ internal static class SelectorQuery
         {
             Type = type,
             Family = family,
+            Match = match,
             Queue = query["queue"],
             NamePrefix = query["name_prefix"] ?? "",
             UrlPrefix = query["url_prefix"] ?? "",

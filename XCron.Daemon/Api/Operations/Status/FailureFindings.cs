@@ -4,6 +4,7 @@ using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -66,11 +67,11 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
     }
 
     /// <summary>Several days of a task can be retried with one command.</summary>
-    private static Finding Of(string kind, TaskAccount account, TaskTime? run)
+    private Finding Of(string kind, TaskAccount account, TaskTime? run)
     {
         var task = FoundTasks.Of(account.Task.Id, account.Task.Definition);
-        var hasSeveral =
-            account is { OutstandingCount: > 1, Task.IsInOrder: false } && run?.Next?.Action == NextActions.Retry;
+        var hasSeveral = account is { OutstandingCount: > 1, Task.IsInOrder: false }
+            && run?.Next?.Action == NextActions.Retry && RetriesOnlyOutstanding(account);
         var retryAll = new NextStep
         {
             Action = OtherActions.RetryAll,
@@ -85,6 +86,17 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
             Error = run?.Error,
             Actions = hasSeveral ? [retryAll, .. run!.Actions ?? []] : run?.Actions,
         };
+    }
+
+    /// <summary>Whether retry --all would send only outstanding runs, and none that has a caution.</summary>
+    private bool RetriesOnlyOutstanding(TaskAccount account)
+    {
+        var check = state.CheckOf(account.Task);
+        return account.Unsettled.All(time => RunReports.Judge(check, time) switch
+        {
+            null or RepairOutcome.InDoubt => true,
+            var outcome => outcome == RepairOutcome.Opens && time.Debt is { State: DebtState.Outstanding },
+        });
     }
 
     private Finding OfFailing(TaskRecord task, long sinceMs)

@@ -14,11 +14,13 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs);
 
-    /// <summary>The runs that are retrying, waiting, paused or expired, and whether that is a problem.</summary>
+    /// <summary>The runs that are not done or may not be, except failed ones, and whether that is a problem.</summary>
     public IEnumerable<(bool IsProblem, Finding Found)> FindUndone() => FindRetrying()
         .Concat(Find(Undone.Waiting).Select(family => (family.IsProblem, Found: OfWaiting(family))))
         .Concat(Find(Undone.Paused).Select(family => (family.IsProblem, Found: OfPaused(family))))
-        .Concat(Find(Undone.Expired).Select(family => (family.IsProblem, Found: OfExpired(family))));
+        .Concat(Find(Undone.Expired).Select(family => (family.IsProblem, Found: OfExpired(family))))
+        .Concat(Find(Undone.CutOff).Select(static one => (one.IsProblem, Found: Of(FindingKinds.ResponseCutOff, one))))
+        .Concat(Find(Undone.FailedAgain).Select(family => (family.IsProblem, Found: OfFailedRetry(family))));
 
     public long CountLateRetries() =>
         Find(Undone.Retrying).Where(static family => family.IsProblem).Sum(static family => family.Count);
@@ -29,7 +31,8 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
     {
         Kind = kind,
         Name = ResponseValue.OrNull(family.Name ?? ""),
-        Family = family.IsPeriodic ? null : family.Name,
+        Family = family.IsPeriodic || family.IsPattern ? null : family.Name,
+        Match = family.IsPattern ? family.Name : null,
         FamilyKey = family.Name,
         Rest = family.Name is null,
         Count = family.Count,
@@ -40,7 +43,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     /// <summary>A family with only one such task is shown as that task, with the actions of its run.</summary>
     private static Finding AsTask(Finding found, TaskTime? run) =>
-        found with { Name = found.Tasks!.First().Name, Family = null, Run = run, Actions = run?.Actions };
+        found with { Name = found.Tasks!.First().Name, Family = null, Match = null, Run = run, Actions = run?.Actions };
 
     private UndoneFamily[] Find(Undone what) => recentRuns.FindUndone(new(what)
     {
@@ -75,12 +78,22 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             return found with { Detail = Findings.OfQueue, RunningOut = false };
 
         var isByRestore = family.Traits.HasFlag(UndoneTraits.PausedByRestore);
+        var resume = StepOf(OtherActions.ResumeAll, "resume", Undone.Paused, family) ?? ResumeByName(family);
         return found with
         {
             Detail = isByRestore ? TaskWords.PausedByRestore : null,
-            Actions = found.Rest ? null : [StepOf(OtherActions.ResumeAll, "resume", family)],
+            Actions = resume is null ? null : [resume],
         };
     }
+
+    /// <summary>Null unless the message names all of them.</summary>
+    private static NextStep? ResumeByName(UndoneFamily family) =>
+        family.Name is null || family.Count > Findings.MaxNamedTasks ? null : new()
+        {
+            Action = OtherActions.ResumeAll,
+            Command = CommandLines.ForTasks("resume", family.Tasks),
+            Filter = new() { TaskIds = [.. family.Tasks.Select(static task => task.TaskId)] },
+        };
 
     private Finding OfExpired(UndoneFamily family)
     {
@@ -93,11 +106,18 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         if (family.Tasks.Count == 1 && task is not null)
             return AsTask(found, Reports.Of(task, state.AccountOf(task).At(family.Example.Last!.ScheduledMs)));
 
-        var dismiss = StepOf(OtherActions.DismissAll, "dismiss", family);
-        return found with { Actions = [dismiss with { Command = $"{dismiss.Command} --state expired" }] };
+        var dismiss = StepOf(OtherActions.DismissAll, "dismiss", Undone.Expired, family);
+        return found with { Actions = dismiss is null ? null : [dismiss] };
     }
 
-    /// <summary>A late run can do harm, so a family with a deadline is advised run by run.</summary>
+    private Finding OfFailedRetry(UndoneFamily family)
+    {
+        var found = Of(FindingKinds.RetryFailed, family);
+        return !found.Rest && state.Tasks.Find(family.Example.Task) is { } task
+            ? AsTask(found, Reports.Of(task, state.AccountOf(task).At(family.Example.Last!.ScheduledMs)))
+            : found;
+    }
+
     private Finding OfFailed(UndoneFamily family)
     {
         var found = Of(FindingKinds.TasksFailing, family);
@@ -107,23 +127,34 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         if (found.Rest || family.Count == 1)
             return found.Rest ? found : AsTask(found, run);
 
-        var isSafe = !family.Traits.HasFlag(UndoneTraits.HasDeadline) && run?.Next?.Action == NextActions.Retry;
-        var retry = StepOf(OtherActions.RetryAll, "retry", family);
+        // If any run can be retried or dismissed in bulk, the example is one of them.
+        var canRetry = run?.Next?.Action == NextActions.Retry;
+        var retry = canRetry ? StepOf(OtherActions.RetryAll, "retry", Undone.Failed, family) : null;
+        if (retry is not null && family.Traits.HasFlag(UndoneTraits.NeedsDecision))
+            retry = retry with { Command = null };
+
+        // Whoever dismisses the sales that are over must not dismiss the failed end of a sale with them.
+        var isMixed = family.Traits.HasFlag(UndoneTraits.PastDeadline | UndoneTraits.InTime);
+        var canDismiss = !isMixed && run is { Repair: not RepairWords.Wait };
+        var dismiss = canDismiss ? StepOf(OtherActions.DismissAll, "dismiss", Undone.Failed, family) : null;
         return found with
         {
-            Detail = isSafe ? ResponseValue.OrNull(family.Name!.Split('*')[0]) : null,
+            Detail = retry?.Command is null ? null : ResponseValue.OrNull(family.Name!.Split('*')[0]),
             Run = run,
-            Actions =
-                [isSafe ? retry : retry with { Command = null }, StepOf(OtherActions.DismissAll, "dismiss", family)],
+            Actions = [.. new[] { retry, dismiss }.OfType<NextStep>()],
         };
     }
 
     private TaskTime? FailedRunOf(TaskRecord task) => Reports.OfFailure(state.AccountOf(task));
 
-    /// <summary>Somebody with a wider key may type the command of a team's alert.</summary>
-    private NextStep StepOf(string action, string verb, UndoneFamily family) => new()
-    {
-        Action = action,
-        Command = CommandLines.ForFamily(verb, family.Name!, state.Guard?.Prefix.Text),
-    };
+    /// <summary>
+    /// Null if it would reach other tasks too. Somebody with a wider key may type the command of a team's alert.
+    /// </summary>
+    private NextStep? StepOf(string action, string verb, Undone what, UndoneFamily family) =>
+        UndoneFilters.Of(what, family) is not { } filter ? null : new()
+        {
+            Action = action,
+            Command = CommandLines.ForFamily(verb, filter, state.Guard?.Prefix.Text),
+            Filter = filter,
+        };
 }

@@ -82,9 +82,16 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         return null;
     }
 
-    /// <summary>Unlike a list, this must not miss the runs whose next attempt is in flight or held just now.</summary>
-    private bool IsRetryingMatch(in TaskFrame frame) => frame.IsRunning && request.Filter.MatchesInAnyState(frame)
-        && frame.ToRecord(queue: null).Runs.Any(static run => run.LastAttempt is not null);
+    /// <summary>
+    /// Unlike a list, this must not miss the runs whose next attempt is in flight or held just now. A run of a plan
+    /// stays meant if it has failed since.
+    /// </summary>
+    private bool IsRetryingMatch(in TaskFrame frame) => request.Filter.MatchesInAnyState(frame)
+        && (ShownOf(frame.Id) is { OpenSequence: not 0 }
+            || (frame.IsRunning && frame.ToRecord(queue: null).Runs.Any(static run => run.LastAttempt is not null)));
+
+    /// <summary>Null unless the call confirms a plan.</summary>
+    private ShownRuns? ShownOf(TaskId task) => request.Only?[task].Runs;
 
     private IEnumerable<RepairItem> ItemsOf(TaskRecord task)
     {
@@ -100,12 +107,14 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         }
 
         // One command dismisses all times of a task, so it must wait if any of them is new.
-        var shown = request.Only?[task.Id].Runs;
+        var shown = ShownOf(task.Id);
         var unseen = times.RemoveAll(time => shown?.Include(time) == false);
         _tally.LeaveOut(LeftOutRuns.NotShown, unseen);
         if (times.Count == 0 || (unseen > 0 && !Retries))
             return [];
 
+        if (!Retries && account.IsOneTime)
+            _tally.NoteDismissal(task, times[0].ScheduledMs);
         if (request.ListsIds)
             _found[task.Id] = ListedTask.Of(task) with { Runs = ShownRuns.Of(times) };
         return Retries
@@ -119,12 +128,15 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         if (account.IsOneTime && account.Task.LastRun is { IsDismissed: true } && account.Task.Runs.IsEmpty)
             _tally.LeaveOut(LeftOutRuns.Dismissed, 1);
 
-        var isNamed = request.Only is not null && account.Task.Phase != TaskPhase.Expired;
+        var shown = ShownOf(account.Task.Id);
+        var isNamed =
+            request.Only is not null && account.Task.Phase != TaskPhase.Expired && shown is not { UntilMs: 0 };
         var reachesAll = !AsksForRetrying && (NeedsRepair(account) || isNamed);
-        if (!reachesAll && account.Task.Runs.IsEmpty)
+        if (!reachesAll && shown is null && account.Task.Runs.IsEmpty)
             return [];
 
-        var times = BulkRetries.Find(state, account).Where(time => reachesAll || IsRetrying(time)).ToList();
+        var times = BulkRetries.Find(state, account)
+            .Where(time => reachesAll || IsRetrying(time) || shown?.Include(time) == true).ToList();
         _tally.LeaveOut(LeftOutRuns.Paused, times.RemoveAll(BulkRetries.IsHeld));
         return times;
     }
@@ -136,7 +148,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         var task = account.Task;
         if (!account.IsOneTime)
         {
-            var isMeant = NeedsRepair(account) || AsksForRetrying;
+            var isMeant = NeedsRepair(account) || AsksForRetrying || ShownOf(task.Id) is not null;
             _tally.LeaveOut(LeftOutRuns.Periodic, isMeant && _untilMs == 0 ? 1 : 0);
             return isMeant ? [.. account.Unsettled.Where(time => time.ScheduledMs <= _untilMs)] : [];
         }
@@ -146,7 +158,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         if (order is null || (_untilMs != 0 && order.ScheduledMs > _untilMs))
             return [];
 
-        var wasShownRetrying = request.Only?[task.Id].Runs is { OpenSequence: not 0 };
+        var wasShownRetrying = ShownOf(task.Id) is { OpenSequence: not 0 };
         if (order.Latest is not { IsOpen: true } || AsksForRetrying || wasShownRetrying)
             return [order];
 
@@ -154,8 +166,9 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         return [];
     }
 
-    private RepairVerdict Judge(RepairCheck check, RepairItem item, int opening) =>
-        Retries ? BulkRetries.Judge(gate, check, item, opening) : JudgeDismissal(check.Account, item);
+    private RepairVerdict Judge(RepairCheck check, RepairItem item, int opening) => Retries
+        ? BulkRetries.Judge(gate, RepairAsk.InBulk, check, item, opening)
+        : JudgeDismissal(check.Account, item);
 
     private RepairVerdict JudgeDismissal(TaskAccount account, RepairItem item)
     {

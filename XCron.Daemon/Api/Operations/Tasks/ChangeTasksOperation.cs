@@ -98,6 +98,15 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
         // It goes on if the client leaves, so that a timeout of the client does not leave half of the tasks changed.
         caller.Audit?.Purpose = $"action {request.Action.ToString().ToLowerInvariant()}";
+        var missed = request.Only is null ? FamilyReach.WarningsOf(state.Tasks, request.Filter) : [];
+        var (response, error) = await ChangeAsync(request, caller);
+        if (response is not null && missed.Length > 0)
+            response = response with { Warnings = [.. missed, .. response.Warnings ?? []] };
+        return new(response, error);
+    }
+
+    private async Task<ApiResult<ChangeTasksResponse>> ChangeAsync(BulkRequest request, ICaller caller)
+    {
         if (request.Action is BulkAction.Retry or BulkAction.Dismiss)
         {
             var repair = new BulkRepair(state, settings, new(state, budget, caller.Role), request);

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Node.Overview;
@@ -34,20 +33,22 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
             .. TaskFilter.Fields,
             Field.OfTime(Since, "Only tasks that run next at this time or later."),
             Field.OfTime(Until, "Only tasks that run next before this time."),
+            KindFilter.MergeField,
             ReadConsistency.Parameter,
         ]);
 
     public ApiError? Read(QueryValues query, out Query? request)
     {
-        var (sinceMs, untilMs, consistency) = (0L, long.MaxValue, default(ReadConsistency));
+        var (sinceMs, untilMs, merges, consistency) = (0L, long.MaxValue, false, default(ReadConsistency));
         var error = TaskFilter.Read(query, state.Time, out var filter)
             ?? query.ReadTime(Since, state.NowMs, ref sinceMs)
             ?? query.ReadTime(Until, state.NowMs, ref untilMs)
+            ?? KindFilter.ReadMerge(query, out merges)
             ?? ReadConsistency.Read(query, out consistency);
 
         // A task without a next run has the time 0.
         sinceMs = untilMs == long.MaxValue ? sinceMs : Math.Max(1, sinceMs);
-        request = error is null ? new Query(filter!, sinceMs, untilMs, consistency) : null;
+        request = error is null ? new Query(filter!, sinceMs, untilMs, merges, consistency) : null;
         return error;
     }
 
@@ -58,19 +59,17 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
         var (families, tasks) = Count(request, caller.Aborted);
         FamilyResponse[] listed =
         [
-            .. families.Select(static one => one.Value.ToResponse(one.Key))
+            .. families.Take().Select(static one => one.Group.ToResponse(one.Name))
                 .OrderByDescending(static one => one.Failing).ThenByDescending(static one => one.Tasks)
                 .ThenBy(static one => one.Family, StringComparer.Ordinal).Take(MaxListed),
         ];
         return new FamilyListResponse { Families = listed, OtherTasks = tasks - listed.Sum(static one => one.Tasks) };
     }
 
-    private (Dictionary<string, Tally> Families, long Tasks) Count(Query query, CancellationToken aborted)
+    private (FamilyGroups<Tally> Families, long Tasks) Count(Query query, CancellationToken aborted)
     {
-        var (families, tasks) = (new Dictionary<string, Tally>(StringComparer.Ordinal), 0L);
-        var byText = families.GetAlternateLookup<ReadOnlySpan<char>>();
-        Span<byte> bytes = stackalloc byte[Family.MaxBytes];
-        Span<char> text = stackalloc char[Family.MaxBytes];
+        var families = new FamilyGroups<Tally>(query.Merges ? Grouping.Merged : Grouping.ByFamily, MaxCounted);
+        var tasks = 0L;
         using var scan = query.Filter.HasFailed && recentRuns.ReadFailingTasks() is { Length: <= MaxFoundById } failing
             ? new TaskScan(state.Tasks, Array.ConvertAll(failing, static one => one.Task))
             : new TaskScan(state.Tasks) { DueByMs = query.UntilMs };
@@ -84,51 +83,82 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
                 continue;
 
             tasks++;
-            var family = text[..Encoding.UTF8.GetChars(task.Definition.WriteFamily(bytes), text)];
-            if (!byText.TryGetValue(family, out var tally) && families.Count < MaxCounted)
-                byText[family] = tally = new Tally(task.Id, task.Definition.Name);
-            tally?.Add(task, TaskStates.Of(task, state.Time), nextMs);
+            families.Find(task.Definition)?.Add(task, TaskStates.Of(task, state.Time), nextMs);
         }
 
         return (families, tasks);
     }
 
-    internal sealed record Query(TaskFilter Filter, long SinceMs, long UntilMs, ReadConsistency Consistency);
+    internal sealed record Query(
+        TaskFilter Filter, long SinceMs, long UntilMs, bool Merges, ReadConsistency Consistency);
 
-    private sealed class Tally(TaskId first, string firstName)
+    private sealed class Tally : IFamilyGroup<Tally>
     {
         private const int MaxErrors = 20;
 
         private readonly Dictionary<string, long> _states = new(StringComparer.Ordinal);
         private readonly Dictionary<string, long> _errors = new(StringComparer.Ordinal);
+        private (TaskId Id, string Name) _first;
         private long _tasks;
         private long _failing;
+        private long _retrying;
         private long _nextMs;
 
         public void Add(in TaskFrame task, string state, long nextMs)
         {
-            _tasks++;
+            if (_tasks++ == 0)
+                _first = (task.Id, task.Definition.Name);
             CollectionsMarshal.GetValueRefOrAddDefault(_states, state, out _)++;
-            if (nextMs != 0 && (_nextMs == 0 || nextMs < _nextMs))
-                _nextMs = nextMs;
-            if (!task.MayHaveFailed || task.ToRecord(queue: null).OpenFailure is not { } failure)
+            NoteNext(nextMs);
+            if (!task.MayHaveFailed)
+                return;
+
+            var record = task.ToRecord(queue: null);
+            _retrying += record.Runs.FindFailing() is { IsHeld: false } ? 1 : 0;
+            if (record.OpenFailure is not { } failure)
                 return;
 
             _failing++;
-            if (_errors.Count < MaxErrors || _errors.ContainsKey(failure.Error))
-                CollectionsMarshal.GetValueRefOrAddDefault(_errors, failure.Error, out _)++;
+            CountError(failure.Error, 1);
         }
 
-        public FamilyResponse ToResponse(string family) => new()
+        public void Add(Tally other)
         {
-            Family = family,
+            _first = other._first;
+            _tasks += other._tasks;
+            _failing += other._failing;
+            _retrying += other._retrying;
+            NoteNext(other._nextMs);
+            foreach (var (state, count) in other._states)
+                CollectionsMarshal.GetValueRefOrAddDefault(_states, state, out _) += count;
+            foreach (var (error, count) in other._errors)
+                CountError(error, count);
+        }
+
+        public FamilyResponse ToResponse(FamilyName name) => new()
+        {
+            Family = name.Text,
+            Match = name.Match,
             Tasks = _tasks,
             States = _states,
             Failing = _failing,
+            Retrying = _retrying,
             NextRunTime = Moment.OrNull(_nextMs),
             Error = _failing == 0 ? null : _errors.MaxBy(static error => error.Value).Key,
-            TaskId = _tasks == 1 ? first.ToString() : null,
-            Name = _tasks == 1 ? ResponseValue.OrNull(firstName) : null,
+            TaskId = _tasks == 1 ? _first.Id.ToString() : null,
+            Name = _tasks == 1 ? ResponseValue.OrNull(_first.Name) : null,
         };
+
+        private void NoteNext(long nextMs)
+        {
+            if (nextMs != 0 && (_nextMs == 0 || nextMs < _nextMs))
+                _nextMs = nextMs;
+        }
+
+        private void CountError(string error, long count)
+        {
+            if (_errors.Count < MaxErrors || _errors.ContainsKey(error))
+                CollectionsMarshal.GetValueRefOrAddDefault(_errors, error, out _) += count;
+        }
     }
 }

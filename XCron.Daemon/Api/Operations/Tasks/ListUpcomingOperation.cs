@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using System.Text;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages;
@@ -27,15 +26,17 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         [
             .. TimeSteps.Fields,
             .. TaskFilter.Fields,
+            KindFilter.MergeField,
             PageLimit.Field with { Doc = $"For each list. It is at most {MaxStepsOfAllRows} divided by the steps." },
         ]);
 
     public ApiError? Read(QueryValues query, out Query? request)
     {
-        var (steps, limit) = (default(TimeSteps), 0);
-        var error = TaskFilter.Read(query, state.Time, out var filter)
+        var (steps, limit, merges) = (default(TimeSteps), 0, false);
+        var error = TaskFilter.Read(query, state.Time, out var filter) ?? KindFilter.ReadMerge(query, out merges)
             ?? TimeSteps.Read(query, state.NowMs, out steps) ?? PageLimit.Read(query, out limit);
-        request = error is null ? new Query(filter!, steps, Math.Min(limit, MaxStepsOfAllRows / steps.Count)) : null;
+        request =
+            error is null ? new Query(filter!, steps, Math.Min(limit, MaxStepsOfAllRows / steps.Count), merges) : null;
         return error;
     }
 
@@ -60,11 +61,12 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
 
         var language = caller.Audience.Language;
         UpcomingRow[] tasks = [.. periodic.ToRows(language, settings.DefaultZone).Take(request.Limit + 1)];
+        UpcomingRow[] once = [.. families.ToRows().Take(request.Limit + 1)];
         return new(new UpcomingResponse
         {
             Tasks = tasks.Take(request.Limit),
-            Families = families.ToRows().Take(request.Limit),
-            More = Math.Max(tasks.Length, families.Count) > request.Limit,
+            Families = once.Take(request.Limit),
+            More = Math.Max(tasks.Length, once.Length) > request.Limit,
         });
     }
 
@@ -76,7 +78,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         Steps = [],
     };
 
-    internal sealed record Query(TaskFilter Filter, TimeSteps Steps, int Limit);
+    internal sealed record Query(TaskFilter Filter, TimeSteps Steps, int Limit, bool Merges);
 
     private sealed class PeriodicRows(StateAccess state, Query query, long sinceMs)
     {
@@ -161,46 +163,53 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         /// <summary>More than are listed, so that many small families do not take the place of a large one.</summary>
         private const int MaxCounted = 10_000;
 
-        // The steps are by their end.
-        private readonly Dictionary<string, (UpcomingRow First, Dictionary<long, (long FirstMs, long Runs)> Steps)>
-            _families = new(StringComparer.Ordinal);
-
-        private readonly byte[] _bytes = new byte[Family.MaxBytes];
-        private readonly char[] _text = new char[Family.MaxBytes];
-
-        public int Count => _families.Count;
+        private readonly FamilyGroups<FamilyRuns> _families =
+            new(query.Merges ? Grouping.Merged : Grouping.ByFamily, MaxCounted);
 
         public void Add(in TaskFrame task)
         {
             var dueMs = task.NextDueMs;
-            if (dueMs < sinceMs || task.Phase == TaskPhase.Paused)
+            if (dueMs < sinceMs || task.Phase == TaskPhase.Paused || _families.Find(task.Definition) is not { } family)
                 return;
-            var name = _text.AsSpan(0, Encoding.UTF8.GetChars(task.Definition.WriteFamily(_bytes), _text));
-            var byName = _families.GetAlternateLookup<ReadOnlySpan<char>>();
-            if (!byName.TryGetValue(name, out var family))
-            {
-                if (_families.Count == MaxCounted)
-                    return;
-                byName[name] = family = (RowOf(task.Id, task.Definition), []);
-            }
 
-            ref var step =
-                ref CollectionsMarshal.GetValueRefOrAddDefault(family.Steps, query.Steps.EndOfStep(dueMs), out var had);
-            step = (had ? Math.Min(step.FirstMs, dueMs) : dueMs, step.Runs + 1);
+            family.First ??= RowOf(task.Id, task.Definition);
+            family.Add(query.Steps.EndOfStep(dueMs), dueMs, runs: 1);
         }
 
         public IEnumerable<UpcomingRow> ToRows() =>
-            from family in _families
-            let steps = family.Value.Steps.Values
+            from family in _families.Take()
+            let steps = family.Group.Steps.Values
             let runs = steps.Sum(static step => step.Runs)
-            orderby runs descending, steps.Min().FirstMs, family.Key
-            select (runs == 1 ? family.Value.First : new UpcomingRow { Steps = [] }) with
+            orderby runs descending, steps.Min().FirstMs, family.Name.Text
+            select (runs == 1 ? family.Group.First! : new UpcomingRow { Steps = [] }) with
             {
-                Family = family.Key,
+                Family = family.Name.Text,
+                Match = family.Name.Match,
                 Steps =
                 [
                     .. from one in steps.Order() select new UpcomingStep { Time = new(one.FirstMs), Runs = one.Runs },
                 ],
             };
+    }
+
+    private sealed class FamilyRuns : IFamilyGroup<FamilyRuns>
+    {
+        public UpcomingRow? First { get; set; }
+
+        /// <summary>By their end.</summary>
+        public Dictionary<long, (long FirstMs, long Runs)> Steps { get; } = [];
+
+        public void Add(long endMs, long firstMs, long runs)
+        {
+            ref var step = ref CollectionsMarshal.GetValueRefOrAddDefault(Steps, endMs, out var had);
+            step = (had ? Math.Min(step.FirstMs, firstMs) : firstMs, step.Runs + runs);
+        }
+
+        public void Add(FamilyRuns other)
+        {
+            First ??= other.First;
+            foreach (var (endMs, step) in other.Steps)
+                Add(endMs, step.FirstMs, step.Runs);
+        }
     }
 }

@@ -60,15 +60,16 @@ internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
 /// <summary>Which runs of a task a person has seen. A run that fails later, or fails again, is not among them.
 /// </summary>
 /// <param name="UntilMs">The latest scheduled time or end of those that were not open.</param>
-/// <param name="OpenSequence">The number of the one that was retrying, or 0.</param>
+/// <param name="OpenSequence">The highest number of those that were open, or 0.</param>
 internal readonly record struct ShownRuns(long UntilMs, long OpenSequence)
 {
     public static ShownRuns Of(List<TimeAccount> times) => new(
         times.Where(static time => time.Latest is not { IsOpen: true }).Select(LastChangeMs).DefaultIfEmpty().Max(),
-        times.Find(static time => time.Latest is { IsOpen: true })?.Latest!.Sequence ?? 0);
+        times.Max(static time => time.Latest?.Open?.Sequence) ?? 0);
 
-    public bool Include(TimeAccount time) => time.Latest?.Sequence == OpenSequence
-        || (time.Latest is not { IsOpen: true } && LastChangeMs(time) <= UntilMs);
+    public bool Include(TimeAccount time) => time.Latest?.Open is { } open
+        ? open.Sequence <= OpenSequence
+        : time.Latest?.Sequence == OpenSequence || LastChangeMs(time) <= UntilMs;
 
     private static long LastChangeMs(TimeAccount time) => Math.Max(time.ScheduledMs, time.Result?.EndMs ?? 0);
 }

@@ -1,7 +1,9 @@
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
@@ -20,6 +22,7 @@ internal sealed class RepairTally(StateAccess state)
     private long _changed;
     private long _refused;
     private long _runs;
+    private (long PastDeadline, long InTime) _dismissed;
 
     public AuditNotes? Audit { get; set; }
 
@@ -37,6 +40,15 @@ internal sealed class RepairTally(StateAccess state)
             _changedTasks.Add(task with { Error = ResponseValue.OrNull(last?.Error ?? "") });
     }
 
+    /// <summary>For the run of a one-time task.</summary>
+    public void NoteDismissal(TaskRecord task, long timeMs)
+    {
+        if (task.Definition.DeadlineMs is not 0 and var deadlineMs && timeMs + deadlineMs < state.NowMs)
+            _dismissed.PastDeadline++;
+        else
+            _dismissed.InTime++;
+    }
+
     public void Refuse(TaskId id, ApiError why)
     {
         var (task, isFirst) = Note(id, isRefused: true);
@@ -52,6 +64,9 @@ internal sealed class RepairTally(StateAccess state)
 
     public ChangeTasksResponse ToResponse(bool isDryRun, long matched)
     {
+        if (_dismissed is (PastDeadline: > 0, InTime: > 0 and var inTime))
+            _warnings.Add([RunWarnings.DismissesTimely(Phrase.Count(inTime, "run", "runs"), inTime)]);
+
         LeftOutRuns[] leftOut = [.. _leftOut.Select(one => new LeftOutRuns { Reason = one.Key, Count = one.Value })];
         return new()
         {

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// <summary>
 /// Filters tasks. Reads only the needed fields of the definitions, because it may have to check very many tasks.
 /// </summary>
-internal sealed class TaskFilter
+internal sealed record TaskFilter
 {
     private const int MaxPartChars = 256;
 
@@ -67,6 +67,7 @@ internal sealed class TaskFilter
             Doc = "Only tasks that are paused by this key or address, by restore, or by http_410.",
         },
         KindFilter.FamilyField,
+        KindFilter.MatchField,
     ];
 
     /// <summary>Null means any. The same applies to the other properties.</summary>
@@ -106,12 +107,15 @@ internal sealed class TaskFilter
 
     public byte[]? InFamily { get; init; }
 
+    /// <summary>A <see cref="NamePattern"/>.</summary>
+    public byte[]? Match { get; init; }
+
     /// <summary>Shows which tasks are waiting for their queue. Required to filter by state.</summary>
     public TimeProvider? Time { get; init; }
 
     private bool NeedsDefinition => Type is not null || Queue is not null || NamePrefix is not null ||
         UrlPrefix is not null || Part is not null || Tags.Count > 0 || Calendar is not null || Set is not null ||
-        InFamily is not null;
+        InFamily is not null || Match is not null;
 
     /// <summary>Reads the parameters. Returns the error, or null.</summary>
     public static ApiError? Read(QueryValues values, TimeProvider time, out TaskFilter? filter)
@@ -119,7 +123,7 @@ internal sealed class TaskFilter
         filter = null;
         if (values[StateIs] is { } state && !TaskWords.StateFilters.Contains(state))
             return values.Refuse(StateIs, state);
-        if (KindFilter.Read(values, out var type, out var family) is { } error)
+        if (KindFilter.Read(values, out var type, out var family, out var match) is { } error)
             return error;
         if (values[Contains] is { Length: 0 or > MaxPartChars } part)
             return values.Refuse(Contains, part);
@@ -146,6 +150,7 @@ internal sealed class TaskFilter
             State = values[StateIs],
             Type = type,
             InFamily = family is null ? null : Encoding.UTF8.GetBytes(family),
+            Match = match is null ? null : Encoding.UTF8.GetBytes(match),
             NamePrefix = values[NameBegins] is { } name ? Encoding.UTF8.GetBytes(name) : null,
             UrlPrefix = values[UrlBegins] is { } url ? Encoding.UTF8.GetBytes(url) : null,
             Part = values[Contains] is { } text ? Encoding.UTF8.GetBytes(text) : null,
@@ -194,7 +199,9 @@ internal sealed class TaskFilter
             return false;
         if (Set is not null && !definition.Set.SequenceEqual(Set))
             return false;
-        if (InFamily is not null && !IsInFamily(definition))
+        if (InFamily is not null && !definition.IsInFamily(InFamily))
+            return false;
+        if (Match is not null && !definition.HasPattern(Match))
             return false;
         var type = TaskType.Unspecified;
         ReadOnlySpan<byte> name = default;
@@ -236,12 +243,6 @@ internal sealed class TaskFilter
         return (Type is null || Type == type) && (Queue is null || queue.SequenceEqual(Queue)) &&
             (NamePrefix is null || name.StartsWith(NamePrefix)) && (UrlPrefix is null || url.StartsWith(UrlPrefix)) &&
             tagsFound == Tags.Count && (hasPart || TextPart.Has(name, Part) || TextPart.Has(url, Part));
-    }
-
-    private bool IsInFamily(EncodedDefinition definition)
-    {
-        Span<byte> family = stackalloc byte[Family.MaxBytes];
-        return definition.Type == TaskType.OneShot && definition.WriteFamily(family).SequenceEqual(InFamily);
     }
 
     private bool IsAsked(ReadOnlySpan<byte> tag)

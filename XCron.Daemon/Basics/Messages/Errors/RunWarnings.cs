@@ -25,6 +25,30 @@ internal static class RunWarnings
     public static Wording PastDeadline(object? time) =>
         new("The deadline of this run passed at {0}.", "这次执行的最晚开始时间 {0} 已过。", time);
 
+    public static readonly Wording PausedByPerson = new(
+        "A person has paused the task. If the work is done by hand, this run does it a second time.",
+        "有人暂停了任务。如果工作已手工完成，这次执行会造成重复。");
+
+    public static readonly Wording PredecessorRepaired = new(
+        "This run follows a failure that has been retried or dismissed since. It may no longer be wanted.",
+        "触发这次执行的失败此后已被重试或忽略，可能不再需要它。");
+
+    public static Wording RunByHand(object? time) => new(
+        "A run by hand has succeeded since, at {0}. The work could be done twice.",
+        "之后在 {0} 有一次手动执行已成功，工作可能重复。",
+        time);
+
+    public static Wording DayIsDismissed(object? time) => new(
+        "Another run of this day was dismissed, that of {0}. Its work may have been done in another way.",
+        "当天 {0} 的另一次执行已忽略，工作可能已通过其他方式完成。",
+        time);
+
+    public static Wording DismissesTimely(object? runs, object? count) => new(
+        "Not all of these runs are past a deadline. This also dismisses {0} that a retry can still send, such as the "
+        + "end of a sale.",
+        "这些执行并非都已过最晚开始时间。其中 {1} 次仍可重试（例如结束促销），也会一并忽略。",
+        runs, count);
+
     public static Wording DayHasOtherRun(object? time) => new(
         "This day has another run, at {0}. Both together would do its work twice.",
         "当天在 {0} 另有一次执行，两次都执行会造成重复。",

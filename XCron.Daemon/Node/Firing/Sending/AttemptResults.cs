@@ -104,12 +104,14 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         return job is null ? text : ReportToken.Mask(text, job.Secrets.Span);
     }
 
-    /// <summary>A gateway responds with 502 or 504 if it does not know what the service has done.</summary>
+    /// <summary>
+    /// A gateway responds with 502 or 504 if it does not know what the service has done. Cloudflare uses 520 and 524.
+    /// </summary>
     private static Work WorkOf(SendOutcome.Made failed) => failed.Answer switch
     {
         { IsInDoubt: true } => Work.InDoubt,
         { HttpStatus: 0 } => failed.WasWritten ? Work.Unknown : Work.NotStarted,
-        { HttpStatus: 502 or 504 } or { IsUnreported: true } => Work.Unknown,
+        { HttpStatus: 502 or 504 or 520 or 524 } or { IsUnreported: true } => Work.Unknown,
         _ => Work.Failed,
     };
 

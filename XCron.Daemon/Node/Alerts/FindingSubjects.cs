@@ -1,0 +1,48 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Overview;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Alerts;
+
+/// <summary>
+/// Finds the incident of each problem. The name of an outage changes while families are merged and fall apart again,
+/// from order/abc/cancel over order/*/cancel to order/xyz/cancel. Its incident stays the same. Not thread-safe.
+/// </summary>
+internal sealed class FindingSubjects
+{
+    // By the number of each open incident: the pattern for which it has stood. A node that takes over begins again.
+    private readonly Dictionary<long, string> _patterns = [];
+
+    /// <summary>Whether the problem has taken in that of an incident.</summary>
+    public static bool Includes(Finding found, Finding told) =>
+        found.Kind == told.Kind && Covers(found.Match, told.Name);
+
+    public void KeepOnly(IEnumerable<Incident> open)
+    {
+        foreach (var number in _patterns.Keys.Except(open.Select(static one => one.Opened)).ToArray())
+            _patterns.Remove(number);
+    }
+
+    /// <summary>The subject of its incident, which may not be open yet.</summary>
+    /// <param name="found">The problem.</param>
+    /// <param name="current">All problems.</param>
+    /// <param name="open">The incidents of the share, with what they have told.</param>
+    /// <param name="share">Empty unless it is the share of an address with a prefix.</param>
+    public ulong Of(Finding found, Finding[] current, List<(Incident Incident, Finding Told)> open, string share)
+    {
+        var own = StoredFindings.SubjectOf(found, share);
+        Incident? incident = open.Find(one => one.Incident.Subject == own).Incident
+            ?? open.Find(one => Includes(found, one.Told) || IsLeftOf(one.Incident, one.Told)).Incident;
+        if (incident is not null && found.Match is { } pattern)
+            _patterns[incident.Opened] = pattern;
+        return incident?.Subject ?? own;
+
+        // While the merged item is there, a family beside it calls another endpoint.
+        bool IsLeftOf(Incident former, Finding told) => found.Kind == told.Kind
+            && (_patterns.GetValueOrDefault(former.Opened) ?? told.Match) is var merged && Covers(merged, found.Name)
+            && !Array.Exists(current, other => other.Kind == found.Kind && other.Match == merged);
+    }
+
+    private static bool Covers(string? pattern, string? name) =>
+        pattern is not null && name is not null && NamePattern.Matches(pattern, name);
+}
