@@ -71,7 +71,7 @@ export const date = (unix, timeZone) => formatter({ weekday: 'short', ...Day, ti
 /** @param {number} unix @param {string} [timeZone] @returns {string} "Thu 17 Dec, 14:05"; seconds if there are any. */
 export const dateAndClock = (unix, timeZone = zone()) => formatter({
   weekday: 'short', ...Day, ...Clock, timeZone, ...unix % 60 > 0 && { second: '2-digit' },
-  ...Math.abs(unix - now()) > 300 * 86400 && { year: 'numeric' },
+  ...now() - unix > 300 * 86400 && { year: 'numeric' },
 }).format(unix * 1000);
 
 /** A day in no time zone. @param {string} date "2026-12-17" @param {Intl.DateTimeFormatOptions} [options] */
