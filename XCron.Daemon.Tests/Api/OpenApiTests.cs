@@ -123,8 +123,8 @@ internal sealed class OpenApiTests
         ("setQueue", "post", "name! max_concurrent max_per_second paused note", [1040, 1041, 1050, 1051, 1052]),
         ("deleteQueue", "post", "name! note", [1030, 1040, 1041, 1050, 1051, 1052]),
         ("listHistory", "get",
-            "task_id name status url_prefix since until ended_since name_prefix queue type family match run_id limit cursor "
-            + "consistency q ended_until",
+            "task_id name status url_prefix since until ended_since name_prefix queue type family run_id limit cursor "
+            + "match consistency q ended_until",
             [1020, 1050, 1051]),
         ("listChanges", "get", "task_id name name_prefix by since until limit cursor consistency", [1050]),
         ("listQueues", "get", "consistency", [1050]),

@@ -43,7 +43,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         };
         var (gate, tally) = (new RepairGate(state, budget, caller.Role), new Tally());
         var family = request is { InFamily: { } given, Match: null } ? Encoding.UTF8.GetBytes(given) : null;
-        tally.Warnings.Add(FamilyReach.WarningsOf(state.Tasks, new() { InFamily = family, HasFailed = true }));
+        tally.Warnings.Add(FamilyReach.WarningsOf(state.Tasks, family, static task => task.HasFailed));
         var loop = new RepairLoop(state, (check, item, opening) => Judge(gate, ask, check, item, opening), tally.Count);
         var items = RunsByTask(request, tally)
             .SelectMany(runs => runs.Where(request.Matches).OrderBy(static run => run.ScheduledMs))

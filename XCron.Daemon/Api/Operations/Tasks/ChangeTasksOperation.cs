@@ -98,7 +98,8 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
 
         // It goes on if the client leaves, so that a timeout of the client does not leave half of the tasks changed.
         caller.Audit?.Purpose = $"action {request.Action.ToString().ToLowerInvariant()}";
-        var missed = request.Only is null ? FamilyReach.WarningsOf(state.Tasks, request.Filter) : [];
+        var family = request.Only is null ? request.Filter.InFamily : null;
+        var missed = FamilyReach.WarningsOf(state.Tasks, family, (request.Filter with { InFamily = null }).Matches);
         var (response, error) = await ChangeAsync(request, caller);
         if (response is not null && missed.Length > 0)
             response = response with { Warnings = [.. missed, .. response.Warnings ?? []] };
