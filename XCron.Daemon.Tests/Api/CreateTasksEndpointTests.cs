@@ -46,6 +46,10 @@ internal sealed class CreateTasksEndpointTests
                 results[5].GetRawText(),
                 Is.EqualTo("""{"code":0,"task_id":"1002","existing":true,"state":"scheduled"}"""));
             Assert.That(results[6].GetProperty("message").GetString(), Does.Contain("name belongs to task 1002"));
+            Assert.That(results[7].GetProperty("message").GetString(), Does.Contain("\"if_past\": \"run\""));
+            Assert.That(
+                answer.Data.GetProperty("warnings")[0].GetString(),
+                Does.StartWith("xcron has refused 5 of 9 tasks").And.Contain("tasks[1]: unknown field"));
             Assert.That(_host.Tasks.Count, Is.EqualTo(3));
         }
     }

@@ -234,7 +234,7 @@ internal sealed class OpenApiTests
             .SelectMany(path => path.Value.EnumerateObject().Select(method => (path.Name, Method: method.Name)));
 
         var expected = Contract.Select(call => ($"/xcron/{call.Name}", Method: call.Method))
-            .Append(("/openapi/v1.json", Method: "get"));
+            .Append(("/openapi/v1.json", Method: "get")).Append(("/openapi/v2.json", Method: "get"));
         Assert.That(paths, Is.EquivalentTo(expected));
         Assert.That(Contract.Select(call => call.Name).Intersect(CallsToCome), Is.Empty);
     }
@@ -292,7 +292,7 @@ internal sealed class OpenApiTests
                     && !data.TryGetProperty("properties", out _) && !data.TryGetProperty("$ref", out _)))
             .Select(static answer => answer.Name);
 
-        Assert.That(untyped, Is.EquivalentTo(["/xcron/events", "/openapi/v1.json"]));
+        Assert.That(untyped, Is.EquivalentTo(["/xcron/events", "/openapi/v1.json", "/openapi/v2.json"]));
     }
 
     [Test]

@@ -9,7 +9,9 @@ namespace XCron.Daemon.Tests.EndToEnd;
 [Category("EndToEnd")]
 [Category("Slow")]
 [Category("Release")]
-internal sealed class GeneratedClientTests : DaemonFixture
+[TestFixture("v1")]
+[TestFixture("v2")]
+internal sealed class GeneratedClientTests(string version) : DaemonFixture
 {
     private const string CSharpProject = """
         <Project Sdk="Microsoft.NET.Sdk">
@@ -59,6 +61,14 @@ internal sealed class GeneratedClientTests : DaemonFixture
         console.log(`${found.data!.data.callback.url} ${attempts} ${running}`);
         """;
 
+    private const string ExactTypes = """
+
+        type Task = paths["/xcron/createTask"]["post"]["requestBody"]["content"]["application/json"];
+        const right: Partial<Task> = { deadline: "2h", misfire: "skip", callback: { url: "u", body: { id: 1 } } };
+        // @ts-expect-error
+        const wrong: Partial<Task> = { misfire: "banana" };
+        """;
+
     private static readonly string Tools = Path.Combine(DocumentsTests.Root, "artifacts", "tools");
 
     private string _folder = null!;
@@ -73,7 +83,7 @@ internal sealed class GeneratedClientTests : DaemonFixture
         _document = Path.Combine(_folder, "openapi.json");
         using var client = new HttpClient();
         await File.WriteAllBytesAsync(
-            _document, await client.GetByteArrayAsync(new Uri($"{_daemon.HttpAddress}/openapi/v1.json")));
+            _document, await client.GetByteArrayAsync(new Uri($"{_daemon.HttpAddress}/openapi/{version}.json")));
     }
 
     [TearDown]
@@ -92,7 +102,10 @@ internal sealed class GeneratedClientTests : DaemonFixture
             Tool("kiota"), "generate", "-l", "CSharp", "-d", _document, "-c", "XCronApi", "-n", "Shop",
             "-o", Path.Combine(_folder, "client"), "--exclude-backward-compatible");
         await File.WriteAllTextAsync(Path.Combine(_folder, "shop.csproj"), CSharpProject);
-        await File.WriteAllTextAsync(Path.Combine(_folder, "Program.cs"), CSharpProgram);
+        var program = version == "v1"
+            ? CSharpProgram
+            : CSharpProgram.Replace("\"+1h\"", """new() { String = "+1h" }, Deadline = new() { String = "2h" }""");
+        await File.WriteAllTextAsync(Path.Combine(_folder, "Program.cs"), program);
 
         var output = await RunAsync("dotnet", "run", "--project", _folder, "--", _daemon.HttpAddress);
 
@@ -103,7 +116,8 @@ internal sealed class GeneratedClientTests : DaemonFixture
     public async Task Types_by_openapi_typescript_compile_and_are_true()
     {
         await RunAsync(NodeTool("openapi-typescript"), _document, "-o", Path.Combine(_folder, "xcron.d.ts"));
-        await File.WriteAllTextAsync(Path.Combine(_folder, "shop.mts"), TypeScriptProgram);
+        await File.WriteAllTextAsync(
+            Path.Combine(_folder, "shop.mts"), TypeScriptProgram + (version == "v1" ? "" : ExactTypes));
         Directory.CreateSymbolicLink(Path.Combine(_folder, "node_modules"), Path.Combine(Tools, "node_modules"));
         await RunAsync(
             NodeTool("tsc"), "--strict", "--target", "es2022", "--module", "esnext", "--moduleResolution", "bundler",

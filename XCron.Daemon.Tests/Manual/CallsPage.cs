@@ -18,7 +18,7 @@ internal sealed class CallsPage(MarkdownPage page)
             .Select(static path => (Path: path.Key, Verb: path.Value!.AsObject().Single())).ToArray();
         page.Block("# Calls and fields");
         page.Block("[Using the API](../guides/api.md) has the rules that all calls share. Each node has this reference "
-            + "as OpenAPI 3.1 at `/openapi/v1.json`.");
+            + "as OpenAPI 3.1 at `/openapi/v2.json`.");
         page.Table(
             ["call", "what it does"],
             calls.Select(static call => (string[])

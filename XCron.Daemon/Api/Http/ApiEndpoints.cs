@@ -186,7 +186,8 @@ internal sealed class ApiEndpoints
     }
 
     private static bool IsOwn(string? path) =>
-        path is not null && (path.StartsWith(Prefix, StringComparison.Ordinal) || path == ApiCalls.OpenApi.Path);
+        path?.StartsWith(Prefix, StringComparison.Ordinal) == true
+        || path == ApiCalls.OpenApi.Path || path == ApiCalls.ExactOpenApi.Path;
 
     /// <summary>Returns the error, or null. For a key with a prefix, changes to the route of that prefix.</summary>
     private ApiError? Refuse(HttpRequest request, ref Route route)

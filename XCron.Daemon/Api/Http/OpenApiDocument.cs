@@ -6,7 +6,7 @@ using XCron.Daemon.Basics.Formats.Json;
 namespace XCron.Daemon.Api.Http;
 
 /// <summary>Creates the OpenAPI 3.1 document from the tables that are also used to route and read the calls.</summary>
-internal static class OpenApiDocument
+internal sealed class OpenApiDocument(OpenApiSchema schemas)
 {
     private const string Json = "application/json";
     private const string JsonLines = "application/x-ndjson";
@@ -38,7 +38,12 @@ internal static class OpenApiDocument
             new("traceparent", FieldType.Text, "") { Doc = "The trace context (W3C).", IsRequired = true },
         ]);
 
-    public static byte[] Write(string version)
+    /// <param name="version">That of xcron.</param>
+    /// <param name="isExact">True for v2.json. v1.json keeps its types, so generated programs still compile.</param>
+    public static byte[] Write(string version, bool isExact = false) =>
+        new OpenApiDocument(new(isExact)).WriteDocument(version);
+
+    private byte[] WriteDocument(string version)
     {
         var answers = new List<FieldTable>();
         using var stream = new MemoryStream();
@@ -96,7 +101,7 @@ internal static class OpenApiDocument
         json.WriteEndArray();
     }
 
-    private static void WriteCall(Utf8JsonWriter json, ApiCall call)
+    private void WriteCall(Utf8JsonWriter json, ApiCall call)
     {
         json.WriteStartObject(call.Path);
         json.WriteStartObject(call.Method.ToLowerInvariant());
@@ -115,7 +120,7 @@ internal static class OpenApiDocument
     }
 
     /// <summary>The request that the service of a task receives.</summary>
-    private static void WriteCallback(Utf8JsonWriter json)
+    private void WriteCallback(Utf8JsonWriter json)
     {
         json.WriteStartObject("webhooks"u8);
         json.WriteStartObject("callback"u8);
@@ -154,7 +159,7 @@ internal static class OpenApiDocument
         json.WriteEndObject();
     }
 
-    private static void WriteParameters(Utf8JsonWriter json, FieldTable table, string place)
+    private void WriteParameters(Utf8JsonWriter json, FieldTable table, string place)
     {
         json.WriteStartArray("parameters"u8);
         foreach (var field in table.Fields)
@@ -165,27 +170,27 @@ internal static class OpenApiDocument
             json.WriteBoolean("required"u8, field.IsRequired);
             json.WriteString("description"u8, OpenApiSchema.DescriptionOf(field));
             json.WritePropertyName("schema"u8);
-            OpenApiSchema.WriteParameter(json, field);
+            schemas.WriteParameter(json, field);
             json.WriteEndObject();
         }
 
         json.WriteEndArray();
     }
 
-    private static void WriteBody(Utf8JsonWriter json, FieldTable body, bool isLines)
+    private void WriteBody(Utf8JsonWriter json, FieldTable body, bool isLines)
     {
         json.WriteStartObject("requestBody"u8);
         json.WriteBoolean("required"u8, true);
         json.WriteStartObject("content"u8);
         json.WriteStartObject(isLines ? JsonLines : Json);
         json.WritePropertyName("schema"u8);
-        OpenApiSchema.WriteObject(json, body);
+        schemas.WriteObject(json, body);
         json.WriteEndObject();
         json.WriteEndObject();
         json.WriteEndObject();
     }
 
-    private static void WriteResponses(Utf8JsonWriter json, ApiCall call)
+    private void WriteResponses(Utf8JsonWriter json, ApiCall call)
     {
         json.WriteStartObject("responses"u8);
         var codes = ApiCalls.CommonCodes.Concat(call.Codes).Distinct().Order();
@@ -206,7 +211,7 @@ internal static class OpenApiDocument
         json.WriteEndObject();
     }
 
-    private static void WriteAnswer(Utf8JsonWriter json, ApiCall call, bool isOk)
+    private void WriteAnswer(Utf8JsonWriter json, ApiCall call, bool isOk)
     {
         json.WriteStartObject("content"u8);
         json.WriteStartObject(call switch
@@ -219,9 +224,9 @@ internal static class OpenApiDocument
         if (!isOk)
             OpenApiSchema.WriteReference(json, ResponseFields.RefusalOf(call));
         else if (call.Data is { } data)
-            OpenApiSchema.WriteObject(json, ResponseFields.Success(data));
+            schemas.WriteObject(json, ResponseFields.Success(data));
         else if (call.Lines is { } line)
-            OpenApiSchema.WriteObject(json, line);
+            schemas.WriteObject(json, line);
         else
             WriteBare(json, call);
         json.WriteEndObject();
@@ -247,14 +252,14 @@ internal static class OpenApiDocument
         .SelectMany(static field => field.Fields is { } inner ? NamedIn(inner()) : [])
         .Concat(table.Schema is null ? [] : [table]);
 
-    private static void WriteComponents(Utf8JsonWriter json, FieldTable[] answers)
+    private void WriteComponents(Utf8JsonWriter json, FieldTable[] answers)
     {
         json.WriteStartObject("components"u8);
         json.WriteStartObject("schemas"u8);
         foreach (var table in answers.SelectMany(NamedIn).DistinctBy(static table => table.Schema))
         {
             json.WritePropertyName(table.Schema!);
-            OpenApiSchema.WriteObject(json, table);
+            schemas.WriteObject(json, table);
         }
 
         json.WriteEndObject();
@@ -273,10 +278,10 @@ internal static class OpenApiDocument
     }
 }
 
-/// <summary>GET /openapi/v1.json. Returns the document without an envelope, as tools expect.</summary>
-internal sealed class OpenApiEndpoint(string version) : IStreamEndpoint
+/// <summary>GET /openapi/v1.json and v2.json. Returns the document without an envelope, as tools expect.</summary>
+internal sealed class OpenApiEndpoint(string version, bool isExact) : IStreamEndpoint
 {
-    private readonly Lazy<byte[]> _document = new(() => OpenApiDocument.Write(version));
+    private readonly Lazy<byte[]> _document = new(() => OpenApiDocument.Write(version, isExact));
 
     private static ReadOnlySpan<byte> ServerUrl => "\"url\": \""u8;
 

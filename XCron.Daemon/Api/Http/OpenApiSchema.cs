@@ -1,12 +1,18 @@
 using System.Diagnostics;
 using System.Text.Json;
+using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
 /// <summary>Creates JSON schemas from field tables.</summary>
-internal static class OpenApiSchema
+/// <param name="isExact">Whether requests get all their forms and limits, as in v2.json.</param>
+internal sealed class OpenApiSchema(bool isExact)
 {
+    private const string DurationPattern = @"^\+?([0-9.]+|([0-9.]+(w|d|h|m|s|ms|µs|ns))+|[Pp][0-9.,WDTHMSwdthms]+)$";
+    private const string NamePattern = "^[A-Za-z0-9._:/-]{1,128}$";
+
     /// <summary>The description of a field with its allowed values.</summary>
     public static string DescriptionOf(Field field)
     {
@@ -20,7 +26,7 @@ internal static class OpenApiSchema
     /// An object with the fields of a table. Requests cannot have other fields. Responses can have new ones in later
     /// versions.
     /// </summary>
-    public static void WriteObject(Utf8JsonWriter json, FieldTable table)
+    public void WriteObject(Utf8JsonWriter json, FieldTable table)
     {
         json.WriteStartObject();
         json.WriteString("type"u8, TypeName(FieldType.Object));
@@ -37,23 +43,24 @@ internal static class OpenApiSchema
     }
 
     /// <summary>A parameter. It is a list if it can be repeated.</summary>
-    public static void WriteParameter(Utf8JsonWriter json, Field field)
+    public void WriteParameter(Utf8JsonWriter json, Field field)
     {
         json.WriteStartObject();
         if (field.IsRepeated)
         {
             json.WriteString("type"u8, TypeName(FieldType.Array));
-            WriteValue(json, "items", field.Type);
+            WriteValue(json, "items", field.Type, field);
         }
         else
         {
             json.WriteString("type"u8, TypeName(field.Type));
+            WriteLimits(json, field.Type, field);
         }
 
         json.WriteEndObject();
     }
 
-    private static void WriteFields(Utf8JsonWriter json, FieldTable table)
+    private void WriteFields(Utf8JsonWriter json, FieldTable table)
     {
         if (table.Fields.Any(static field => field.Expected.English.Length > 0))
             json.WriteBoolean("additionalProperties"u8, false);
@@ -75,7 +82,7 @@ internal static class OpenApiSchema
         json.WriteEndObject();
     }
 
-    private static void WriteField(Utf8JsonWriter json, Field field)
+    private void WriteField(Utf8JsonWriter json, Field field)
     {
         var fields = field.Fields?.Invoke();
         if (field.Type == FieldType.Object && fields is { Schema: not null })
@@ -85,11 +92,11 @@ internal static class OpenApiSchema
         }
 
         json.WriteStartObject();
-        WriteType(json, field);
+        WriteForms(json, field);
         json.WriteString("description"u8, DescriptionOf(field));
         if (field.ValueType is { } type)
         {
-            WriteValue(json, field.Type == FieldType.Array ? "items" : "additionalProperties", type);
+            WriteValue(json, field.Type == FieldType.Array ? "items" : "additionalProperties", type, field);
         }
         else if (field.Type == FieldType.Array)
         {
@@ -107,13 +114,85 @@ internal static class OpenApiSchema
         json.WriteEndObject();
     }
 
-    private static void WriteValue(Utf8JsonWriter json, string name, FieldType type)
+    private void WriteValue(Utf8JsonWriter json, string name, FieldType type, Field field)
     {
         json.WriteStartObject(name);
         if (type != FieldType.ObjectOrArray)
             json.WriteString("type"u8, TypeName(type));
+        WriteLimits(json, type, field with { IsNullable = false });
         json.WriteEndObject();
     }
+
+    /// <summary>A response has no limits, so that a generated client can read later versions.</summary>
+    private bool IsExact(Field field) => isExact && field.Expected.English.Length > 0;
+
+    private void WriteForms(Utf8JsonWriter json, Field field)
+    {
+        if (!IsExact(field) || TypesOf(field) is not [_, _] types)
+        {
+            WriteType(json, field);
+            if (field.Type is not (FieldType.Array or FieldType.Object))
+                WriteLimits(json, field.Type, field);
+            return;
+        }
+
+        json.WriteStartArray("oneOf"u8);
+        foreach (var type in types)
+        {
+            json.WriteStartObject();
+            WriteType(json, field with { Type = type, IsNullable = field.IsNullable && type == types[0] });
+            WriteLimits(json, type, field);
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
+    }
+
+    /// <param name="json">Stands in the schema of one value.</param>
+    /// <param name="type">That of this value, which is one form of the field or an element of it.</param>
+    /// <param name="field">Has the limits.</param>
+    private void WriteLimits(Utf8JsonWriter json, FieldType type, Field field)
+    {
+        if (!IsExact(field))
+            return;
+        switch (type)
+        {
+            case FieldType.Integer or FieldType.Number when field.Range is var (least, most):
+                json.WriteNumber("minimum"u8, least);
+                json.WriteNumber("maximum"u8, most);
+                break;
+            case FieldType.Text when field.Choices is { } choices:
+                json.WriteStartArray("enum"u8);
+                foreach (var choice in field.IsNullable ? choices.Append<string?>(null) : choices)
+                    json.WriteStringValue(choice);
+                json.WriteEndArray();
+                break;
+            case FieldType.Text when field.TakesDuration || IsName(field):
+                json.WriteString("pattern"u8, field.TakesDuration ? DurationPattern : NamePattern);
+                break;
+            case FieldType.Object:
+                json.WriteBoolean("additionalProperties"u8, true);
+                break;
+            case FieldType.Array:
+                json.WriteStartObject("items"u8);
+                json.WriteEndObject();
+                break;
+        }
+    }
+
+    private static bool IsName(Field field) => field.Expected == Names.Expected
+        || field.Expected == FieldRefusals.QueueName || field.Expected == FieldRefusals.CalendarName;
+
+    /// <summary>Names and ids are only texts here, because a number in JavaScript loses digits.</summary>
+    private static FieldType[] TypesOf(Field field) => field switch
+    {
+        { Type: FieldType.ObjectOrArray } => [FieldType.Object, FieldType.Array],
+        { Type: FieldType.ObjectOrText } => [FieldType.Object, FieldType.Text],
+        { TakesDuration: true } => [FieldType.Number, FieldType.Text],
+        { TakesNumber: true } when !IsName(field) && field.Expected != Names.ExpectedId =>
+            [FieldType.Text, FieldType.Number],
+        _ => [field.Type],
+    };
 
     private static void WriteType(Utf8JsonWriter json, Field field)
     {

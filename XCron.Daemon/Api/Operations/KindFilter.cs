@@ -8,7 +8,10 @@ namespace XCron.Daemon.Api.Operations;
 /// <summary>The filters type, family and match, which lists of tasks and lists of runs share.</summary>
 internal static class KindFilter
 {
-    public static readonly Field TypeField = new("type", FieldType.Integer, TaskFields.Type.Expected);
+    public static readonly Field TypeField = new("type", FieldType.Integer, TaskFields.Type.Expected)
+    {
+        Range = ((int)TaskType.Periodic, (int)TaskType.OneShot),
+    };
 
     public static readonly Field FamilyField =
         new("family", FieldType.Text, Family.Expected) { Doc = "Only one-time tasks of this family." };
@@ -20,6 +23,7 @@ internal static class KindFilter
 
     public static readonly Field MergeField = new("merge", FieldType.Text, "\"true\"")
     {
+        Choices = ["true"],
         Doc = "Joins families that call one endpoint, and whose names differ in one part. Such a row has match.",
     };
 

@@ -12,6 +12,7 @@ internal static class PageLimit
 
     public static readonly Field Field = new("limit", FieldType.Integer, $"an integer, 1 to {Most} (default {Default})")
     {
+        Range = (1, Most),
         Doc = "A page can have fewer items although more follow: see next_cursor.",
     };
 

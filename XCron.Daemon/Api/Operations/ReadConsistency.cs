@@ -13,6 +13,7 @@ internal readonly record struct ReadConsistency(bool IsStale)
     public static readonly Field Parameter =
         new("consistency", FieldType.Text, "\"linearizable\" (the default) or \"stale\"")
         {
+            Choices = ["linearizable", "stale"],
             Doc = "With stale, the node answers from its own memory without asking the leader.",
         };
 

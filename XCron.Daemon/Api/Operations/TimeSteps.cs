@@ -25,6 +25,7 @@ internal readonly record struct TimeSteps(long FromMs, long StepMs, int Count)
         },
         new(Step, FieldType.Integer, "an integer, a multiple of 10, 10 to 604800")
         {
+            Range = (10, 604_800),
             IsRequired = true,
             Doc = "The length of a step in seconds.",
         },

@@ -87,6 +87,7 @@ internal sealed class CalendarJson
         .Add(
             new("weekdays", FieldType.Array, $"an array of \"{string.Join("\", \"", WeekdayNames)}\"")
             {
+                Choices = WeekdayNames,
                 Doc = "The usual working days. By default Monday to Friday.",
                 ValueType = FieldType.Text,
             },

@@ -33,5 +33,6 @@ internal sealed class OkStatusField(string name, int number)
         json.WriteEndArray();
     }
 
-    public override Field Describe(FieldUse use) => base.Describe(use) with { ValueType = FieldType.Integer };
+    public override Field Describe(FieldUse use) =>
+        base.Describe(use) with { ValueType = FieldType.Integer, Range = (OkStatuses.First, OkStatuses.Last) };
 }

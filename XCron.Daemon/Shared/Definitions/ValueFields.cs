@@ -38,12 +38,15 @@ internal sealed class TextField(string name, int number, Wording expected)
 internal sealed class ChoiceField(string name, int number, params string[] words)
     : TaskField(name, number, FieldType.Text, FieldRefusals.OneOf(string.Join("\", \"", words[..^1]), words[^1]))
 {
+    private readonly string[] _choices = words;
     private readonly byte[][] _words = Array.ConvertAll(words, Encoding.UTF8.GetBytes);
 
     /// <summary>Whether the word itself is stored. The default is stored as none.</summary>
     public bool StoresWord { get; init; }
 
     protected override string DefaultText => Encoding.UTF8.GetString(_words[0]);
+
+    public override Field Describe(FieldUse use) => base.Describe(use) with { Choices = _choices };
 
     /// <summary>Returns -1 for another word.</summary>
     public int PositionOf(string word) => Array.FindIndex(_words, known => Ascii.Equals(known, word));
@@ -118,6 +121,8 @@ internal sealed class IntegerField(string name, int number, int least, int most)
 {
     protected override string? DefaultText => Default == 0 ? null : Default.ToString(CultureInfo.InvariantCulture);
 
+    public override Field Describe(FieldUse use) => base.Describe(use) with { Range = (least, most) };
+
     public override bool Read(ref StrictJson json, ref TaskDraft task) =>
         json.Integer(Table, Position, least, most, out var value) && Store(ref task, value);
 
@@ -140,6 +145,9 @@ internal sealed class SecondsField(string name, int number, long leastMs, long m
 
     /// <summary>Seconds without superfluous zeros.</summary>
     public static string Text(long milliseconds) => Seconds(milliseconds).ToString(CultureInfo.InvariantCulture);
+
+    public override Field Describe(FieldUse use) =>
+        base.Describe(use) with { Range = (leastMs / 1000.0, mostMs / 1000.0), TakesDuration = true };
 
     public override bool Read(ref StrictJson json, ref TaskDraft task) =>
         json.Seconds(Table, Position, leastMs, mostMs, out var milliseconds) && Store(ref task, milliseconds);
@@ -184,6 +192,9 @@ internal sealed class TimeField(string name, int number) : TaskField(name, numbe
 internal sealed class TypeField(string name, int number)
     : TaskField(name, number, FieldType.Integer, FieldRefusals.TaskType)
 {
+    public override Field Describe(FieldUse use) =>
+        base.Describe(use) with { Range = ((int)TaskType.Periodic, (int)TaskType.OneShot) };
+
     public override bool Read(ref StrictJson json, ref TaskDraft task)
     {
         if (!json.IsNumber(out var type))

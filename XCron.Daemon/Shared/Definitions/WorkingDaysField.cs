@@ -53,5 +53,8 @@ internal sealed class WorkingDaysField(string name, int number)
         json.WriteEndArray();
     }
 
-    public override Field Describe(FieldUse use) => base.Describe(use) with { ValueType = FieldType.Integer };
+    public override Field Describe(FieldUse use) => base.Describe(use) with
+    {
+        ValueType = FieldType.Integer, Range = (-WorkRule.MaxPosition, WorkRule.MaxPosition),
+    };
 }

@@ -40,6 +40,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         .CheckedText(
             new("followers", FieldType.Text, $"\"{Dismiss}\" or \"{Run}\"")
             {
+                Choices = [Dismiss, Run],
                 Doc = "dismiss also dismisses the time in all later steps. run starts the followers of successes, for "
                     + "work that was done by hand.",
             },

@@ -34,7 +34,11 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         [
             TaskKey.IdField with { Doc = "Only rows of this task. Use either this or name." },
             TaskKey.NameField with { Doc = "Only rows of the tasks that had this name, also if they are gone." },
-            new(Status, FieldType.Text, $"one of {string.Join(", ", Statuses)}") { Doc = "succeeded means ok." },
+            new(Status, FieldType.Text, $"one of {string.Join(", ", Statuses)}")
+            {
+                Choices = [.. Statuses, "succeeded"],
+                Doc = "succeeded means ok.",
+            },
             new("url_prefix", FieldType.Text, "the beginning of callback.url, without the query"),
             Field.OfTime(
                 "since", "Only rows with this scheduled_time or a later one. If end_time is earlier, that counts."),

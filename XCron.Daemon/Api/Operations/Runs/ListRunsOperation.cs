@@ -46,6 +46,7 @@ internal sealed class ListRunsOperation(
             TaskKey.NameField with { Doc = "Only runs of the task with this name. Use either this or task_id." },
             new(Status, FieldType.Text, $"one of {Statuses}")
             {
+                Choices = [.. Statuses.Split(", "), "succeeded"],
                 Doc = "due: future runs, the next one first. waiting: due runs that wait for their queue. "
                     + "retrying: runs that wait for another attempt; their own status is running or waiting. "
                     + "outstanding: due times that have not succeeded within done_within, the oldest first. "

@@ -31,7 +31,13 @@ internal static class ReportReader
 
     private static readonly ObjectReader<ReportRun> Reader = new ObjectReader<ReportRun>()
         .Add(new(Token, FieldType.Text, ExpectedToken) { IsRequired = true }, ReadToken)
-        .CheckedText(new(Status, FieldType.Text, "one of running, ok, failed") { IsRequired = true }, TrySetStatus)
+        .CheckedText(
+            new(Status, FieldType.Text, "one of running, ok, failed")
+            {
+                Choices = ["running", "ok", "failed"],
+                IsRequired = true,
+            },
+            TrySetStatus)
         .Number(
             new("progress", FieldType.Number, "a number, 0 to 1") { Doc = "How much of the work is done." },
             0, 1, static (report, progress) => report.Progress = progress)

@@ -22,6 +22,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         .CheckedText(
             new("action", FieldType.Text, "\"pause\", \"resume\", \"delete\", \"retry\" or \"dismiss\"")
             {
+                Choices = ["pause", "resume", "delete", "retry", "dismiss"],
                 IsRequired = true,
             },
             TrySetAction)

@@ -2,6 +2,7 @@ using System.Buffers;
 using Microsoft.Extensions.ObjectPool;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Shared.Definitions;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -141,6 +142,12 @@ internal sealed class CreateTasksOperation(
     private static CreateManyResponse ResponseOf(CreateOutcome[] outcomes)
     {
         var warnings = new WarningList();
+        if (Array.FindIndex(outcomes, static outcome => outcome.Error is not null) is >= 0 and var first)
+        {
+            var refused = outcomes.Count(static outcome => outcome.Error is not null);
+            warnings.Add([ChangeWarnings.SomeRefused(refused, outcomes.Length, first, outcomes[first].Error!.Text)]);
+        }
+
         for (var task = 0; task < outcomes.Length; task++)
         {
             if (outcomes[task].Warnings is [_, ..] ofTask)

@@ -32,21 +32,27 @@ internal sealed class ListTasksOperation(
         "",
         [
             .. TaskFilter.Fields,
-            new(Order, FieldType.Text, "one of id (the default), next_run, name, last_failure, slowdown"),
+            new(Order, FieldType.Text, "one of id (the default), next_run, name, last_failure, slowdown")
+            {
+                Choices = ["id", "next_run", "name", "last_failure", "slowdown"],
+            },
             PageLimit.Field,
             new(Cursor, FieldType.Text, "the data.next_cursor of the previous page, with the same order"),
             new(Partial, FieldType.Text, "\"true\"")
             {
+                Choices = ["true"],
                 Doc = "Returns within 0.1 s with the tasks found so far. In the order id, continue with the cursor. In "
                     + "other orders, data.complete is then false; the same call without partial finds all tasks.",
             },
             ReadConsistency.Parameter,
             new(Predecessor, FieldType.Text, "\"missing\"")
             {
+                Choices = ["missing"],
                 Doc = "Only followers whose predecessor is missing, because an import has not written it.",
             },
             new(Needs, FieldType.Text, "\"broken\"")
             {
+                Choices = ["broken"],
                 Doc = "Only tasks that an import has left with a need that is missing, not watched, or in a cycle.",
             },
         ]);

@@ -29,10 +29,17 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             {
                 Doc = "By default the node's default_timezone.",
             },
-            new(Count, FieldType.Integer, $"an integer, 1 to {MaxCount} (default {DefaultCount})"),
+            new(Count, FieldType.Integer, $"an integer, 1 to {MaxCount} (default {DefaultCount})")
+            {
+                Range = (1, MaxCount),
+            },
             Field.OfTime(After, "Shows the runs after this time. By default now."),
             new(TaskFields.Calendar.Name, FieldType.Text, TaskFields.Calendar.Expected),
-            new(TaskFields.DayOff.Name, FieldType.Text, TaskFields.DayOff.Expected) { Doc = TaskFields.DayOff.Doc },
+            new(TaskFields.DayOff.Name, FieldType.Text, TaskFields.DayOff.Expected)
+            {
+                Choices = TaskFields.DayOff.Describe(FieldUse.Create).Choices,
+                Doc = TaskFields.DayOff.Doc,
+            },
             new(TaskFields.WorkingDays.Name, FieldType.Text, FieldRefusals.WorkingDayList(WorkingDaysField.Positions))
             {
                 Doc = TaskFields.WorkingDays.Doc,

@@ -44,6 +44,7 @@ internal sealed record TaskFilter
     [
         new(StateIs, FieldType.Text, $"one of {string.Join(", ", TaskWords.StateFilters)}")
         {
+            Choices = TaskWords.StateFilters,
             Doc = "retrying: tasks with a run that waits for another attempt; their own state is running or waiting.",
         },
         KindFilter.TypeField,
@@ -58,7 +59,7 @@ internal sealed record TaskFilter
         {
             Doc = "A part of the name, the title, callback.url or a tag. The case of A to Z does not matter.",
         },
-        new(LastRun, FieldType.Text, "\"failed\"") { Doc = "Only tasks whose last run failed." },
+        new(LastRun, FieldType.Text, "\"failed\"") { Choices = ["failed"], Doc = "Only tasks whose last run failed." },
         new(QueueIs, FieldType.Text, Names.Expected) { Doc = "Only tasks in this queue." },
         new(CalendarIs, FieldType.Text, Names.Expected) { Doc = "Only tasks with this calendar." },
         new(SetIs, FieldType.Text, Names.Expected) { Doc = "Only tasks of this set of apply." },

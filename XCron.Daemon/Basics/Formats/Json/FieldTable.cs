@@ -106,6 +106,15 @@ internal sealed record Field(string Name, FieldType Type, Wording Expected)
     /// <summary>Whether a text can also be given as a number, like an id or a time.</summary>
     public bool TakesNumber { get; init; }
 
+    /// <summary>Whether a number of seconds can also be given as a text such as "2h".</summary>
+    public bool TakesDuration { get; init; }
+
+    /// <summary>For OpenAPI: the words that the field or its elements can be. Null for any text.</summary>
+    public IReadOnlyList<string>? Choices { get; init; }
+
+    /// <summary>For OpenAPI: the limits of the number, or of the elements.</summary>
+    public (double Least, double Most)? Range { get; init; }
+
     /// <summary>
     /// Whether the field is always rejected with a special message. It is not listed as an allowed field.
     /// </summary>

@@ -38,14 +38,14 @@ internal sealed class ObjectReader<T>(string prefix = "")
 
     /// <summary>A whole number. If the field is nullable, null gives 0.</summary>
     public ObjectReader<T> Integer(Field declared, int least, int most, Action<T, int> set) => Add(
-        declared,
+        declared with { Range = (least, most) },
         (ref json, table, field, target) => json.IsNull
             ? Set(set, target, 0)
             : json.Integer(table, field, least, most, out var value) && Set(set, target, value));
 
     /// <summary>If the field is nullable, null gives 0.</summary>
     public ObjectReader<T> Number(Field declared, double least, double most, Action<T, double> set) => Add(
-        declared,
+        declared with { Range = (least, most) },
         (ref json, table, field, target) => json.IsNull
             ? Set(set, target, 0)
             : json.Number(table, field, least, most, out var value) && Set(set, target, value));

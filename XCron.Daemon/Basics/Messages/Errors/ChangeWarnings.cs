@@ -39,6 +39,11 @@ internal static class ChangeWarnings
         "{0}，执行器崩溃后要过 {1}才会被发现。请设置更短的心跳间隔，并让执行器更频繁地报告。",
         cause, Lengths.Of(seconds));
 
+    public static Wording SomeRefused(object? refused, object? all, object? first, object? why) => new(
+        "xcron has refused {0} of {1} tasks; results has each cause. The first is tasks[{2}]: {3}",
+        "{1} 个任务中有 {0} 个被拒绝，原因见 results。第一个是 tasks[{2}]：{3}",
+        refused, all, first, why);
+
     public static Wording NotShown(object? count) =>
         new("Warnings that are not shown: {0}.", "另有 {0} 条警告未显示。", count);
 

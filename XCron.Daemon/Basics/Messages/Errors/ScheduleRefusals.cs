@@ -18,8 +18,10 @@ internal static class ScheduleRefusals
         "即使设置了 if_past，也不能超过 completed_retention（{0}），因为该任务可能已执行并被清除",
         Lengths.Of(seconds));
 
-    public static Wording NotInThePast(object? seconds) =>
-        new("must not be more than {0} seconds in the past", "最多只能比现在早 {0} 秒", seconds);
+    public static Wording NotInThePast(object? seconds) => new(
+        "must not be more than {0} seconds in the past⟦, except in a create with \"if_past\": \"run\"⟧",
+        "最多只能比现在早 {0} 秒⟦，除非创建时带上 \"if_past\": \"run\"⟧",
+        seconds);
 
     public static Wording Past(object? time, long secondsAgo, object? rule, object? now) => new(
         "«format» ⟦is {0}, which ⟧was {1} ago; {2}⟦ (now is {3})⟧",
