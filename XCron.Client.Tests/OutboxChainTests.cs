@@ -16,6 +16,7 @@ internal sealed class OutboxChainTests
 
     [TestCase("postgresql")]
     [TestCase("mariadb")]
+    [TestCase("mysql")]
     public async Task Every_unpaid_order_is_cancelled_and_none_that_was_rolled_back_is_called(string kind)
     {
         await using var db = new OutboxDatabase(kind, FreePorts.Take(1)[0]);

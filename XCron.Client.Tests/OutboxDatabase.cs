@@ -8,7 +8,7 @@ using Npgsql;
 namespace XCron.Client.Tests;
 
 /// <summary>A new database with the tables of the orders guide. The benchmark of the outbox uses it too.</summary>
-/// <param name="kind">One of the <see cref="Kinds"/>, or "pgpool". Servers need the packages of .ci/database.</param>
+/// <param name="kind">One of the <see cref="Kinds"/>, "mysql" or "pgpool". .ci/database starts the servers.</param>
 /// <param name="port">For a server.</param>
 /// <param name="morePorts">For pgpool, as .ci/database takes them.</param>
 internal sealed class OutboxDatabase(string kind, int port, params int[] morePorts) : IAsyncDisposable
@@ -25,7 +25,7 @@ internal sealed class OutboxDatabase(string kind, int port, params int[] morePor
     {
         "postgresql" or "pgpool" => $"Host=127.0.0.1;Port={port};Username=root;Database=postgres;Maximum Pool Size=20;"
             + "GSS Encryption Mode=Disable",
-        "mariadb" => $"Server=127.0.0.1;Port={port};User ID=root;Database=test;Maximum Pool Size=20",
+        "mariadb" or "mysql" => $"Server=127.0.0.1;Port={port};User ID=root;Database=test;Maximum Pool Size=20",
         _ => $"Data Source={_folder.FullName}/db",
     };
 
@@ -40,10 +40,12 @@ internal sealed class OutboxDatabase(string kind, int port, params int[] morePor
         }
     }
 
+    private string KindOfTable => kind == "mysql" ? "mariadb" : kind;
+
     public static DbConnection Connect(string kind, string connectionString) => kind switch
     {
         "postgresql" or "pgpool" => new NpgsqlConnection(connectionString),
-        "mariadb" => new MySqlConnection(connectionString),
+        "mariadb" or "mysql" => new MySqlConnection(connectionString),
         _ => new SqliteConnection(connectionString),
     };
 
@@ -79,9 +81,14 @@ internal sealed class OutboxDatabase(string kind, int port, params int[] morePor
 
     public async Task CreateAsync()
     {
-        var guide = await File.ReadAllTextAsync(Path.Join(Root, "docs", "guides", "orders.md"));
-        var tables = guide.Split("```sql")[1..].Select(static block => block.Split("```")[0]).ToArray();
-        await CreateFromAsync(tables[0] + tables[1 + Array.IndexOf(Kinds, kind)]);
+        var (orders, outboxes) = (await TablesOfAsync("orders.md"), await TablesOfAsync("outbox.md"));
+        await CreateFromAsync(orders[0] + outboxes[Array.IndexOf(Kinds, KindOfTable)]);
+
+        static async Task<string[]> TablesOfAsync(string guide) =>
+        [
+            .. (await File.ReadAllTextAsync(Path.Join(Root, "docs", "guides", guide))).Split("```sql")[1..]
+                .Select(static block => block.Split("```")[0]),
+        ];
     }
 
     /// <summary>Creates the table of a release, with the rows that its client has written.</summary>
@@ -91,7 +98,7 @@ internal sealed class OutboxDatabase(string kind, int port, params int[] morePor
         var parts = (await File.ReadAllTextAsync(file)).Split("-- ")[1..]
             .Select(static part => part.Split('\n', 2))
             .ToDictionary(static part => part[0], static part => part[1]);
-        await CreateFromAsync(parts[kind] + parts["rows"]);
+        await CreateFromAsync(parts[KindOfTable] + parts["rows"]);
     }
 
     public async Task StartAsync()

@@ -13,6 +13,7 @@ namespace XCron.Client.Tests;
 [TestFixture("sqlite")]
 [TestFixture("postgresql", Category = "Release,Slow,EndToEnd")]
 [TestFixture("mariadb", Category = "Release,Slow,EndToEnd")]
+[TestFixture("mysql", Category = "Release,Slow,EndToEnd")]
 [Parallelizable]
 internal sealed class OutboxTests(string kind)
 {
@@ -58,8 +59,8 @@ internal sealed class OutboxTests(string kind)
             commits: false);
 
         await shop.StartAsync(HealthStatus.Healthy, "declared");
-        await shop.RunOfAsync("pay/late", XCronRunStatus.Ok);
         await UntilRowsAsync();
+        await shop.RunOfAsync("pay/late", XCronRunStatus.Ok);
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(await NamesAsync(shop, "pay/"), Is.EquivalentTo(["pay/job", "pay/1", "pay/late"]));
@@ -89,11 +90,11 @@ internal sealed class OutboxTests(string kind)
             transaction => shop.Outbox.ScheduleAsync(transaction, XCronTask.After($"{set}/new", Hour, "/a")));
 
         await shop.StartAsync(HealthStatus.Healthy, "declared");
-        await shop.RunOfAsync($"{set}/due", XCronRunStatus.Ok);
         await Shop.EventuallyAsync(
             () => old.RunAsync("SELECT name FROM xcron_outbox"),
             static rows => rows.Count == 0,
             static rows => string.Join(' ', rows));
+        await shop.RunOfAsync($"{set}/due", XCronRunStatus.Ok);
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(
@@ -350,6 +351,40 @@ internal sealed class OutboxTests(string kind)
     }
 
     [Test]
+    public async Task A_schema_of_a_tenant_is_reported_only_if_it_has_its_own_table()
+    {
+        if (kind != "postgresql")
+            Assert.Ignore("Only PostgreSQL has a search path.");
+        await _db.RunAsync("CREATE SCHEMA sharing; CREATE SCHEMA own");
+        await _db.RunAsync("CREATE TABLE own.xcron_outbox (LIKE xcron_outbox INCLUDING ALL)");
+        await using var shop = NewShop(set: null);
+        await shop.StartAsync(HealthStatus.Healthy, Empty);
+
+        foreach (var schema in (string[])["sharing", "own"])
+        {
+            await _db.InTransactionAsync(
+                async open =>
+                {
+                    await OutboxDatabase.RunAsync(open.Connection!, open, $"SET LOCAL search_path = {schema}, public");
+                    await shop.Outbox.DeleteAsync(open, "tenant");
+                },
+                commits: schema == "own");
+        }
+
+        var health = await shop.UntilAsync(HealthStatus.Degraded, "(schema own)");
+        Assert.That(health.Description, Does.Not.Contain("sharing"));
+    }
+
+    [Test]
+    public async Task Any_sequence_of_calls_ends_as_with_direct_calls_and_a_refusal_is_reported([Range(1, 2)] int seed)
+    {
+        await using var shop = NewShop(set: null);
+        await shop.Application.StartAsync();
+
+        await new OutboxSequences(shop, _db, seed).CheckAsync();
+    }
+
+    [Test]
     public async Task A_relay_names_the_step_that_it_cannot_do_before_any_order_needs_it()
     {
         await using var broken = new OutboxDatabase("sqlite", port: 0);
@@ -413,7 +448,7 @@ internal sealed class OutboxTests(string kind)
     [Test]
     public async Task A_relay_works_without_autocommit()
     {
-        if (kind != "mariadb")
+        if (kind is not ("mariadb" or "mysql"))
             Assert.Ignore("Only MySQL has this setting.");
         await using var shop = new Shop(_server, set: null, add: services => services.AddXCronOutbox(_ =>
         {

@@ -46,11 +46,13 @@ internal sealed class CallbackSignature(string[] secrets, TimeProvider time, Ful
         signed.Write(Encoding.UTF8.GetBytes($"{id}.{timestamp}."));
         var bodyStart = (int)signed.Length;
         await request.Body.CopyToAsync(signed, request.HttpContext.RequestAborted);
+        var body = new ArraySegment<byte>(signed.GetBuffer(), bodyStart, (int)signed.Length - bodyStart);
+        request.Body = new MemoryStream(body.Array!, body.Offset, body.Count, writable: false);
+
         var signatures = request.Headers["webhook-signature"].ToString().Split(' ');
         if (!IsSigned(signed.GetBuffer().AsSpan(0, (int)signed.Length), signatures))
             return "webhook-signature does not match any secret in XCron:SigningSecrets";
 
-        var body = new ArraySegment<byte>(signed.GetBuffer(), bodyStart, (int)signed.Length - bodyStart);
         var given = request.Headers[FullSignature.Header].ToString().Split(' ');
         if (full is not null && !full.HeadsOf(request).Any(head => IsSigned([.. head, .. body], given)))
         {
@@ -60,7 +62,6 @@ internal sealed class CallbackSignature(string[] secrets, TimeProvider time, Ful
                     + "XCron:CallbackUrl";
         }
 
-        request.Body = new MemoryStream(body.Array!, body.Offset, body.Count, writable: false);
         return null;
     }
 

@@ -8,9 +8,11 @@ namespace XCron.Client;
 internal sealed class OutboxBatch(Servers servers, List<OutboxRow> rows, DateTimeOffset now)
 {
     private const int CallsAtOnce = 32;
+    private const string RunInProgress = "run_in_progress";
 
     private readonly ConcurrentDictionary<long, string?> _errors = [];
     private readonly List<(OutboxCreate Create, string Error)> _nameTaken = [];
+    private readonly List<(OutboxRow Row, string Error)> _behindRun = [];
 
     /// <summary>For each row that is decided: its error, or null if it can be removed.</summary>
     public IReadOnlyDictionary<long, string?> Errors => _errors;
@@ -37,6 +39,7 @@ internal sealed class OutboxBatch(Servers servers, List<OutboxRow> rows, DateTim
         await Parallel.ForEachAsync(open.Where(static row => row.Task is null), together, DeleteAsync);
         await CreateAsync(creates, limit);
         await Parallel.ForEachAsync(_nameTaken, together, FaceHolderAsync);
+        await Parallel.ForEachAsync(_behindRun, together, FaceRunAsync);
     }
 
     /// <summary>Whether the row is the cause. The codes from 1050 to 1060 are about the cluster or the key.</summary>
@@ -109,6 +112,8 @@ internal sealed class OutboxBatch(Servers servers, List<OutboxRow> rows, DateTim
                 : null;
             if (failure?.Reason == "name_taken")
                 _nameTaken.Add((create, failure.Message));
+            else if (failure?.Reason == RunInProgress)
+                _behindRun.Add((create.Row, failure.Message));
             else if (failure is null || IsRefusal(failure))
                 _errors[create.Row.Id] = failure?.Message;
             else
@@ -143,6 +148,30 @@ internal sealed class OutboxBatch(Servers servers, List<OutboxRow> rows, DateTim
         }
     }
 
+    /// <summary>
+    /// A run keeps a replace from its task, so the row is put back. An attempt ends by itself. But the receiver would
+    /// refuse each retry because of this row, so a run that waits for one is cancelled.
+    /// </summary>
+    private async ValueTask FaceRunAsync((OutboxRow Row, string Error) behind, CancellationToken limit)
+    {
+        var row = behind.Row;
+        try
+        {
+            var retrying = new JsonObject { ["name"] = row.Name, ["status"] = "retrying" };
+            foreach (var run in (await servers.GetAsync("listRuns", retrying, limit)).Items("runs"))
+            {
+                if (row.ReplacesBefore(OutboxRow.TimeOf(run.Text("scheduled_time")) ?? 0))
+                    await servers.CallQuietlyAsync("cancelRun", new() { ["run_id"] = run.Text("run_id") }, limit);
+                else
+                    _errors[row.Id] = behind.Error;
+            }
+        }
+        catch (XCronException refusal) when (IsRefusal(refusal))
+        {
+            _errors[row.Id] = behind.Error;
+        }
+    }
+
     /// <summary>It deletes by id, so a request that arrives late cannot hit a later task with this name.</summary>
     private async ValueTask DeleteAsync(OutboxRow row, CancellationToken limit)
     {
@@ -156,6 +185,10 @@ internal sealed class OutboxBatch(Servers servers, List<OutboxRow> rows, DateTim
             // A callback that is on its way must still find the row, so the row is put back once.
             if (!deleted.Is("running"))
                 _errors[row.Id] = null;
+        }
+        catch (XCronException refusal) when (refusal.Reason == RunInProgress)
+        {
+            // The row is put back until the attempt of a long job has ended.
         }
         catch (XCronException refusal) when (IsRefusal(refusal))
         {

@@ -8,10 +8,13 @@ namespace XCron.Client;
 /// <summary>The create that a row of the outbox stands for.</summary>
 internal sealed class OutboxCreate
 {
-    /// <summary>How far the clock of an instance may be ahead of xcron's.</summary>
-    private const long MaxSkewSeconds = 10;
+    /// <summary>xcron gets a fixed time. This tag keeps the delay, to compare a second schedule with.</summary>
+    private const string DelayTag = "outbox_delay";
 
-    private readonly long? _delaySeconds;
+    private const int MaxTags = 16;
+
+    /// <summary>As a direct call would send it, such as "+20s". Null if the row has none.</summary>
+    private readonly string? _delay;
 
     /// <summary>Throws if the row has no body of a create.</summary>
     public OutboxCreate(OutboxRow row, string? callbackUrl)
@@ -23,9 +26,12 @@ internal sealed class OutboxCreate
             Fields["callback"]!["url"] = callbackUrl?.TrimEnd('/') + path;
 
         // With a fixed time, a row that is sent twice finds its own task.
-        _delaySeconds = !IsPeriodic && Format is ['+', .. var seconds, 's'] ? NumberOf(seconds) : null;
-        if (_delaySeconds is { } delay)
-            Fields["format"] = (((row.CreatedMs + 999) / 1000) + delay).ToString(CultureInfo.InvariantCulture);
+        if (!IsPeriodic && Format is ['+', .. var digits, 's']
+            && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var seconds))
+        {
+            _delay = Format;
+            Fields["format"] = (((row.CreatedMs + 999) / 1000) + seconds).ToString(CultureInfo.InvariantCulture);
+        }
     }
 
     public OutboxRow Row { get; }
@@ -38,42 +44,37 @@ internal sealed class OutboxCreate
 
     private string Format => $"{Fields["format"]}";
 
+    /// <summary>Gives a create with a delay its tag, if there is room for one.</summary>
+    public static void TagDelay(JsonObject create)
+    {
+        var tags = (create["tags"] ??= new JsonObject()).AsObject();
+        if (tags.Count < MaxTags)
+            tags[DelayTag] = (string?)create["format"];
+    }
+
     /// <summary>Whether the next row has replaced the task before its time, and could now come too late.</summary>
-    public bool IsReplacedInTime(DateTimeOffset now) => !IsPeriodic && NumberOf(Format) is { } due
-        && due <= (now.ToUnixTimeMilliseconds() + OutboxSql.LeaseMs) / 1000
-        && Row.NextCreatedMs / 1000 < due && Replaces(Row.NextTask);
+    public bool IsReplacedInTime(DateTimeOffset now) => !IsPeriodic && OutboxRow.TimeOf(Format) is { } dueMs
+        && dueMs <= now.ToUnixTimeMilliseconds() + OutboxSql.LeaseMs && Row.Next?.ReplacesBefore(dueMs) == true;
 
     /// <summary>
     /// Returns the create that gives the result of a direct call if another task has the name. That updates a periodic
-    /// task, and finds a one-time task that has the same delay. Null if a direct call would be refused.
+    /// task, and finds a one-time task that has the same delay. Null if a direct call may be refused.
     /// </summary>
     public JsonObject? Facing(JsonElement holder)
     {
         var fields = Fields.DeepClone().AsObject();
         if (IsPeriodic)
             return holder.Count("type") == 1 ? fields.With("if_exists", "replace") : null;
-        return MayHaveSameDelay(holder) ? fields.With("format", holder.Text("format")) : null;
+
+        var taggedDelay = holder.Find("tags")?.Text(DelayTag);
+        if (_delay is null || _delay != (taggedDelay ?? holder.Text("format")))
+            return null;
+
+        // A task from a direct call has its delay as its format.
+        if (taggedDelay is null)
+            (fields["tags"] as JsonObject)?.Remove(DelayTag);
+        else
+            TagDelay(fields.With("format", _delay));
+        return fields.With("format", holder.Text("format"));
     }
-
-    private static long? NumberOf(string? text) =>
-        long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number : null;
-
-    private static bool Replaces(string? task)
-    {
-        try
-        {
-            return task is not null && JsonElement.Parse(task).Find("if_exists")?.ToString() == "replace";
-        }
-        catch (JsonException)
-        {
-            // That row gets its error in its own turn.
-            return false;
-        }
-    }
-
-    /// <summary>The row of the holder is gone. It was inserted at some time before xcron got it.</summary>
-    private bool MayHaveSameDelay(JsonElement holder) => _delaySeconds is { } delay
-        && (NumberOf(holder.Text("format")) is { } due
-            ? due - delay <= holder.Time("create_time")?.ToUnixTimeSeconds() + MaxSkewSeconds
-            : holder.Text("format") == $"+{delay}s");
 }

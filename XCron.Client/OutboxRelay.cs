@@ -39,14 +39,18 @@ internal sealed class OutboxRelay(
     private volatile string? _failedProof;
     private long _surveyedAt = time.GetTimestamp();
 
+    // A callback sets it when its query gets no answer, and any answer clears it.
+    private volatile bool _hangs;
+
     // Only the loop uses these.
     private bool _owesProof = true;
     private bool _owesSurvey = true;
     private bool _isXCronFailing;
     private bool _isTurnOfRefused;
+    private string? _schema;
 
-    /// <summary>Whether its last pass has failed because of the database.</summary>
-    public bool IsDatabaseFailing => _failure is DataException;
+    /// <summary>Whether the database hangs, or has failed the last pass.</summary>
+    public bool IsDatabaseFailing => _hangs || _failure is DataException;
 
     public OutboxState State
     {
@@ -54,7 +58,7 @@ internal sealed class OutboxRelay(
         {
             var (survey, unseen) = (_survey, time.GetElapsedTime(Interlocked.Read(ref _surveyedAt)));
             var age = time.GetUtcNow() - survey?.Oldest ?? TimeSpan.Zero;
-            var failure = _failure?.Message ?? (unseen > MaxAge ? "the database does not respond" : null);
+            var failure = _failure?.Message ?? (_hangs || unseen > MaxAge ? "the database does not respond" : null);
             var failedProof = failure is null ? _failedProof : null;
             var text = survey switch
                 {
@@ -77,11 +81,27 @@ internal sealed class OutboxRelay(
             _woken.Release();
     }
 
-    /// <summary>Whether a committed row deletes this task.</summary>
-    public async Task<bool> HasDeleteAsync(string name, CancellationToken cancellationToken)
+    /// <summary>The committed rows of a task.</summary>
+    public async Task<List<OutboxRow>> FindAsync(string name, TimeSpan limit, CancellationToken cancellationToken)
     {
-        await using var connection = await OpenAsync(cancellationToken);
-        return await new OutboxTable(connection, time).HasDeleteAsync(name, cancellationToken);
+        try
+        {
+            // A driver can ignore a cancellation while its host is lost.
+            return await QueryAsync().WaitAsync(limit, time, cancellationToken);
+        }
+        catch (TimeoutException)
+        {
+            _hangs = true;
+            throw new DataException("the database does not respond");
+        }
+
+        async Task<List<OutboxRow>> QueryAsync()
+        {
+            await using var connection = await OpenAsync(cancellationToken);
+            var rows = await new OutboxTable(connection, time).FindAsync(name, cancellationToken);
+            _hangs = false;
+            return rows;
+        }
     }
 
     public async Task RunAsync(CancellationToken stop)
@@ -126,26 +146,28 @@ internal sealed class OutboxRelay(
     private async Task<bool> PassAsync(CancellationToken stop)
     {
         await using var connection = await OpenAsync(stop);
-        unread.NoteRelay(connection);
         var table = new OutboxTable(connection, time);
         if (_owesSurvey || time.GetElapsedTime(_surveyedAt) > SurveyPause)
         {
             await ProveAsync(table);
             (_survey, _owesSurvey) = (await table.SurveyAsync(stop), false);
             Interlocked.Exchange(ref _surveyedAt, time.GetTimestamp());
+            _schema = await table.FindSchemaAsync(stop);
         }
 
+        unread.NoteRelay(connection, _schema);
         using var late = new CancellationTokenSource(SendLimit, time);
 
         // Refused rows get every second pass at most, so that many of them hold back no new ones.
         _isTurnOfRefused = !_isTurnOfRefused && _survey!.Refused > 0;
         var rows = await table.ClaimAsync(_isTurnOfRefused, application, stop);
+        _hangs = false;
         unread.NoteClaimed(rows);
         if (rows.Count > 0)
             await SendAsync(table, rows, late.Token, stop);
 
         // While the rows wait after a failure of xcron, a pass without any proves nothing.
-        if (IsDatabaseFailing || !_isXCronFailing || _survey!.Rows == 0)
+        if (_failure is DataException || !_isXCronFailing || _survey!.Rows == 0)
             (_failure, _isXCronFailing) = (null, false);
         return rows.Count > 0;
     }

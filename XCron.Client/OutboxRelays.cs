@@ -22,6 +22,9 @@ internal sealed class OutboxRelays(OutboxRelay[] relays, UnreadDatabases unread,
 
     private static readonly TimeSpan LogPause = TimeSpan.FromMinutes(1);
 
+    /// <summary>One of several databases counts as down if it does not answer a callback within this time.</summary>
+    private static readonly TimeSpan MaxLookup = TimeSpan.FromSeconds(5);
+
     /// <summary>It is never unhealthy, because the application can still take orders.</summary>
     public HealthCheckResult? Health
     {
@@ -46,22 +49,24 @@ internal sealed class OutboxRelays(OutboxRelay[] relays, UnreadDatabases unread,
     }
 
     /// <summary>Says that a row may soon be committed.</summary>
-    public void NoteInsert(DbConnection connection, string name, long createdMs)
+    public void NoteInsert(DbConnection connection, string? schema, OutboxRow row)
     {
         if (relays.Length > 0)
-            unread.NoteInsert(connection, name, createdMs);
+            unread.NoteInsert(connection, schema, row);
         Array.ForEach(relays, static relay => relay.Wake());
     }
 
     /// <summary>Returns why a callback of this task must not be handled now, or null.</summary>
-    public async Task<string?> FindObjectionAsync(string name, CancellationToken cancellationToken)
+    public async Task<string?> FindObjectionAsync(string name, long scheduledMs, CancellationToken cancellationToken)
     {
         // One database that is down must not stop the orders of all others.
         var asked = Array.FindAll(relays, static relay => !relay.IsDatabaseFailing) is [_, ..] up ? up : relays;
         try
         {
-            var answers = await Task.WhenAll(asked.Select(relay => relay.HasDeleteAsync(name, cancellationToken)));
-            return answers.Contains(true) ? "the outbox has a delete of this task" : null;
+            var limit = relays.Length > 1 ? MaxLookup : Timeout.InfiniteTimeSpan;
+            var found = await Task.WhenAll(asked.Select(relay => relay.FindAsync(name, limit, cancellationToken)));
+            return found.SelectMany(static rows => rows).Select(row => row.FindObjection(scheduledMs))
+                .FirstOrDefault(static objection => objection is not null);
         }
         catch (DataException failure)
         {

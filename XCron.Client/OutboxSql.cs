@@ -1,26 +1,33 @@
 using System.Data.Common;
+using System.Globalization;
+using System.Numerics;
+using System.Text.RegularExpressions;
 using static System.FormattableString;
 
 namespace XCron.Client;
 
 internal enum SqlDialect
 {
-    /// <summary>PostgreSQL and SQLite.</summary>
     Standard,
+    PostgreSql,
     MySql,
     SqlServer,
 }
 
 /// <summary>
 /// The statements of the outbox. They have only numbers and fixed words in them, and no comments, which some proxies
-/// refuse. All texts are parameters.
+/// refuse. All texts are parameters. A number that changes has a # before it, for <see cref="Bind"/>.
 /// </summary>
 /// <param name="dialect">That of the database.</param>
 /// <param name="claim">The random number of a pass.</param>
-internal sealed class OutboxSql(SqlDialect dialect, long claim)
+internal sealed partial class OutboxSql(SqlDialect dialect, long claim)
 {
     /// <summary>How long the rows of a pass are left to it.</summary>
     public const long LeaseMs = 30_000;
+
+    /// <summary>On PostgreSQL: the schema in which the connection finds the table.</summary>
+    public const string FindSchema = "SELECT nspname FROM pg_namespace WHERE oid = "
+        + "(SELECT relnamespace FROM pg_class WHERE oid = CAST('xcron_outbox' AS regclass))";
 
     private const int MaxRows = 500;
 
@@ -51,22 +58,41 @@ internal sealed class OutboxSql(SqlDialect dialect, long claim)
         using var command = connection.CreateCommand();
         return command.CreateParameter().GetType().Name switch
         {
+            "NpgsqlParameter" => SqlDialect.PostgreSql,
             "MySqlParameter" => SqlDialect.MySql,
             "SqlParameter" => SqlDialect.SqlServer,
             _ => SqlDialect.Standard,
         };
     }
 
+    /// <summary>
+    /// Returns the statement for the database, and the values of its parameters. SQL Server compiles and keeps a plan
+    /// for each text, so it gets the numbers as parameters. The others get them in the text, because a plan that they
+    /// have prepared for an empty table would be slow for a backlog.
+    /// </summary>
+    public static (string Text, List<object?> Values) Bind(SqlDialect dialect, string sql, string?[] texts)
+    {
+        List<object?> values = [.. texts];
+        if (dialect != SqlDialect.SqlServer)
+            return (sql.Replace("#", "", StringComparison.Ordinal), values);
+        var text = MarkedNumber().Replace(sql, number =>
+        {
+            values.Add(long.Parse(number.Groups[1].ValueSpan, CultureInfo.InvariantCulture));
+            return Invariant($"@p{values.Count - 1}");
+        });
+        return (text, values);
+    }
+
     /// <summary>Takes the name and the task.</summary>
     public static string Insert(long nowMs) =>
-        Invariant($"INSERT INTO xcron_outbox (name, task, created) VALUES (@p0, @p1, {nowMs})");
+        Invariant($"INSERT INTO xcron_outbox (name, task, created) VALUES (@p0, @p1, #{nowMs})");
 
     /// <summary>Takes the name. Other relays leave the row alone for one lease.</summary>
     public static string InsertProof(long nowMs) =>
-        Invariant($"INSERT INTO xcron_outbox (name, created, next_try) VALUES (@p0, {nowMs}, {nowMs + LeaseMs})");
+        Invariant($"INSERT INTO xcron_outbox (name, created, next_try) VALUES (@p0, #{nowMs}, #{nowMs + LeaseMs})");
 
     /// <summary>Takes the name.</summary>
-    public static string FindDeletes() => "SELECT id FROM xcron_outbox WHERE name = @p0 AND task IS NULL";
+    public static string FindByName() => "SELECT id, name, task, error, created FROM xcron_outbox WHERE name = @p0";
 
     /// <summary>Takes the pattern of this application's rows.</summary>
     public string FindNew(long nowMs) => Find($"error IS NULL AND {IsDue(nowMs)}");
@@ -76,35 +102,47 @@ internal sealed class OutboxSql(SqlDialect dialect, long claim)
         $"error IS NOT NULL AND (({IsDue(nowMs)} AND error NOT {IsGivenUp}) "
         + $"OR ({IsFree(nowMs)} AND {IsDeletedLater}))");
 
-    public string Claim(List<long> ids, long nowMs) => Invariant(
-        $"{Update} SET claim = {claim}, next_try = {nowMs + LeaseMs} WHERE id IN ({ListOf(ids)}) AND {IsFree(nowMs)}");
+    public string Claim(List<long> ids, long nowMs) =>
+        Invariant($"{Update} SET claim = #{claim}, next_try = #{nowMs + LeaseMs} ")
+        + $"WHERE id IN ({ListOf(ids)}) AND {IsFree(nowMs)}";
 
     /// <summary>The columns are those of <see cref="OutboxRow"/>.</summary>
     public string ReadBack(List<long> ids) =>
         $"SELECT o.id, o.name, o.task, o.error, o.created, CASE WHEN {IsDeletedLater} THEN 1 ELSE 0 END, n.task, "
         + $"n.created FROM xcron_outbox o LEFT JOIN xcron_outbox n ON n.id = (SELECT MIN(l.id) FROM {LaterRows}) "
-        + Invariant($"WHERE o.id IN ({ListOf(ids)}) AND o.claim = {claim} ORDER BY o.id");
+        + Invariant($"WHERE o.id IN ({ListOf(ids)}) AND o.claim = #{claim} ORDER BY o.id");
 
     public string Remove(List<long> ids) => $"{Delete} {OfOwn(ids)}";
 
-    public string PutBack(List<long> ids, long untilMs) => Invariant($"{Update} SET next_try = {untilMs} {OfOwn(ids)}");
+    public string PutBack(List<long> ids, long untilMs) =>
+        Invariant($"{Update} SET next_try = #{untilMs} {OfOwn(ids)}");
 
     /// <summary>Takes the error.</summary>
     public string Refuse(List<long> ids, long untilMs) =>
-        Invariant($"{Update} SET error = @p0, claim = NULL, next_try = {untilMs} {OfOwn(ids)}");
+        Invariant($"{Update} SET error = @p0, claim = NULL, next_try = #{untilMs} {OfOwn(ids)}");
 
     public string Count() => $"SELECT COUNT(*), COUNT(error), MIN(created) FROM xcron_outbox{NoWait}";
 
     public string FirstRefused() => First(1, $"id, name, error FROM xcron_outbox{NoWait} WHERE error IS NOT NULL");
 
-    private static string ListOf(List<long> ids) => string.Join(',', ids);
+    [GeneratedRegex("#([0-9]+)")]
+    private static partial Regex MarkedNumber();
 
-    private static string IsDue(long nowMs) => Invariant($"(next_try <= {nowMs} OR next_try > {nowMs + MaxWaitMs})");
+    private static string IsDue(long nowMs) => Invariant($"(next_try <= #{nowMs} OR next_try > #{nowMs + MaxWaitMs})");
 
     /// <summary>Whether no pass has the row.</summary>
     private static string IsFree(long nowMs) => $"(claim IS NULL OR {IsDue(nowMs)})";
 
-    private string OfOwn(List<long> ids) => Invariant($"WHERE id IN ({ListOf(ids)}) AND claim = {claim}");
+    /// <summary>SQL Server needs a plan for each length, so the last id is repeated up to a power of two.</summary>
+    private string ListOf(List<long> ids)
+    {
+        var length = dialect == SqlDialect.SqlServer
+            ? (int)BitOperations.RoundUpToPowerOf2((uint)ids.Count)
+            : ids.Count;
+        return "#" + string.Join(",#", Enumerable.Range(0, length).Select(at => ids[Math.Min(at, ids.Count - 1)]));
+    }
+
+    private string OfOwn(List<long> ids) => Invariant($"WHERE id IN ({ListOf(ids)}) AND claim = #{claim}");
 
     /// <summary>
     /// On MySQL, this reads the column by the row's id, so that a search by name needs only the index. Otherwise, old

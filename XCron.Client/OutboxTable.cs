@@ -22,6 +22,7 @@ internal sealed class OutboxTable
     private const string ClaimStep = "claim rows";
     private const string ReadBackStep = "read back its claim";
     private const string RemoveStep = "remove rows";
+    private const int MaxSizedChars = 4000;
 
     private readonly DbConnection _connection;
     private readonly TimeProvider _time;
@@ -36,20 +37,36 @@ internal sealed class OutboxTable
 
     private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
 
-    /// <summary>The statement has only numbers and fixed words in it. All texts are parameters.</summary>
+    /// <summary>Takes a statement of <see cref="OutboxSql"/>.</summary>
     public static DbCommand CommandOf(
         DbConnection connection, DbTransaction? transaction, string sql, params string?[] texts)
     {
+        var dialect = OutboxSql.DialectOf(connection);
+        var (text, values) = OutboxSql.Bind(dialect, sql, texts);
         var command = connection.CreateCommand();
-        (command.CommandText, command.Transaction) = (sql, transaction);
-        foreach (var (index, text) in texts.Index())
+        (command.CommandText, command.Transaction) = (text, transaction);
+        foreach (var (index, value) in values.Index())
         {
             var parameter = command.CreateParameter();
-            (parameter.ParameterName, parameter.Value) = ($"@p{index}", (object?)text ?? DBNull.Value);
+            (parameter.ParameterName, parameter.Value) = ($"@p{index}", value ?? DBNull.Value);
+
+            // Without a size, SQL Server would get a new type and compile a new plan for each length of a text.
+            if (dialect == SqlDialect.SqlServer && value is not long)
+                parameter.Size = value is string { Length: > MaxSizedChars } ? -1 : MaxSizedChars;
             command.Parameters.Add(parameter);
         }
 
         return command;
+    }
+
+    /// <summary>Returns the schema of the table on PostgreSQL, where a connection can switch it. Else null.</summary>
+    public static async Task<string?> InsertAsync(
+        DbConnection connection, DbTransaction? transaction, OutboxRow row, CancellationToken stop)
+    {
+        var hasSchemas = OutboxSql.DialectOf(connection) == SqlDialect.PostgreSql;
+        var sql = OutboxSql.Insert(row.CreatedMs) + (hasSchemas ? $" RETURNING ({OutboxSql.FindSchema})" : "");
+        await using var insert = CommandOf(connection, transaction, sql, row.Name, row.Task);
+        return await insert.ExecuteScalarAsync(stop) as string;
     }
 
     /// <summary>The application's driver can throw anything.</summary>
@@ -76,7 +93,7 @@ internal sealed class OutboxTable
         var ids = await InTransactionAsync("write a row", async transaction =>
         {
             await RunAsync(transaction, OutboxSql.InsertProof(NowMs), name);
-            return await ReadAsync(transaction, OutboxSql.FindDeletes(), IdOf, [name], CancellationToken.None);
+            return await ReadAsync(transaction, OutboxSql.FindByName(), IdOf, [name], CancellationToken.None);
         });
         if (ids is [] || await TakeAsync(ids) is [])
             throw Failure(ClaimStep, "the row that it has just written is not there");
@@ -108,8 +125,13 @@ internal sealed class OutboxTable
         _sql.Refuse([id], NowMs + (long)wait.TotalMilliseconds),
         JobReports.Cut(error).Replace('\0', ' '));
 
-    public async Task<bool> HasDeleteAsync(string name, CancellationToken stop) =>
-        await QueryAsync("find rows", OutboxSql.FindDeletes(), IdOf, [name], stop) is not [];
+    public Task<List<OutboxRow>> FindAsync(string name, CancellationToken stop) =>
+        QueryAsync("find rows", OutboxSql.FindByName(), RowOf, [name], stop);
+
+    /// <summary>Returns what <see cref="InsertAsync"/> would.</summary>
+    public async Task<string?> FindSchemaAsync(CancellationToken stop) => _dialect == SqlDialect.PostgreSql
+        ? (await QueryAsync("find its table", OutboxSql.FindSchema, static row => row.GetString(0), [], stop))[0]
+        : null;
 
     public async Task<OutboxSurvey> SurveyAsync(CancellationToken stop)
     {
@@ -142,19 +164,20 @@ internal sealed class OutboxTable
         row.IsDBNull(column) ? 0 : Convert.ToInt64(row[column], CultureInfo.InvariantCulture);
 
     private static OutboxRow RowOf(DbDataReader row) =>
-        new(IdOf(row), row.GetString(1), row[2] as string, row[3] as string, NumberAt(row, 4))
-        {
-            IsDeletedLater = NumberAt(row, 5) == 1,
-            NextTask = row[6] as string,
-            NextCreatedMs = NumberAt(row, 7),
-        };
+        new(IdOf(row), row.GetString(1), row[2] as string, row[3] as string, NumberAt(row, 4));
+
+    private static OutboxRow ClaimedOf(DbDataReader row) => RowOf(row) with
+    {
+        IsDeletedLater = NumberAt(row, 5) == 1,
+        Next = row[6] is string task ? new OutboxRow(0, row.GetString(1), task, null, NumberAt(row, 7)) : null,
+    };
 
     /// <summary>After a write, a proxy sends the reads of a transaction to the primary, and not to a standby.</summary>
     private Task<List<OutboxRow>> TakeAsync(List<long> ids) => InTransactionAsync(ClaimStep, async transaction =>
     {
         var claimed = await RunAsync(transaction, _sql.Claim(ids, NowMs));
         var rows = await StepAsync(
-            ReadBackStep, () => ReadAsync(transaction, _sql.ReadBack(ids), RowOf, [], CancellationToken.None));
+            ReadBackStep, () => ReadAsync(transaction, _sql.ReadBack(ids), ClaimedOf, [], CancellationToken.None));
         return rows.Count >= claimed
             ? rows
             : throw Failure(ReadBackStep, "it does not see its own write; connect it to the primary database");
@@ -164,16 +187,21 @@ internal sealed class OutboxTable
         ? Task.FromResult(0)
         : InTransactionAsync(step, transaction => RunAsync(transaction, sql, texts));
 
-    /// <summary>With autocommit=0, MySQL would answer all later queries from the snapshot of the first.</summary>
+    /// <summary>
+    /// With autocommit=0, MySQL would answer all later queries from the snapshot of the first. SQL Server needs the
+    /// isolation level of the transaction.
+    /// </summary>
     private Task<List<T>> QueryAsync<T>(
         string step, string sql, Func<DbDataReader, T> read, string?[] texts, CancellationToken stop) =>
-        _dialect == SqlDialect.MySql
+        _dialect is SqlDialect.MySql or SqlDialect.SqlServer
             ? InTransactionAsync(step, transaction => ReadAsync(transaction, sql, read, texts, stop))
             : StepAsync(step, () => ReadAsync(transaction: null, sql, read, texts, stop));
 
     private Task<T> InTransactionAsync<T>(string step, Func<DbTransaction, Task<T>> work) => StepAsync(step, async () =>
     {
-        await using var transaction = await _connection.BeginTransactionAsync(CancellationToken.None);
+        // A pooled connection can still be serializable after a TransactionScope, and READPAST is not allowed there.
+        var level = _dialect == SqlDialect.SqlServer ? IsolationLevel.ReadCommitted : IsolationLevel.Unspecified;
+        await using var transaction = await _connection.BeginTransactionAsync(level, CancellationToken.None);
         var result = await work(transaction);
         await transaction.CommitAsync(CancellationToken.None);
         return result;

@@ -82,7 +82,14 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
         string call, JsonObject fields, bool isRepeatable, CancellationToken cancellationToken)
     {
         var data = await InsistAsync(call, BytesOf(fields), isRepeatable, cancellationToken);
-        foreach (var warning in data.Texts("warnings"))
+
+        // The caller reports the refusals of a batch, because it turns some of them into updates.
+        var hasRefusal = data.Items("results").Any(static result => result.Count("code") != 0);
+        var warnings = hasRefusal
+            ? data.Items("results").SelectMany(static (one, at) => one.Texts("warnings").Select(
+                warning => $"tasks[{at}]: {warning}"))
+            : data.Texts("warnings");
+        foreach (var warning in warnings)
             log.ServerWarned($"{call} {fields["name"] ?? fields["set"]}".TrimEnd(), warning);
         return data;
     }

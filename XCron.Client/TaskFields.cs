@@ -40,6 +40,10 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
         _ => JsonSerializer.SerializeToNode(value, json.GetTypeInfo(value.GetType())),
     };
 
+    /// <summary>Rounds up, so that the task is not early.</summary>
+    public static string FormatOf(DateTimeOffset time) =>
+        $"{Math.Ceiling((time - DateTimeOffset.UnixEpoch).TotalSeconds):F0}";
+
     /// <summary>Has no null, because createTask of xcron 0.2 refuses it.</summary>
     public JsonObject ToCreate(XCronTask task)
     {
@@ -77,7 +81,7 @@ internal sealed class TaskFields(string? callbackUrl, JsonSerializerOptions json
             ["type"] = task.Schedule is null ? OneTime : Periodic,
             ["format"] = task switch
             {
-                { Time: { } at } => $"{Math.Ceiling((at - DateTimeOffset.UnixEpoch).TotalSeconds):F0}",
+                { Time: { } at } => FormatOf(at),
                 { Delay: { } delay } => $"+{Math.Ceiling(delay.TotalSeconds):F0}s",
                 _ => task.Schedule,
             },

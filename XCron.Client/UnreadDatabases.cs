@@ -18,8 +18,8 @@ internal sealed class UnreadDatabases(TimeProvider time)
     private readonly Lock _gate = new();
 
     // Guarded by _gate. The keys can have passwords, so they are never shown.
-    private readonly HashSet<(string, string)> _read = [];
-    private readonly Dictionary<(string, string), Unread> _unread = [];
+    private readonly HashSet<(string, string, string?)> _read = [];
+    private readonly Dictionary<(string, string, string?), Unread> _unread = [];
 
     public string? Problem
     {
@@ -32,30 +32,30 @@ internal sealed class UnreadDatabases(TimeProvider time)
                 return overdue.Count == 0
                     ? null
                     : $"No relay has seen the rows that were written to {ApiValues.ListOf(overdue, ", ")}. Call "
-                        + "AddXCronOutbox for each database.";
+                        + "AddXCronOutbox for each database. A schema with its own table needs one too.";
             }
         }
     }
 
-    public void NoteRelay(DbConnection connection)
+    public void NoteRelay(DbConnection connection, string? schema)
     {
-        var key = KeyOf(connection);
+        var key = KeyOf(connection, schema);
         lock (_gate)
             MarkRead(key);
     }
 
-    public void NoteInsert(DbConnection connection, string name, long createdMs)
+    public void NoteInsert(DbConnection connection, string? schema, OutboxRow row)
     {
-        var key = KeyOf(connection);
+        var key = KeyOf(connection, schema);
         lock (_gate)
         {
             if (_read.Contains(key) || (_unread.Count == MaxDatabases && !_unread.ContainsKey(key)))
                 return;
             if (!_unread.TryGetValue(key, out var unread))
-                _unread[key] = unread = new($"{connection.DataSource}/{connection.Database}", time.GetTimestamp(), []);
+                _unread[key] = unread = new(LabelOf(connection, schema), time.GetTimestamp(), []);
             if (unread.Rows.Count == MaxRowsOfEach)
                 unread.Rows.Dequeue();
-            unread.Rows.Enqueue((name, createdMs));
+            unread.Rows.Enqueue((row.Name, row.CreatedMs));
         }
     }
 
@@ -71,10 +71,13 @@ internal sealed class UnreadDatabases(TimeProvider time)
         }
     }
 
-    private static (string, string) KeyOf(DbConnection connection) =>
-        (connection.ConnectionString, connection.Database);
+    private static (string, string, string?) KeyOf(DbConnection connection, string? schema) =>
+        (connection.ConnectionString, connection.Database, schema);
 
-    private void MarkRead((string, string) key)
+    private static string LabelOf(DbConnection connection, string? schema) =>
+        $"{connection.DataSource}/{connection.Database}" + (schema is null ? "" : $" (schema {schema})");
+
+    private void MarkRead((string, string, string?) key)
     {
         // A connection string can have a token that changes.
         if (_read.Count > MaxDatabases)

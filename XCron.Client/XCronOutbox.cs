@@ -40,8 +40,8 @@ public sealed class XCronOutbox
     }
 
     /// <summary>
-    /// Deletes a task if the transaction commits, and if the task exists. After the commit, no callback of the task
-    /// reaches a handler of this application any more.
+    /// Deletes a task if the transaction commits, and if the task exists. After the commit, this application refuses
+    /// the callbacks of the task. A service without this outbox gets them until the delete has reached xcron.
     /// </summary>
     public Task DeleteAsync(DbTransaction transaction, string name, CancellationToken cancellationToken = default) =>
         _fake?.DeleteAsync(name, cancellationToken)
@@ -73,12 +73,14 @@ public sealed class XCronOutbox
 
     private string BodyOf(XCronTask task)
     {
-        // A relay of 0.7 sends a delay as it is. With a replace, a row that it sends twice could then run twice.
-        var timed = task is { Delay: { } delay, Options.Replace: true }
-            ? XCronTask.At(task.Name, _time.GetUtcNow() + delay, task.Path, task.Body, task.Options)
-            : task;
-        var create = _fields.ToCreate(_fields.IsForeign(timed) ? timed : _fields.Resolve(timed))
+        var create = _fields.ToCreate(_fields.IsForeign(task) ? task : _fields.Resolve(task))
             .With("if_past", task.Schedule is null ? "run" : null);
+        if (task.Delay is not null)
+            OutboxCreate.TagDelay(create);
+
+        // A relay of 0.7 sends a delay as it is. With a replace, a row that it sends twice could then run twice.
+        if (task is { Delay: { } delay, Options.Replace: true })
+            create["format"] = TaskFields.FormatOf(_time.GetUtcNow() + delay);
 
         // An instance that is switched off may not know its URL. Another service must not put in its own.
         if ((string?)create["callback"]!["url"] is ['/', ..])
@@ -117,10 +119,9 @@ public sealed class XCronOutbox
     {
         if (!XCronTask.IsName(name))
             throw new ArgumentException($"The name is '{name}'; must be 1 to 128 of A-Za-z0-9._:/-", nameof(name));
-        var nowMs = _time.GetUtcNow().ToUnixTimeMilliseconds();
-        await using var insert = OutboxTable.CommandOf(connection, transaction, OutboxSql.Insert(nowMs), name, task);
-        await insert.ExecuteNonQueryAsync(cancellationToken);
-        _relays.NoteInsert(connection, name, nowMs);
+        var row = new OutboxRow(Id: 0, name, task, Error: null, _time.GetUtcNow().ToUnixTimeMilliseconds());
+        var schema = await OutboxTable.InsertAsync(connection, transaction, row, cancellationToken);
+        _relays.NoteInsert(connection, schema, row);
     }
 
     /// <summary>A test registers it. Its client then gets the calls, and the table is not used.</summary>

@@ -79,7 +79,7 @@ public static class XCronServices
 
     /// <summary>
     /// Registers the <see cref="XCronOutbox"/>, and sends the rows of one database in the background. Call it once for
-    /// each database. You create the table; docs/guides/orders.md has it for PostgreSQL, MySQL, SQLite and SQL Server.
+    /// each database. You create the table; docs/guides/outbox.md has it for PostgreSQL, MySQL, SQLite and SQL Server.
     /// It needs <see cref="AddXCron"/>.
     /// </summary>
     /// <param name="services">The application's.</param>
@@ -91,7 +91,7 @@ public static class XCronServices
         ArgumentNullException.ThrowIfNull(connect);
         services.AddSingleton(new OutboxSource(connect));
         services.TryAddSingleton(RelaysOf);
-        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, PendingDeletes>());
+        services.TryAddEnumerable(ServiceDescriptor.Singleton<IStartupFilter, PendingChanges>());
         services.TryAddSingleton(static provider => new XCronOutbox(
             provider.GetRequiredService<TaskFields>(),
             provider.GetRequiredService<OutboxRelays>(),

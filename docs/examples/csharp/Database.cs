@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Data.Sqlite;
 
 namespace Shop;
@@ -10,8 +11,8 @@ internal sealed class Database
     public Database(string file)
     {
         _connection = new SqliteConnectionStringBuilder { DataSource = file }.ToString();
-        if (Number("SELECT COUNT(*) FROM sqlite_master") == 0)
-            Change($"BEGIN; {File.ReadAllText(Path.Join(AppContext.BaseDirectory, "tables.sql"))} COMMIT;");
+        var tables = File.ReadAllText(Path.Join(AppContext.BaseDirectory, "tables.sql"));
+        Change(Regex.Replace(tables, "CREATE (TABLE|INDEX)", "$0 IF NOT EXISTS"));
     }
 
     /// <summary>Returns how many rows have changed.</summary>

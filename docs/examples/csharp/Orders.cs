@@ -4,7 +4,7 @@ using XCron.Client;
 
 namespace Shop;
 
-/// <summary>Cancels the orders that are not paid within 30 minutes. Program.cs registers the outbox.</summary>
+/// <summary>Cancels the orders that are not paid in time. Program.cs registers the outbox.</summary>
 internal static class Orders
 {
     private static long Now => TimeProvider.System.GetUtcNow().ToUnixTimeSeconds();
@@ -20,22 +20,30 @@ internal static class Orders
     }
 
     /// <summary>The order and its task are stored together or not at all, and no customer waits for xcron.</summary>
-    private static async Task<string> CreateAsync(Store db, XCronOutbox outbox)
+    public static async Task<string> CreateAsync(Store db, XCronOutbox outbox, IConfiguration settings)
     {
-        var order = new Order { Id = Guid.NewGuid().ToString(), Status = "unpaid", Expires = Now + (30 * 60) };
+        var order = new Order
+        {
+            Id = Guid.NewGuid().ToString(),
+            Status = "unpaid",
+            Expires = Now + settings.GetValue("PAY_SECONDS", 1800),
+            Lines = [new() { Item = 42 }, new() { Item = 43 }],
+        };
         var task = XCronTask.At(
             $"order/{order.Id}/cancel", DateTimeOffset.FromUnixTimeSeconds(order.Expires), "order/cancel",
             new Expiry(order.Id, order.Expires), new() { RetryFor = TimeSpan.FromDays(1) });
 
-        // With EnableRetryOnFailure, EF Core allows a transaction only within its strategy, which may repeat it.
-        await db.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
-        {
-            await using var transaction = await db.Database.BeginTransactionAsync();
-            db.Orders.Add(order);
-            await db.SaveChangesAsync();
-            await outbox.ScheduleAsync(transaction.GetDbTransaction(), task);
-            await transaction.CommitAsync();
-        });
+        // With EnableRetryOnFailure, EF Core repeats the transaction if the connection breaks. So it must not take the
+        // order and its lines for saved before the commit. If the commit gets no answer, it looks for the order.
+        db.Orders.Add(order);
+        await db.Database.CreateExecutionStrategy().ExecuteInTransactionAsync(
+            async () =>
+            {
+                await db.SaveChangesAsync(acceptAllChangesOnSuccess: false);
+                await outbox.ScheduleAsync(db.Database.CurrentTransaction!.GetDbTransaction(), task);
+            },
+            verifySucceeded: () => db.Orders.AnyAsync(stored => stored.Id == order.Id));
+        db.ChangeTracker.AcceptAllChanges();
         return order.Id;
     }
 
@@ -66,10 +74,21 @@ internal static class Orders
         public required string Status { get; init; }
 
         public long Expires { get; init; }
+
+        public List<Line> Lines { get; init; } = [];
+    }
+
+    internal sealed class Line
+    {
+        public long Id { get; init; }
+
+        public long Item { get; init; }
     }
 
     internal sealed class Store(DbContextOptions<Store> options) : DbContext(options)
     {
         public DbSet<Order> Orders => Set<Order>();
+
+        public DbSet<Line> Lines => Set<Line>();
     }
 }

@@ -4,6 +4,7 @@ import java.time.temporal.ChronoUnit;
 import java.util.Map;
 import java.util.UUID;
 import org.springframework.beans.factory.annotation.Autowired;
+import org.springframework.beans.factory.annotation.Value;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.web.bind.annotation.PathVariable;
@@ -16,13 +17,14 @@ import xcron.spring.XCronJobs;
 public class Checkout {
     @Autowired JdbcTemplate db;
     @Autowired XCronJobs jobs;
+    @Value("${PAY_SECONDS:1800}") long paySeconds;
 
     /** The order and its task are stored together or not at all, and no customer waits for xcron. */
     @Transactional
     @PostMapping("/orders")
     public String create() {
         var id = UUID.randomUUID().toString();
-        var expires = Instant.now().plus(Duration.ofMinutes(30)).truncatedTo(ChronoUnit.SECONDS);
+        var expires = Instant.now().plusSeconds(paySeconds).truncatedTo(ChronoUnit.SECONDS);
         db.update("INSERT INTO orders VALUES (?, 'unpaid', ?)", id, expires.getEpochSecond());
         var task = jobs.at("order/" + id + "/cancel", expires, "order/cancel")
             .body(Map.of("id", id, "expires", expires.getEpochSecond()));

@@ -16,13 +16,16 @@ import java.util.concurrent.Executor;
 /** Sends the rows of one pass to xcron. None of them waits for another, so their order is free. */
 final class OutboxBatch {
     private static final int LAST_CODE_OF_CLUSTER = 1060;
+    private static final String RUN_IN_PROGRESS = "run_in_progress";
 
     /** For each row that is decided: its error, or nothing if it can be removed. */
     final Map<Long, Optional<String>> errors = new ConcurrentHashMap<>();
 
     private final Servers servers;
     private final Runnable checkTime;
-    private final List<Runnable> nameTaken = new ArrayList<>();
+
+    /** For the creates that have met another task, or a run. */
+    private final List<Runnable> conflicts = new ArrayList<>();
 
     /** The check comes before each call, and throws if it is too late for one. */
     OutboxBatch(Servers servers, Runnable checkTime) {
@@ -52,7 +55,7 @@ final class OutboxBatch {
         List<OutboxCreate> creates = new ArrayList<>();
         tasks.forEach(row -> read(row).ifPresent(creates::add));
         create(creates);
-        runAll(nameTaken, threads);
+        runAll(conflicts, threads);
     }
 
     private static void runAll(List<Runnable> calls, Executor threads) {
@@ -132,7 +135,9 @@ final class OutboxBatch {
             Optional<XCronException> failure = code == 0 ? Optional.empty() : Optional.of(new XCronException(
                 result.path("message").asText() + " (code " + code + ")", code, result.path("reason").textValue()));
             if (failure.isPresent() && "name_taken".equals(failure.get().getReason())) {
-                nameTaken.add(() -> faceHolder(create, OutboxRow.GIVEN_UP + failure.get().getMessage()));
+                conflicts.add(() -> faceHolder(create, OutboxRow.GIVEN_UP + failure.get().getMessage()));
+            } else if (failure.isPresent() && RUN_IN_PROGRESS.equals(failure.get().getReason())) {
+                conflicts.add(() -> faceRun(create.row, failure.get().getMessage()));
             } else if (failure.isPresent() && !isRefusal(failure.get())) {
                 passing = failure.get();
             } else {
@@ -167,6 +172,28 @@ final class OutboxBatch {
         }
     }
 
+    /**
+     * A run keeps a replace from its task, so the row is put back. An attempt ends by itself. But the receiver would
+     * refuse each retry because of this row, so a run that waits for one is cancelled.
+     */
+    private void faceRun(OutboxRow row, String error) {
+        try {
+            checkTime.run();
+            ObjectNode retrying = ApiValues.object().put("name", row.name).put("status", "retrying");
+            for (JsonNode run : servers.get("listRuns", retrying).path("runs")) {
+                long scheduledMillis = OutboxRow.timeOf(run.path("scheduled_time").asText()).orElse(0L);
+                if (row.replacesBefore(scheduledMillis)) {
+                    checkTime.run();
+                    servers.callQuietly("cancelRun", ApiValues.object().put("run_id", run.path("run_id").asText()));
+                } else {
+                    errors.put(row.id, Optional.of(error));
+                }
+            }
+        } catch (XCronException failure) {
+            refuse(row, failure, error);
+        }
+    }
+
     /** It deletes by id, so a request that arrives late cannot hit a later task with this name. */
     private void delete(OutboxRow row) {
         try {
@@ -181,9 +208,10 @@ final class OutboxBatch {
                 errors.put(row.id, Optional.empty());
             }
         } catch (XCronException failure) {
+            // During an attempt of a long job, the row is put back.
             if (failure.getCode() == XCronException.NOT_FOUND) {
                 errors.put(row.id, Optional.empty());
-            } else {
+            } else if (!RUN_IN_PROGRESS.equals(failure.getReason())) {
                 refuse(row, failure, failure.getMessage());
             }
         }

@@ -9,11 +9,11 @@ import java.util.regex.Pattern;
 
 /** The create that a row of the outbox stands for. */
 final class OutboxCreate {
-    /** How far the clock of an instance may be ahead of xcron's. */
-    private static final long MAX_SKEW_SECONDS = 10;
+    /** xcron gets a fixed time. This tag keeps the delay, to compare a second schedule with. */
+    private static final String DELAY_TAG = "outbox_delay";
 
+    private static final int MAX_TAGS = 16;
     private static final Pattern DELAY = Pattern.compile("\\+(\\d{1,12})s");
-    private static final Pattern TIME = Pattern.compile("(\\d{1,12})");
 
     final OutboxRow row;
     final boolean isPeriodic;
@@ -21,7 +21,8 @@ final class OutboxCreate {
     /** The batch replaces it when it has looked up the job. */
     ObjectNode fields;
 
-    private final Optional<Long> delaySeconds;
+    /** As a direct call would send it, such as "+20s". Null if the row has none. */
+    private final String delay;
 
     /** Throws if the row has no body of a create. */
     OutboxCreate(OutboxRow row, String callbackUrl) throws IOException {
@@ -35,21 +36,31 @@ final class OutboxCreate {
         }
 
         // With a fixed time, a row that is sent twice finds its own task.
-        delaySeconds = isPeriodic ? Optional.empty() : numberIn(fields, DELAY);
-        delaySeconds.ifPresent(delay -> fields.put("format", Long.toString((row.createdMillis + 999) / 1000 + delay)));
+        Matcher seconds = DELAY.matcher(fields.path("format").asText());
+        delay = !isPeriodic && seconds.matches() ? seconds.group() : null;
+        if (delay != null) {
+            fields.put("format", Long.toString((row.createdMillis + 999) / 1000 + Long.parseLong(seconds.group(1))));
+        }
+    }
+
+    /** Gives a create with a delay its tag, if there is room for one. */
+    static void tagDelay(ObjectNode create) {
+        ObjectNode tags = create.path("tags").isObject() ? (ObjectNode) create.get("tags") : create.putObject("tags");
+        if (tags.size() < MAX_TAGS) {
+            tags.put(DELAY_TAG, create.path("format").asText());
+        }
     }
 
     /** Whether the next row has replaced the task before its time, and could now come too late. */
     boolean isReplacedInTime() {
-        long soon = (System.currentTimeMillis() + OutboxSql.LEASE_MILLIS) / 1000;
-        return !isPeriodic && row.nextTask != null
-            && numberIn(fields, TIME).filter(due -> due <= soon && row.nextCreatedMillis / 1000 < due).isPresent()
-            && replaces(row.nextTask);
+        long soon = System.currentTimeMillis() + OutboxSql.LEASE_MILLIS;
+        return !isPeriodic && OutboxRow.timeOf(fields.path("format").asText())
+            .filter(due -> due <= soon && row.isReplacedBefore(due)).isPresent();
     }
 
     /**
      * Returns the create that gives the result of a direct call if another task has the name. That updates a periodic
-     * task, and finds a one-time task that has the same delay. Nothing if a direct call would be refused.
+     * task, and finds a one-time task that has the same delay. Nothing if a direct call may be refused.
      */
     Optional<ObjectNode> facing(JsonNode holder) {
         if (isPeriodic) {
@@ -57,28 +68,18 @@ final class OutboxCreate {
                 ? Optional.of(fields.deepCopy().put("if_exists", "replace"))
                 : Optional.empty();
         }
-        return delaySeconds.filter(delay -> mayHaveDelay(holder, delay))
-            .map(delay -> fields.deepCopy().put("format", holder.path("format").asText()));
-    }
-
-    /** The row of the holder is gone. It was inserted at some time before xcron got it. */
-    private static boolean mayHaveDelay(JsonNode holder, long delay) {
-        return numberIn(holder, TIME)
-            .map(due -> due - delay <= holder.path("create_time").asDouble() + MAX_SKEW_SECONDS)
-            .orElse(numberIn(holder, DELAY).equals(Optional.of(delay)));
-    }
-
-    private static Optional<Long> numberIn(JsonNode task, Pattern format) {
-        Matcher found = format.matcher(task.path("format").asText());
-        return found.matches() ? Optional.of(Long.parseLong(found.group(1))) : Optional.empty();
-    }
-
-    private static boolean replaces(String task) {
-        try {
-            return "replace".equals(ApiValues.JSON.readTree(task).path("if_exists").asText());
-        } catch (IOException wrong) {
-            // That row gets its error in its own turn.
-            return false;
+        String format = holder.path("format").asText();
+        JsonNode taggedDelay = holder.path("tags").path(DELAY_TAG);
+        if (!taggedDelay.asText(format).equals(delay)) {
+            return Optional.empty();
         }
+
+        // A task from a direct call has its delay as its format.
+        ObjectNode same = fields.deepCopy();
+        tagDelay(same.put("format", delay));
+        if (taggedDelay.isMissingNode()) {
+            ((ObjectNode) same.get("tags")).remove(DELAY_TAG);
+        }
+        return Optional.of(same.put("format", format));
     }
 }

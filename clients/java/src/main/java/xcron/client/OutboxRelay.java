@@ -36,6 +36,8 @@ final class OutboxRelay {
     private static final Duration LOG_PAUSE = Duration.ofMinutes(1);
     private static final int CALLS_AT_ONCE = 16;
 
+    final OutboxLookup lookup;
+
     private final Servers servers;
     private final DataSource database;
     private final String application;
@@ -68,6 +70,7 @@ final class OutboxRelay {
     OutboxRelay(XCronOptions options, DataSource database, String application) {
         servers = new Servers(options, options.timeout.compareTo(SEND_LIMIT) < 0 ? options.timeout : SEND_LIMIT);
         this.database = database;
+        lookup = new OutboxLookup(database);
         this.application = options.callbackUrl == null ? null : application;
         calls.allowCoreThreadTimeOut(true);
     }
@@ -86,20 +89,13 @@ final class OutboxRelay {
         wake();
     }
 
-    /** Whether a committed row deletes this task. */
-    boolean hasDelete(String name) throws SQLException {
-        try (Connection connection = connect()) {
-            return new OutboxTable(connection).hasDelete(name);
-        }
-    }
-
     boolean isStarted() {
         return started.get();
     }
 
-    /** Whether its last pass has failed because of the database. */
+    /** Whether the database hangs, or has failed the last pass. */
     boolean isDatabaseFailing() {
-        return databaseFails;
+        return databaseFails || lookup.hangs();
     }
 
     /** Says that a row may soon be committed. */
@@ -126,7 +122,8 @@ final class OutboxRelay {
     Optional<String> findProblem() {
         Survey last = survey;
         String why = failure;
-        why = why == null && started.get() && last.isOlderThan(MAX_AGE) ? "the database does not respond" : why;
+        boolean isSilent = lookup.hangs() || started.get() && last.isOlderThan(MAX_AGE);
+        why = why == null && isSilent ? OutboxLookup.NO_RESPONSE : why;
         String ofProof = why == null ? failedProof : null;
         Optional<String> ofUnread = unread.findProblem();
         String text = ofUnread.map(problem -> problem + " ").orElse("") + "Rows in the outbox: " + last.rows + "."
@@ -173,16 +170,12 @@ final class OutboxRelay {
         }
     }
 
-    private Connection connect() throws StepFailure {
-        return OutboxTable.step("connect", database::getConnection);
-    }
-
     /** Returns whether it has found rows. */
     private boolean pass() throws SQLException {
-        try (Connection connection = connect()) {
-            UnreadDatabases.noteRelay(connection);
-            OutboxTable table = new OutboxTable(connection);
+        try (RelayConnection borrowed = new RelayConnection(database)) {
+            OutboxTable table = borrowed.table();
             if (owesSurvey || survey.isOlderThan(SURVEY_PAUSE)) {
+                UnreadDatabases.noteRelay(borrowed.connection);
                 prove(table);
                 survey = table.survey();
                 owesSurvey = false;
@@ -192,7 +185,8 @@ final class OutboxRelay {
             // Refused rows get every second pass at most, so that many of them hold back no new ones.
             isTurnOfRefused = !isTurnOfRefused && survey.refused > 0;
             List<OutboxRow> rows = table.claim(isTurnOfRefused, application);
-            unread.noteClaimed(rows);
+            lookup.noteAnswer();
+            UnreadDatabases.noteClaimed(rows);
             if (!rows.isEmpty()) {
                 send(table, rows, untilNanos);
             }

@@ -1,9 +1,12 @@
 package xcron.client;
 
+import java.io.IOException;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.Optional;
+import java.util.regex.Pattern;
 
-/** A row of the outbox that a pass has claimed. docs/internals/outbox.md has its states. Immutable. */
+/** A row of the outbox. docs/internals/outbox.md has its states. Immutable. */
 final class OutboxRow {
     /** The beginning of the error of a row that is not sent again. */
     static final String GIVEN_UP = "given up: ";
@@ -13,6 +16,8 @@ final class OutboxRow {
 
     /** The first field of a task that has only a path. It says whose path that is. */
     static final String APPLICATION = "application";
+
+    private static final Pattern TIME = Pattern.compile("\\d{1,12}(\\.\\d+)?");
 
     final long id;
     final String name;
@@ -24,22 +29,37 @@ final class OutboxRow {
     final String error;
     final long createdMillis;
 
-    /** Whether a later row deletes its task. */
+    /** For a claimed row: whether a later row deletes its task. */
     final boolean isDeletedLater;
 
-    /** The task of the next row with this name, or null. */
-    final String nextTask;
-    final long nextCreatedMillis;
+    /** For a claimed row: the task of the next row with this name, or null. */
+    private final String nextTask;
+    private final long nextCreatedMillis;
 
-    OutboxRow(ResultSet row) throws SQLException {
+    private OutboxRow(ResultSet row, boolean isClaimed) throws SQLException {
         id = row.getLong(1);
         name = row.getString(2);
         task = row.getString(3);
         error = row.getString(4);
         createdMillis = row.getLong(5);
-        isDeletedLater = row.getInt(6) == 1;
-        nextTask = row.getString(7);
-        nextCreatedMillis = row.getLong(8);
+        isDeletedLater = isClaimed && row.getInt(6) == 1;
+        nextTask = isClaimed ? row.getString(7) : null;
+        nextCreatedMillis = isClaimed ? row.getLong(8) : 0;
+    }
+
+    static OutboxRow of(ResultSet row) throws SQLException {
+        return new OutboxRow(row, false);
+    }
+
+    static OutboxRow claimedOf(ResultSet row) throws SQLException {
+        return new OutboxRow(row, true);
+    }
+
+    /** The milliseconds of Unix seconds, or nothing for another text. */
+    static Optional<Long> timeOf(String text) {
+        return TIME.matcher(text).matches()
+            ? Optional.of(Math.round(Double.parseDouble(text) * 1000))
+            : Optional.empty();
     }
 
     boolean isGivenUp() {
@@ -48,5 +68,40 @@ final class OutboxRow {
 
     boolean isProof() {
         return name.startsWith(PROOF);
+    }
+
+    /** Whether a direct call in place of this row would have replaced a task before it was due. */
+    boolean replacesBefore(long dueMillis) {
+        return createdMillis < dueMillis && replaces(task);
+    }
+
+    /** The same for the next row. */
+    boolean isReplacedBefore(long dueMillis) {
+        return nextCreatedMillis < dueMillis && replaces(nextTask);
+    }
+
+    /** Returns why the row forbids a callback of its task with this scheduled time. */
+    Optional<String> findObjection(long scheduledMillis) {
+        if (task == null) {
+            return Optional.of("the outbox has a delete of this task");
+        }
+
+        // A callback with the row's own time can come from the row, which is removed only after it was sent.
+        boolean isMoved = error == null && replacesBefore(scheduledMillis)
+            && timeOf(fieldOf(task, "format")).filter(due -> due != scheduledMillis).isPresent();
+        return isMoved ? Optional.of("the outbox has a new time for this task") : Optional.empty();
+    }
+
+    private static boolean replaces(String task) {
+        return task != null && "replace".equals(fieldOf(task, "if_exists"));
+    }
+
+    private static String fieldOf(String task, String name) {
+        try {
+            return ApiValues.JSON.readTree(task).path(name).asText();
+        } catch (IOException wrong) {
+            // The row gets its error when it is sent.
+            return "";
+        }
     }
 }

@@ -3,18 +3,21 @@ package xcron.client;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /**
  * The statements of the outbox. They have only numbers and fixed words in them, and no comments, which Druid's wall
- * filter refuses. All texts are parameters.
+ * filter refuses. All texts are parameters. A number that changes has a # before it, for {@link #bind}.
  */
 final class OutboxSql {
     /** How long the rows of a pass are left to it. */
     static final long LEASE_MILLIS = 30_000;
 
     /** Takes the name. */
-    static final String FIND_DELETES = "SELECT id FROM xcron_outbox WHERE name = ? AND task IS NULL";
+    static final String FIND_BY_NAME = "SELECT id, name, task, error, created FROM xcron_outbox WHERE name = ?";
 
     /** Takes the name, the task and the time. */
     static final String INSERT = "INSERT INTO xcron_outbox (name, task, created) VALUES (?, ?, ?)";
@@ -25,6 +28,7 @@ final class OutboxSql {
     private static final long MAX_WAIT_MILLIS = 3_600_000;
 
     private static final String IS_GIVEN_UP = "LIKE '" + OutboxRow.GIVEN_UP + "%'";
+    private static final Pattern VALUE = Pattern.compile("\\?|#(\\d+)");
 
     private final Dialect dialect;
     private final long claim;
@@ -60,8 +64,28 @@ final class OutboxSql {
 
     /** Takes the name. Other relays leave the row alone for one lease. */
     static String insertProof(long now) {
-        return "INSERT INTO xcron_outbox (name, created, next_try) VALUES (?, " + now + ", " + (now + LEASE_MILLIS)
+        return "INSERT INTO xcron_outbox (name, created, next_try) VALUES (?, #" + now + ", #" + (now + LEASE_MILLIS)
             + ")";
+    }
+
+    /**
+     * Returns the statement for the database. SQL Server compiles and keeps a plan for each text, so it gets the
+     * numbers as parameters. The others get them in the text, because a plan that they have prepared for an empty table
+     * would be slow for a backlog.
+     *
+     * @param values the texts of the statement. The numbers are inserted at their places
+     */
+    String bind(String statement, List<Object> values) {
+        if (dialect != Dialect.SQL_SERVER) {
+            return statement.replace("#", "");
+        }
+        Matcher value = VALUE.matcher(statement);
+        for (int index = 0; value.find(); index++) {
+            if (value.group(1) != null) {
+                values.add(index, Long.valueOf(value.group(1)));
+            }
+        }
+        return value.replaceAll("?");
     }
 
     /** Takes the pattern of this application's rows. */
@@ -76,15 +100,15 @@ final class OutboxSql {
     }
 
     String claim(List<Long> ids, long now) {
-        return update + " SET claim = " + claim + ", next_try = " + (now + LEASE_MILLIS) + " WHERE id IN " + listOf(ids)
-            + " AND " + isFree(now);
+        return update + " SET claim = #" + claim + ", next_try = #" + (now + LEASE_MILLIS)
+            + " WHERE id IN " + listOf(ids) + " AND " + isFree(now);
     }
 
     /** The columns are those of an {@link OutboxRow}. */
     String readBack(List<Long> ids) {
         return "SELECT o.id, o.name, o.task, o.error, o.created, CASE WHEN " + isDeletedLater + " THEN 1 ELSE 0 END,"
             + " n.task, n.created FROM xcron_outbox o LEFT JOIN xcron_outbox n ON n.id = (SELECT MIN(l.id) FROM "
-            + laterRows + ") WHERE o.id IN " + listOf(ids) + " AND o.claim = " + claim + " ORDER BY o.id";
+            + laterRows + ") WHERE o.id IN " + listOf(ids) + " AND o.claim = #" + claim + " ORDER BY o.id";
     }
 
     String remove(List<Long> ids) {
@@ -92,12 +116,12 @@ final class OutboxSql {
     }
 
     String putBack(List<Long> ids, long until) {
-        return update + " SET next_try = " + until + ofOwn(ids);
+        return update + " SET next_try = #" + until + ofOwn(ids);
     }
 
     /** Takes the error. */
     String refuse(List<Long> ids, long until) {
-        return update + " SET error = ?, claim = NULL, next_try = " + until + ofOwn(ids);
+        return update + " SET error = ?, claim = NULL, next_try = #" + until + ofOwn(ids);
     }
 
     String count() {
@@ -108,12 +132,15 @@ final class OutboxSql {
         return first(1, "id, name, error FROM xcron_outbox" + noWait + " WHERE error IS NOT NULL");
     }
 
-    private static String listOf(List<Long> ids) {
-        return ids.stream().map(String::valueOf).collect(Collectors.joining(",", "(", ")"));
+    /** SQL Server needs a plan for each length, so the last id is repeated up to a power of two. */
+    private String listOf(List<Long> ids) {
+        int length = dialect == Dialect.SQL_SERVER ? Integer.highestOneBit(2 * ids.size() - 1) : ids.size();
+        return IntStream.range(0, length).mapToObj(at -> "#" + ids.get(Math.min(at, ids.size() - 1)))
+            .collect(Collectors.joining(",", "(", ")"));
     }
 
     private static String isDue(long now) {
-        return "(next_try <= " + now + " OR next_try > " + (now + MAX_WAIT_MILLIS) + ")";
+        return "(next_try <= #" + now + " OR next_try > #" + (now + MAX_WAIT_MILLIS) + ")";
     }
 
     /** Whether no pass has the row. */
@@ -122,7 +149,7 @@ final class OutboxSql {
     }
 
     private String ofOwn(List<Long> ids) {
-        return " WHERE id IN " + listOf(ids) + " AND claim = " + claim;
+        return " WHERE id IN " + listOf(ids) + " AND claim = #" + claim;
     }
 
     /**

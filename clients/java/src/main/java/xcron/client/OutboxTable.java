@@ -7,6 +7,7 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 
@@ -64,7 +65,7 @@ final class OutboxTable {
         String name = OutboxRow.PROOF + Long.toHexString(RANDOM.nextLong());
         List<Long> ids = inTransaction("write a row", () -> {
             run(OutboxSql.insertProof(now()), name);
-            return read(OutboxSql.FIND_DELETES, row -> row.getLong(1), name);
+            return read(OutboxSql.FIND_BY_NAME, row -> row.getLong(1), name);
         });
         if (ids.isEmpty() || take(ids).isEmpty()) {
             throw new StepFailure(CLAIM_STEP, "the row that it has just written is not there", null);
@@ -101,8 +102,8 @@ final class OutboxTable {
         step("note a refusal", () -> run(sql.refuse(Collections.singletonList(id), now() + wait.toMillis()), text));
     }
 
-    boolean hasDelete(String name) throws StepFailure {
-        return !find(OutboxSql.FIND_DELETES, name).isEmpty();
+    List<OutboxRow> findByName(String name) throws StepFailure {
+        return step(FIND_STEP, () -> read(OutboxSql.FIND_BY_NAME, OutboxRow::of, name));
     }
 
     Survey survey() throws StepFailure {
@@ -126,7 +127,7 @@ final class OutboxTable {
     private List<OutboxRow> take(List<Long> ids) throws StepFailure {
         return inTransaction(CLAIM_STEP, () -> {
             int claimed = run(sql.claim(ids, now()));
-            List<OutboxRow> rows = step(READ_BACK_STEP, () -> read(sql.readBack(ids), OutboxRow::new));
+            List<OutboxRow> rows = step(READ_BACK_STEP, () -> read(sql.readBack(ids), OutboxRow::claimedOf));
             if (rows.size() < claimed) {
                 throw new StepFailure(
                     READ_BACK_STEP, "it does not see its own write; connect it to the primary database", null);
@@ -161,15 +162,17 @@ final class OutboxTable {
     }
 
     private int run(String statement, String... texts) throws SQLException {
-        try (PreparedStatement update = connection.prepareStatement(statement)) {
-            return bind(update, texts).executeUpdate();
+        List<Object> parameters = new ArrayList<>(Arrays.asList(texts));
+        try (PreparedStatement update = connection.prepareStatement(sql.bind(statement, parameters))) {
+            return fill(update, parameters).executeUpdate();
         }
     }
 
     private <T> List<T> read(String statement, Reader<T> reader, String... texts) throws SQLException {
+        List<Object> parameters = new ArrayList<>(Arrays.asList(texts));
         List<T> values = new ArrayList<>();
-        try (PreparedStatement query = connection.prepareStatement(statement);
-            ResultSet rows = bind(query, texts).executeQuery()) {
+        try (PreparedStatement query = connection.prepareStatement(sql.bind(statement, parameters));
+            ResultSet rows = fill(query, parameters).executeQuery()) {
             while (rows.next()) {
                 values.add(reader.read(rows));
             }
@@ -177,10 +180,10 @@ final class OutboxTable {
         return values;
     }
 
-    private static PreparedStatement bind(PreparedStatement statement, String... texts) throws SQLException {
+    private static PreparedStatement fill(PreparedStatement statement, List<Object> parameters) throws SQLException {
         statement.setQueryTimeout(TIMEOUT_SECONDS);
-        for (int index = 0; index < texts.length; index++) {
-            statement.setString(index + 1, texts[index]);
+        for (int index = 0; index < parameters.size(); index++) {
+            statement.setObject(index + 1, parameters.get(index));
         }
         return statement;
     }

@@ -10,6 +10,8 @@ import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.logging.Logger;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 
 /** Makes the calls of the API, on the next server if one does not respond. Thread-safe. */
 final class Servers {
@@ -64,10 +66,21 @@ final class Servers {
     JsonNode call(String call, ObjectNode fields, boolean repeatable) {
         JsonNode data = insist(call, ApiValues.bytesOf(ApiValues.JSON, fields), repeatable);
         String subject = (call + " " + ApiValues.text(fields, "name").orElse(fields.path("set").asText())).trim();
-        for (String warning : ApiValues.warningsIn(data)) {
+        for (String warning : warningsOf(data)) {
             LOG.warning("xcron warns about " + subject + ": " + warning);
         }
         return data;
+    }
+
+    /** The caller reports the refusals of a batch, because it turns some of them into updates. */
+    private static List<String> warningsOf(JsonNode data) {
+        JsonNode results = data.path("results");
+        if (results.findValues("code").stream().allMatch(code -> code.asInt() == 0)) {
+            return ApiValues.warningsIn(data);
+        }
+        return IntStream.range(0, results.size()).boxed()
+            .flatMap(at -> ApiValues.warningsIn(results.get(at)).stream().map(text -> "tasks[" + at + "]: " + text))
+            .collect(Collectors.toList());
     }
 
     /** Makes a repeatable call, and logs nothing. */

@@ -1,15 +1,20 @@
 package xcron.client;
 
 import java.sql.Connection;
+import java.sql.DatabaseMetaData;
+import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.SQLFeatureNotSupportedException;
 import java.time.Duration;
 import java.util.ArrayDeque;
+import java.util.Collections;
 import java.util.Deque;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 
@@ -30,21 +35,92 @@ final class UnreadDatabases {
     /** By any relay of this process, because each outbox can write to the database of another one. */
     private static final Set<String> READ = ConcurrentHashMap.newKeySet();
 
+    /** Those of all outboxes, for the same reason. Guarded by itself. */
+    private static final Set<UnreadDatabases> ALL = Collections.newSetFromMap(new WeakHashMap<>());
+
     // Guarded by this. The keys can have passwords, so they are never shown.
     private final Map<String, Unread> unread = new LinkedHashMap<>();
 
+    UnreadDatabases() {
+        synchronized (ALL) {
+            ALL.add(this);
+        }
+    }
+
     static void noteRelay(Connection connection) throws SQLException {
-        markRead(keyOf(connection));
+        markRead(keyOf(connection, schemaOf(connection)));
+        markRead(keyOf(connection, null));
+    }
+
+    static void noteClaimed(List<OutboxRow> rows) {
+        synchronized (ALL) {
+            ALL.forEach(one -> one.forgetDatabasesOf(rows));
+        }
     }
 
     void noteInsert(Connection connection, String name, long createdMillis) throws SQLException {
-        String key = keyOf(connection);
-        if (!READ.contains(key)) {
+        String schema = schemaOf(connection);
+        String key = keyOf(connection, schema);
+        if (READ.contains(key)) {
+            return;
+        }
+
+        // A tenant's schema without the table finds a shared one on its search path.
+        if (READ.contains(keyOf(connection, null)) && !hasTable(connection, schema)) {
+            markRead(key);
+        } else {
             remember(key, name + " " + createdMillis);
         }
     }
 
-    synchronized void noteClaimed(List<OutboxRow> rows) {
+    synchronized Optional<String> findProblem() {
+        String overdue = unread.entrySet().stream()
+            .filter(one -> !READ.contains(one.getKey()))
+            .filter(one -> System.nanoTime() - one.getValue().sinceNanos > PATIENCE.toNanos())
+            .limit(MAX_LISTED).map(one -> labelOf(one.getKey())).collect(Collectors.joining(", "));
+        return overdue.isEmpty() ? Optional.empty() : Optional.of(
+            "No relay has seen the rows that were written to " + overdue + ". Make an XCronOutbox for each database."
+                + " A schema with its own table needs one too.");
+    }
+
+    private static String keyOf(Connection connection, String schema) throws SQLException {
+        return connection.getMetaData().getURL() + "\n" + connection.getCatalog() + "\n" + schema;
+    }
+
+    /** Null if the database, the driver or the pool knows none. */
+    private static String schemaOf(Connection connection) throws SQLException {
+        try {
+            return connection.getMetaData().supportsSchemasInDataManipulation() ? connection.getSchema() : null;
+        } catch (SQLFeatureNotSupportedException | UnsupportedOperationException | AbstractMethodError unsupported) {
+            return null;
+        }
+    }
+
+    private static boolean hasTable(Connection connection, String schema) throws SQLException {
+        DatabaseMetaData database = connection.getMetaData();
+        String name = database.storesUpperCaseIdentifiers() ? "XCRON_OUTBOX" : "xcron_outbox";
+        try (ResultSet tables = database.getTables(connection.getCatalog(), schema, name, null)) {
+            return tables.next();
+        }
+    }
+
+    /** The URL without its user and its parameters, and the names of the database and the schema. */
+    private static String labelOf(String key) {
+        String[] parts = key.split("\n", -1);
+        String url = parts[0].replaceFirst("[?;].*", "").replaceFirst("(?<=[:/])[^:/]*[:/]?[^:/]*@", "");
+        return ("null".equals(parts[1]) || url.endsWith(parts[1]) ? url : url + " (" + parts[1] + ")")
+            + ("null".equals(parts[2]) ? "" : " (schema " + parts[2] + ")");
+    }
+
+    private static void markRead(String key) {
+        // A URL can have a token that changes.
+        if (READ.size() > MAX_DATABASES) {
+            READ.clear();
+        }
+        READ.add(key);
+    }
+
+    private synchronized void forgetDatabasesOf(List<OutboxRow> rows) {
         if (unread.isEmpty()) {
             return;
         }
@@ -55,34 +131,6 @@ final class UnreadDatabases {
             }
         });
         unread.keySet().removeIf(READ::contains);
-    }
-
-    synchronized Optional<String> findProblem() {
-        String overdue = unread.entrySet().stream()
-            .filter(one -> !READ.contains(one.getKey()))
-            .filter(one -> System.nanoTime() - one.getValue().sinceNanos > PATIENCE.toNanos())
-            .limit(MAX_LISTED).map(one -> labelOf(one.getKey())).collect(Collectors.joining(", "));
-        return overdue.isEmpty() ? Optional.empty() : Optional.of(
-            "No relay has seen the rows that were written to " + overdue + ". Make an XCronOutbox for each database.");
-    }
-
-    private static String keyOf(Connection connection) throws SQLException {
-        return connection.getMetaData().getURL() + "\n" + connection.getCatalog();
-    }
-
-    /** The URL without its user and its parameters, and the name of the database. */
-    private static String labelOf(String key) {
-        String[] parts = key.split("\n", -1);
-        String url = parts[0].replaceFirst("[?;].*", "").replaceFirst("(?<=[:/])[^:/]*[:/]?[^:/]*@", "");
-        return "null".equals(parts[1]) || url.endsWith(parts[1]) ? url : url + " (" + parts[1] + ")";
-    }
-
-    private static void markRead(String key) {
-        // A URL can have a token that changes.
-        if (READ.size() > MAX_DATABASES) {
-            READ.clear();
-        }
-        READ.add(key);
     }
 
     private synchronized void remember(String key, String row) {

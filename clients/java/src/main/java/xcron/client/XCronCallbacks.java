@@ -50,6 +50,12 @@ public final class XCronCallbacks implements AutoCloseable {
         options.worker.get();
     }
 
+    /** Returns the run of a callback if its {@code webhook-signature} is valid. It starts and reports nothing. */
+    public Optional<XCronRun> verify(Map<String, ?> headers, byte[] body) {
+        return Optional.of(new XCronRun(headers, body, options.mapper))
+            .filter(run -> !signature.findFault(run, Instant.now()).isPresent());
+    }
+
     /** Like the other {@code handle}, for options without {@link XCronOptions.Builder#requireFullSignature}. */
     public XCronResponse handle(Map<String, ?> headers, byte[] body, XCronHandler handler) {
         return handle(null, null, headers, body, handler);

@@ -6,6 +6,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.Objects;
@@ -16,7 +17,7 @@ import javax.sql.DataSource;
 /**
  * Schedules and deletes tasks in a transaction of your database. A call only inserts a row into the table {@code
  * xcron_outbox}, so it never waits for xcron, and a rollback leaves nothing. After {@link #start}, the rows are sent in
- * the background, and those of one name in their order. You create the table; docs/guides/orders.md has it for
+ * the background, and those of one name in their order. You create the table; docs/guides/outbox.md has it for
  * PostgreSQL, MySQL, SQLite and SQL Server. Make one outbox for each database. Thread-safe.
  */
 public final class XCronOutbox implements AutoCloseable {
@@ -47,24 +48,33 @@ public final class XCronOutbox implements AutoCloseable {
         relay = new OutboxRelay(options, database, application);
     }
 
+    /** Like the other {@code findObjection}, but it does not find a new time. */
+    public static Optional<String> findObjection(Collection<XCronOutbox> outboxes, String taskName) {
+        return findObjection(outboxes, taskName, Instant.EPOCH);
+    }
+
     /**
-     * Returns why a callback of this task must not be handled now: an outbox has a delete of it, or cannot be read.
-     * After an outage, xcron calls a task before its delete can arrive. Answer such a callback with {@link
-     * XCronOutcome#tryAgain}. The Spring module does all this for you.
+     * Returns why a callback must not be handled now: an outbox has a delete of its task or a new time for it, or
+     * cannot be read. After an outage, xcron calls a task before such a row can arrive. Ask after the signature was
+     * checked, and answer with {@link XCronOutcome#tryAgain}. The Spring module does all this for you.
      *
      * @param outboxes those of all databases. One that is known to be down is left out if another one is up
      */
-    public static Optional<String> findObjection(Collection<XCronOutbox> outboxes, String taskName) {
+    public static Optional<String> findObjection(
+        Collection<XCronOutbox> outboxes, String taskName, Instant scheduledTime) {
+        if (!XCronTask.isName(taskName)) {
+            return Optional.empty();
+        }
         List<OutboxRelay> all =
             outboxes.stream().map(outbox -> outbox.relay).filter(OutboxRelay::isStarted).collect(Collectors.toList());
         List<OutboxRelay> up = all.stream().filter(relay -> !relay.isDatabaseFailing()).collect(Collectors.toList());
         try {
+            List<OutboxRow> rows = new ArrayList<>();
             for (OutboxRelay relay : up.isEmpty() ? all : up) {
-                if (XCronTask.isName(taskName) && relay.hasDelete(taskName)) {
-                    return Optional.of("the outbox has a delete of this task");
-                }
+                rows.addAll(all.size() > 1 ? relay.lookup.findInTime(taskName) : relay.lookup.find(taskName));
             }
-            return Optional.empty();
+            return rows.stream().map(row -> row.findObjection(scheduledTime.toEpochMilli()))
+                .filter(Optional::isPresent).map(Optional::get).findFirst();
         } catch (SQLException failure) {
             return Optional.of("the outbox may have a delete of this task: " + failure.getMessage());
         }
@@ -83,6 +93,9 @@ public final class XCronOutbox implements AutoCloseable {
      */
     public void schedule(Connection transaction, XCronTask task) throws SQLException {
         ObjectNode create = task.toCreate(Objects.toString(options.callbackUrl, ""), options.mapper);
+        if (task.getDelay().isPresent()) {
+            OutboxCreate.tagDelay(create);
+        }
 
         // A relay of 0.7 sends a delay as it is. With a replace, a row that it sends twice could then run twice.
         task.getDelay().filter(delay -> create.has("if_exists"))

@@ -52,8 +52,8 @@ final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationCon
         if (!addIfMissing(registry, XCronJobs.class, "xcronJobs")) {
             return;
         }
-        if (settings.isOn("xcron.outbox", false)) {
-            addIfMissing(registry, XCronOutbox.class, "xcronOutbox");
+        if (settings.isOn("xcron.outbox", false) && !addIfMissing(registry, XCronOutbox.class, "xcronOutbox")) {
+            addIfMissing(registry, MainOutbox.class, "xcronMainOutbox");
         }
         if (!settings.isEnabled()) {
             addReceiver(registry, "xcronLocalCalls");
@@ -120,6 +120,10 @@ final class Beans implements BeanDefinitionRegistryPostProcessor, ApplicationCon
         settings.find("xcron.callback-url").ifPresent(unused::callbackUrl);
         ApplicationMapper.find(beans).ifPresent(unused::objectMapper);
         return new XCronOutbox(unused.build(), beans.getBean(DataSource.class), application);
+    }
+
+    MainOutbox xcronMainOutbox() {
+        return new MainOutbox(beans, this::xcronOutbox);
     }
 
     LocalCalls xcronLocalCalls() {

@@ -9,6 +9,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import javax.sql.DataSource;
+import org.apache.commons.logging.Log;
+import org.apache.commons.logging.LogFactory;
 import org.springframework.jdbc.UncategorizedSQLException;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.DelegatingDataSource;
@@ -20,30 +22,55 @@ import xcron.client.XCronOutbox;
 final class JoinedOutbox {
     private static final String OTHER_DATABASE = "the transaction is not one of an outbox's DataSource; define an"
         + " XCronOutbox bean for each DataSource, or give such a bean your Connection";
+    private static final String UNKNOWN_OUTCOME = "A row for the outbox of xcron may be lost, because Spring does not"
+        + " know whether its transaction has committed. A @Transactional method that is called after the end of another"
+        + " transaction needs REQUIRES_NEW.";
+
+    private static final Log LOG = LogFactory.getLog("xcron.client");
 
     private JoinedOutbox() {
     }
 
     /** Its exceptions are unchecked, so that the transaction rolls back. */
     static void write(Collection<XCronOutbox> outboxes, Insert insert) {
-        // After the commit, the transaction still counts as active, but its synchronization has ended.
-        if (!TransactionSynchronizationManager.isActualTransactionActive()
-            || !TransactionSynchronizationManager.isSynchronizationActive()) {
+        if (!TransactionSynchronizationManager.isActualTransactionActive()) {
             throw new IllegalStateException("there is no transaction for the outbox; call this within @Transactional");
         }
+        try {
+            writeRow(outboxes, insert);
+        } catch (RuntimeException failure) {
+            // Spring swallows the exceptions of afterCompletion(), and some versions log them only for debugging.
+            if (hasEnded()) {
+                LOG.error("A row for the outbox of xcron could not be written after its transaction.", failure);
+            }
+            throw failure;
+        }
+        Transactions.afterEnd(mayHaveCommitted -> outboxes.forEach(XCronOutbox::wake));
+    }
+
+    /** In afterCompletion(), the transaction still counts as active and has its connection. */
+    private static boolean hasEnded() {
+        return !TransactionSynchronizationManager.isSynchronizationActive();
+    }
+
+    private static void writeRow(Collection<XCronOutbox> outboxes, Insert insert) {
         try {
             DataSource database = findDatabase(outboxes);
             Connection connection = DataSourceUtils.getConnection(database);
             try {
                 insert.into(outboxOf(database, outboxes).orElse(outboxes.iterator().next()), connection);
+                if (hasEnded()) {
+                    commit(connection);
+                } else {
+                    Transactions.ifAlreadyCommitted(() -> commit(connection));
+                    Transactions.ifOutcomeUnknown(() -> LOG.warn(UNKNOWN_OUTCOME));
+                }
             } finally {
                 DataSourceUtils.releaseConnection(connection, database);
             }
-            Transactions.ifAlreadyCommitted(() -> commit(connection));
         } catch (SQLException failure) {
             throw failureOf(failure);
         }
-        Transactions.afterEnd(mayHaveCommitted -> outboxes.forEach(XCronOutbox::wake));
     }
 
     /** A router can lead to the database of any outbox. If it leads to another one, the outbox reports that. */
@@ -73,7 +100,7 @@ final class JoinedOutbox {
         return joined.get(0);
     }
 
-    private static boolean isRouter(Object resource) {
+    static boolean isRouter(Object resource) {
         return resource instanceof DelegatingDataSource
             ? isRouter(((DelegatingDataSource) resource).getTargetDataSource())
             : resource instanceof AbstractRoutingDataSource;
@@ -85,7 +112,8 @@ final class JoinedOutbox {
         }
         Connection connection = DataSourceUtils.getConnection(database);
         try {
-            return !connection.getAutoCommit();
+            // Hibernate switches autocommit on again before afterCompletion().
+            return hasEnded() || !connection.getAutoCommit();
         } finally {
             DataSourceUtils.releaseConnection(connection, database);
         }
@@ -95,7 +123,7 @@ final class JoinedOutbox {
         return outboxes.stream().filter(outbox -> outbox.getDatabase() == database).findFirst();
     }
 
-    /** A row from afterCommit() is in a new transaction, which a pool without autocommit would roll back. */
+    /** A row that follows the commit is in a new transaction, which a pool without autocommit would roll back. */
     private static void commit(Connection connection) {
         try {
             if (!connection.getAutoCommit()) {

@@ -18,19 +18,31 @@ final class Transactions {
 
     /** The action learns whether the transaction may have committed. Without one, it is called at once. */
     static void afterEnd(Consumer<Boolean> action) {
-        if (!PRESENT || !Present.register((mayHaveCommitted, wasOpen) -> action.accept(mayHaveCommitted))) {
+        if (!PRESENT || !Present.register((outcome, wasOpen) -> action.accept(outcome != Outcome.ROLLED_BACK))) {
             action.accept(true);
         }
     }
 
     /** Calls the action at the end of the transaction if that has committed before this call, as in afterCommit(). */
     static void ifAlreadyCommitted(Runnable action) {
-        Present.register((mayHaveCommitted, wasOpen) -> {
-            if (mayHaveCommitted && !wasOpen) {
+        Present.register((outcome, wasOpen) -> {
+            if (outcome != Outcome.ROLLED_BACK && !wasOpen) {
                 action.run();
             }
         });
     }
+
+    /** Calls the action if the commit fails, or if the transaction has only joined one that Spring cannot follow. */
+    static void ifOutcomeUnknown(Runnable action) {
+        Present.register((outcome, wasOpen) -> {
+            if (outcome == Outcome.UNKNOWN) {
+                action.run();
+            }
+        });
+    }
+
+    /** In the order of the STATUS constants of TransactionSynchronization. */
+    private enum Outcome { COMMITTED, ROLLED_BACK, UNKNOWN }
 
     /** Only this class names those of spring-tx. */
     private static final class Present {
@@ -40,9 +52,9 @@ final class Transactions {
         /**
          * It is a proxy, because the interface has more methods in each version.
          *
-         * @param action learns whether the transaction may have committed, and whether it was still open at this call
+         * @param action learns how the transaction has ended, and whether it was still open at this call
          */
-        static boolean register(BiConsumer<Boolean, Boolean> action) {
+        static boolean register(BiConsumer<Outcome, Boolean> action) {
             if (!TransactionSynchronizationManager.isSynchronizationActive()
                 || !TransactionSynchronizationManager.isActualTransactionActive()) {
                 return false;
@@ -53,8 +65,7 @@ final class Transactions {
                     if ("beforeCompletion".equals(method.getName())) {
                         wasOpen.set(true);
                     } else if ("afterCompletion".equals(method.getName())) {
-                        int status = (int) arguments[0];
-                        action.accept(status != TransactionSynchronization.STATUS_ROLLED_BACK, wasOpen.get());
+                        action.accept(Outcome.values()[(int) arguments[0]], wasOpen.get());
                     }
                     return "getOrder".equals(method.getName()) ? (Object) Ordered.LOWEST_PRECEDENCE : null;
                 }));

@@ -5,7 +5,6 @@ import java.util.Collection;
 import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import org.springframework.beans.factory.BeanFactoryUtils;
@@ -133,11 +132,14 @@ final class Worker
             return Optional.of(run -> XCronOutcome.done(settings.setName()));
         }
 
+        if (outboxes.isEmpty()) {
+            return Optional.empty();
+        }
+
         // The task of a job is declared, and not scheduled through the outbox.
-        String task = Objects.toString(call.headers.get("X-Xcron-Task-Name"), "");
-        return handlers.containsKey(task)
-            ? Optional.empty()
-            : XCronOutbox.findObjection(outboxes, task).map(why -> run -> XCronOutcome.tryAgain(why));
+        return callbacks.verify(call.headers, call.body).filter(run -> !handlers.containsKey(run.getTaskName()))
+            .flatMap(run -> XCronOutbox.findObjection(outboxes, run.getTaskName(), run.getScheduledTime()))
+            .map(why -> run -> XCronOutcome.tryAgain(why));
     }
 
     private XCronResponse respond(Endpoint.Call call, String target, Optional<XCronHandler> answer) {

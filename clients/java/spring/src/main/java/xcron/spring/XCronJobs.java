@@ -2,6 +2,7 @@ package xcron.spring;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashSet;
 import java.util.Map;
@@ -61,6 +62,8 @@ public final class XCronJobs {
      * Schedules a task in the current transaction, through the outbox that {@code xcron.outbox=true} switches on. So
      * the task exists if the transaction commits, whatever fails afterwards. See {@link XCronOutbox#schedule}. If there
      * is a {@link FakeXCronClient} bean, that gets the task after the commit, and no table is needed.
+     *
+     * <p>After the end of the transaction, as in a {@code @TransactionalEventListener}, the row is committed at once.
      */
     public void scheduleInTransaction(XCronTask task) {
         write((outbox, transaction) -> outbox.schedule(transaction, task), fake -> fake.schedule(task));
@@ -111,7 +114,9 @@ public final class XCronJobs {
     }
 
     Collection<XCronOutbox> outboxes() {
-        return beansOf(XCronOutbox.class);
+        Collection<XCronOutbox> all = new ArrayList<>(beansOf(XCronOutbox.class));
+        beansOf(MainOutbox.class).forEach(main -> main.outbox.ifPresent(all::add));
+        return all;
     }
 
     Optional<FakeXCronClient> fake() {

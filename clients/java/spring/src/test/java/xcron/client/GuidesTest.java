@@ -199,6 +199,22 @@ public class GuidesTest extends PageFixture {
     }
 
     @Test
+    public void aCheckoutThatBreaksAfterAnyStatementLeavesNothing() throws Exception {
+        prepare("orders", code -> code);
+        serve(nodes.urls, "Expiry", "Checkout");
+        nodes.kill(0);
+
+        for (String table : Arrays.asList("orders", "xcron_outbox")) {
+            query("CREATE TRIGGER broken AFTER INSERT ON " + table + " BEGIN SELECT RAISE(FAIL, 'broken'); END");
+            assertTrue(post("/orders", "").contains("broken"));
+            query("DROP TRIGGER broken");
+        }
+
+        assertEquals("0", query("SELECT COUNT(*) FROM orders"));
+        assertEquals("0", query("SELECT COUNT(task) FROM xcron_outbox"));
+    }
+
+    @Test
     public void anOldTaskDoesNotCancelTheOrderThatHasItsIdAfterARestore() throws Exception {
         prepare("orders", code -> code);
         serve(nodes.urls, "Expiry", "Checkout");
@@ -298,7 +314,8 @@ public class GuidesTest extends PageFixture {
         compile(sources);
         List<String> tables = blocksOf(page, "sql");
         hasOutbox = "orders".equals(guide);
-        for (String table : (tables.get(0) + (hasOutbox ? tables.get(3) : "")).trim().split(";")) {
+        String outbox = hasOutbox ? blocksOf(DOCS + "guides/outbox.md", "sql").get(2) : "";
+        for (String table : (tables.get(0) + outbox).trim().split(";")) {
             query(table);
         }
     }

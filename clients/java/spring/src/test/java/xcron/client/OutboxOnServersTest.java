@@ -14,15 +14,16 @@ import java.util.Arrays;
 import java.util.List;
 import javax.sql.DataSource;
 import org.junit.After;
+import org.junit.Test;
 import org.junit.runner.RunWith;
 import org.junit.runners.Parameterized;
 import org.springframework.jdbc.datasource.SimpleDriverDataSource;
 import org.springframework.util.FileSystemUtils;
 
-/** The same tests on Debian's database servers, with its drivers. .ci/database names their packages. */
+/** The same tests on database servers, with Debian's drivers. .ci/database names their packages. */
 @RunWith(Parameterized.class)
 public class OutboxOnServersTest extends OutboxTest {
-    private static final List<String> KINDS = Arrays.asList("postgresql", "mariadb");
+    private static final List<String> KINDS = Arrays.asList("postgresql", "mariadb", "mysql");
 
     private final String kind;
     private Process server;
@@ -33,7 +34,7 @@ public class OutboxOnServersTest extends OutboxTest {
         this.kind = kind;
     }
 
-    /** In the order of their tables in the guide. */
+    /** Debian has no driver of Oracle, so that of MariaDB serves MySQL too. */
     @Parameterized.Parameters(name = "{0}")
     public static List<String> kinds() {
         return KINDS;
@@ -50,9 +51,14 @@ public class OutboxOnServersTest extends OutboxTest {
         }
     }
 
+    @Test
+    public void theTableOfATenantIsReportedUntilItHasAnOutbox() throws Exception {
+        checkTenants("postgresql".equals(kind));
+    }
+
     @Override
     DataSource startDatabase() throws Exception {
-        boolean isPostgres = tableInGuide() == 1;
+        boolean isPostgres = tableInGuide() == 0;
         File jar = new File("/usr/share/java", isPostgres ? "postgresql.jar" : "mariadb-java-client.jar");
         assumeTrue(jar + " is missing", jar.exists());
         Driver driver = (Driver) new URLClassLoader(new URL[] {jar.toURI().toURL()})
@@ -60,8 +66,8 @@ public class OutboxOnServersTest extends OutboxTest {
         String port = Integer.toString(Nodes.freePort());
         data = Files.createTempDirectory("xcron-outbox-");
         server = new ProcessBuilder("bash", "../../../.ci/database", kind, data.toString(), port).start();
-        DataSource source = new SimpleDriverDataSource(
-            driver, "jdbc:" + kind + "://127.0.0.1:" + port + (isPostgres ? "/postgres" : "/test") + "?user=root");
+        String url = isPostgres ? "jdbc:postgresql://127.0.0.1:%s/postgres" : "jdbc:mariadb://127.0.0.1:%s/test";
+        DataSource source = new SimpleDriverDataSource(driver, String.format(url, port) + "?user=root");
         Await.until(kind, () -> {
             try (Connection connection = source.getConnection()) {
                 return connection.isValid(0);
@@ -74,6 +80,6 @@ public class OutboxOnServersTest extends OutboxTest {
 
     @Override
     int tableInGuide() {
-        return KINDS.indexOf(kind) + 1;
+        return "postgresql".equals(kind) ? 0 : 1;
     }
 }

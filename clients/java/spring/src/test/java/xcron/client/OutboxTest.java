@@ -6,12 +6,15 @@ import static org.junit.Assert.assertTrue;
 import java.math.BigDecimal;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.Statement;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
+import java.util.Optional;
+import java.util.Random;
 import java.util.stream.Collectors;
 import javax.sql.DataSource;
 import org.junit.After;
@@ -21,8 +24,9 @@ import org.junit.Test;
 import org.junit.rules.TemporaryFolder;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.SimpleDriverDataSource;
 
-/** The outbox with the table of the orders guide on SQLite, beside a real server. */
+/** The outbox with the table of its guide on SQLite, beside a real server. */
 public class OutboxTest {
     private static final Duration HOUR = Duration.ofHours(1);
 
@@ -41,7 +45,7 @@ public class OutboxTest {
         xcron = XCronClient.create(nodes.options().build());
         database = startDatabase();
         db = new JdbcTemplate(database);
-        String table = PageFixture.blocksOf(PageFixture.DOCS + "guides/orders.md", "sql").get(tableInGuide());
+        String table = PageFixture.blocksOf(PageFixture.DOCS + "guides/outbox.md", "sql").get(tableInGuide());
         Arrays.stream(table.trim().split(";")).forEach(db::execute);
     }
 
@@ -211,13 +215,84 @@ public class OutboxTest {
         assertEquals("http://127.0.0.1:8/a", xcron.query("own").get().getUrl());
     }
 
+    @Test
+    public void anySequenceOfCallsEndsAsWithDirectCallsAndARefusalIsReported() throws Exception {
+        XCronOutbox outbox = outboxOf(nodes.options()).start();
+        XCronClient direct = XCronClient.create(nodes.options().callbackUrl("http://127.0.0.1:9").build());
+        Random random = new Random(tableInGuide());
+        int[] refusals = new int[30];
+        for (int call = 0; call < 200; call++) {
+            int number = random.nextInt(refusals.length);
+            Duration delay = HOUR.multipliedBy(1 + random.nextInt(2)).plusSeconds(random.nextInt(2));
+            int kind = random.nextInt(6);
+            if (kind == 0) {
+                delete(outbox, "outbox/" + number);
+                direct.delete("direct/" + number);
+                refusals[number] = 0;
+                continue;
+            }
+            schedule(outbox, XCronTask.after("outbox/" + number, delay, "/a").replace(kind == 1));
+            try {
+                direct.schedule(XCronTask.after("direct/" + number, delay, "/a").replace(kind == 1).build());
+            } catch (XCronException refused) {
+                refusals[number]++;
+            }
+        }
+
+        Await.until("the rows", () -> db.queryForList("SELECT id FROM xcron_outbox WHERE error IS NULL").isEmpty());
+        List<String> reported = db.queryForList("SELECT name FROM xcron_outbox", String.class);
+        for (int number = 0; number < refusals.length; number++) {
+            assertEquals(hoursUntil("direct/" + number), hoursUntil("outbox/" + number));
+            assertEquals(refusals[number], Collections.frequency(reported, "outbox/" + number));
+        }
+    }
+
+    @Test
+    public void aNewTimeWinsOverARunThatHasOvertakenIt() throws Exception {
+        XCronOutbox outbox = outboxOf(nodes.options());
+        schedule(outbox, task("moved").replace(true));
+        db.update("UPDATE xcron_outbox SET created = created - 9000, next_try = created + 1000000");
+        xcron.schedule(XCronTask.after("moved", Duration.ZERO, "http://127.0.0.1:" + Nodes.freePort())
+            .retryFor(HOUR).build());
+        Await.until("the retry", () -> xcron.query("moved").get().getJson().has("next_attempt_time"));
+        outbox.start();
+
+        assertTrue(XCronOutbox.findObjection(outboxes, "moved", Instant.now()).get().contains("a new time"));
+        assertEquals(Optional.empty(), XCronOutbox.findObjection(outboxes, "moved", Instant.now().minus(HOUR)));
+        db.update("UPDATE xcron_outbox SET next_try = 0");
+        awaitRows();
+        assertEquals(Optional.of(1L), hoursUntil("moved"));
+    }
+
+    /** On PostgreSQL, one tenant shares the main table, and one has its own. On MySQL, a schema is a database. */
+    void checkTenants(boolean isPostgres) throws Exception {
+        db.execute("CREATE SCHEMA sharing");
+        db.execute("CREATE SCHEMA own");
+        db.execute("CREATE TABLE own.xcron_outbox (LIKE xcron_outbox" + (isPostgres ? " INCLUDING ALL)" : ")"));
+        XCronOutbox outbox = outboxOf(nodes.options()).start();
+        for (String schema : Arrays.asList(isPostgres ? "sharing" : "test", "own")) {
+            try (Connection transaction = begin(); Statement path = transaction.createStatement()) {
+                path.execute(isPostgres ? "SET search_path = " + schema + ", public" : "USE " + schema);
+                outbox.schedule(transaction, task(schema).build());
+                transaction.commit();
+            }
+        }
+        Await.until("the problem", () -> outbox.getProblem().orElse("").matches("No relay [^,]*own.?\\. .*"));
+
+        SimpleDriverDataSource main = (SimpleDriverDataSource) database;
+        String url = isPostgres ? main.getUrl() + "&currentSchema=own" : main.getUrl().replace("/test", "/own");
+        database = new SimpleDriverDataSource(main.getDriver(), url);
+        outboxOf(nodes.options()).start();
+        Await.until("the tasks", () -> names().size() == 2 && !outbox.getProblem().isPresent());
+    }
+
     DataSource startDatabase() throws Exception {
         return new DriverManagerDataSource(
             "jdbc:sqlite:" + folder.getRoot() + "/db?journal_mode=WAL&busy_timeout=60000");
     }
 
     int tableInGuide() {
-        return 3;
+        return 2;
     }
 
     private static XCronTask.Builder task(String name) {
@@ -249,6 +324,11 @@ public class OutboxTest {
             outbox.delete(transaction, name);
             transaction.commit();
         }
+    }
+
+    private Optional<Long> hoursUntil(String name) {
+        return xcron.query(name).flatMap(XCronStoredTask::getNextRunTime)
+            .map(time -> Duration.between(Instant.now(), time).plusMinutes(30).toHours());
     }
 
     private List<String> names() {

@@ -20,6 +20,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.Semaphore;
 import java.util.stream.Collectors;
 import javax.sql.DataSource;
 import org.eclipse.jetty.server.Server;
@@ -32,6 +33,7 @@ import org.springframework.context.annotation.AnnotationConfigApplicationContext
 import org.springframework.core.env.MapPropertySource;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DelegatingDataSource;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
 import org.springframework.transaction.support.TransactionSynchronizationAdapter;
@@ -51,6 +53,7 @@ public class SpringOutboxTest {
     private final Orders orders = new Orders();
     private final List<XCronOutbox> outboxes = new ArrayList<>();
     private final AnnotationConfigApplicationContext context = new AnnotationConfigApplicationContext();
+    private final Map<String, Object> properties = new HashMap<>();
     private Nodes nodes;
     private Server server;
     private DataSource first;
@@ -84,8 +87,7 @@ public class SpringOutboxTest {
         schedule(second, "b");
         schedule(routerTo(second), "c");
 
-        XCronClient xcron = context.getBean(XCronClient.class);
-        Await.until("the tasks", () -> Arrays.asList("a", "b", "c").stream().allMatch(n -> xcron.query(n).isPresent()));
+        awaitTasks("a", "b", "c");
     }
 
     @Test
@@ -99,7 +101,7 @@ public class SpringOutboxTest {
     }
 
     @Test
-    public void aRowFromAfterCommitIsKeptAlsoWithoutAutocommit() throws Exception {
+    public void aRowFromAfterTheCommitIsKeptAlsoWithoutAutocommit() throws Exception {
         DataSource manual = new DriverManagerDataSource(((DriverManagerDataSource) first).getUrl()) {
             @Override
             public Connection getConnection() throws SQLException {
@@ -117,9 +119,62 @@ public class SpringOutboxTest {
                 public void afterCommit() {
                     jobs.scheduleInTransaction(jobs.after("a", Duration.ofHours(1), "cancel").build());
                 }
+
+                @Override
+                public void afterCompletion(int status) {
+                    jobs.scheduleInTransaction(jobs.after("b", Duration.ofHours(1), "cancel").build());
+                }
             }));
 
-        Await.until("the task", () -> context.getBean(XCronClient.class).query("a").isPresent());
+        awaitTasks("a", "b");
+    }
+
+    @Test
+    public void theMainDatabaseKeepsItsOutboxBesideABeanForAnotherOne() throws Exception {
+        properties.put("xcron.outbox", "true");
+        context.getBeanFactory().registerSingleton("dataSource", first);
+        start(second);
+
+        schedule(first, "a");
+        schedule(second, "b");
+
+        awaitTasks("a", "b");
+        assertEquals(second, context.getBean(XCronOutbox.class).getDatabase());
+    }
+
+    @Test
+    public void aDatabaseThatHangsIsLeftOutAndOnlyASignedRequestAsksIt() throws Exception {
+        Semaphore answers = new Semaphore(0);
+        start(first, new DelegatingDataSource(second) {
+            @Override
+            public Connection getConnection() throws SQLException {
+                answers.acquireUninterruptibly();
+                return super.getConnection();
+            }
+        });
+        orders.mayEnd.countDown();
+        HttpURLConnection forged = call("a", null);
+        forged.getOutputStream().write(' ');
+        assertEquals(401, forged.getResponseCode());
+        assertFalse(outboxes.get(0).getProblem().isPresent());
+
+        assertEquals(500, call("a", null).getResponseCode());
+        assertEquals(200, call("a", null).getResponseCode());
+
+        assertTrue(outboxes.get(0).getProblem().get().contains("does not respond"));
+        answers.release(1_000_000);
+        Await.until("the database", () -> !outboxes.get(0).getProblem().isPresent());
+    }
+
+    @Test
+    public void sqlServerGetsNumbersAsParameters() {
+        OutboxSql sql = new OutboxSql(OutboxSql.Dialect.SQL_SERVER, 7);
+        List<Object> values = new ArrayList<>(Collections.singleton("why"));
+
+        String text = sql.bind(sql.refuse(Arrays.asList(1L, 2L, 3L), 9), values);
+
+        assertTrue(text, text.endsWith("error = ?, claim = NULL, next_try = ? WHERE id IN (?,?,?,?) AND claim = ?"));
+        assertEquals("[why, 9, 1, 2, 3, 3, 7]", values.toString());
     }
 
     @Test
@@ -177,9 +232,9 @@ public class SpringOutboxTest {
         List<String> accepted = Files.readAllLines(Paths.get("../../../XCron.Client.Tests", file));
 
         assertEquals(
-            accepted.stream().map(line -> line.replace("@p1, 1000", "?, ?").replace("@p0", "?"))
+            accepted.stream().map(line -> line.replace("@p1, #1000", "?, ?").replace("@p0", "?"))
                 .collect(Collectors.toList()),
-            Arrays.asList(OutboxSql.insertProof(1000), OutboxSql.FIND_DELETES, sql.findNew(1000), sql.findRefused(1000),
+            Arrays.asList(OutboxSql.insertProof(1000), OutboxSql.FIND_BY_NAME, sql.findNew(1000), sql.findRefused(1000),
                 sql.claim(ids, 1000), sql.readBack(ids), sql.remove(ids), sql.putBack(ids, 1000),
                 sql.refuse(ids.subList(0, 1), 1000), sql.count(), sql.firstRefused(), OutboxSql.INSERT));
     }
@@ -206,7 +261,7 @@ public class SpringOutboxTest {
     private DataSource databaseOf(String name) throws IOException {
         DataSource database = new DriverManagerDataSource(
             "jdbc:sqlite:" + folder.getRoot() + "/" + name + "?journal_mode=WAL&busy_timeout=60000");
-        String table = PageFixture.blocksOf(PageFixture.DOCS + "guides/orders.md", "sql").get(3);
+        String table = PageFixture.blocksOf(PageFixture.DOCS + "guides/outbox.md", "sql").get(2);
         Arrays.stream(table.trim().split(";")).forEach(new JdbcTemplate(database)::execute);
         return database;
     }
@@ -214,7 +269,6 @@ public class SpringOutboxTest {
     private void start(DataSource... databases) throws Exception {
         XCronOptions options =
             nodes.options().callbackUrl("http://127.0.0.1:" + port).shutdownTimeout(Duration.ofSeconds(1)).build();
-        Map<String, Object> properties = new HashMap<>();
         properties.put("xcron.set", "shop");
         context.getEnvironment().getPropertySources().addFirst(new MapPropertySource("test", properties));
         context.getBeanFactory().registerSingleton("options", options);
@@ -235,6 +289,11 @@ public class SpringOutboxTest {
         XCronJobs jobs = context.getBean(XCronJobs.class);
         inTransaction(
             database, () -> jobs.scheduleInTransaction(jobs.after(name, Duration.ofHours(1), "cancel").build()));
+    }
+
+    private void awaitTasks(String... names) throws Exception {
+        XCronClient xcron = context.getBean(XCronClient.class);
+        Await.until("the tasks", () -> Arrays.stream(names).allMatch(name -> xcron.query(name).isPresent()));
     }
 
     private HttpURLConnection call(String task, String token) throws IOException {

@@ -248,7 +248,7 @@ public class SpringTest {
         AnnotationConfigApplicationContext context = start(Enabled.class, Host.Database.class);
         XCronJobs jobs = context.getBean(XCronJobs.class);
         JdbcTemplate db = context.getBean(JdbcTemplate.class);
-        db.execute(PageFixture.blocksOf(PageFixture.DOCS + "guides/orders.md", "sql").get(3).split(";")[0]);
+        db.execute(PageFixture.blocksOf(PageFixture.DOCS + "guides/outbox.md", "sql").get(2).split(";")[0]);
 
         for (String name : Arrays.asList("kept", "undone")) {
             new TransactionTemplate(context.getBean(PlatformTransactionManager.class)).execute(transaction -> {

@@ -1,0 +1,105 @@
+// Cancels the orders that are not paid in time. docs/guides/orders.md explains it.
+import { createHmac, randomUUID, timingSafeEqual } from 'node:crypto'
+import { setTimeout as sleep } from 'node:timers/promises'
+import Database from 'better-sqlite3'
+import express, { type Request } from 'express'
+
+interface Order { id: string, expires: number }
+interface Created { data: { results: { code: number, message?: string }[] } }
+
+const port = Number(process.env.PORT || 8080)
+const paySeconds = Number(process.env.PAY_SECONDS || 1800)
+const nodes = (process.env.XCRON_NODES || 'http://localhost:8000').split(' ')
+const apiKey = process.env.XCRON_API_KEY
+const callbackUrl = process.env.CALLBACK_URL || `http://localhost:${port}`
+const secret = Buffer.from((process.env.WEBHOOK_SECRET ?? '').replace('whsec_', ''), 'base64')
+if (secret.length < 24) throw new Error('Set WEBHOOK_SECRET to the secret with which xcron signs.')
+if (!Number.isInteger(paySeconds)) throw new Error('PAY_SECONDS must be a whole number, such as 1800.')
+
+// This stands for your database.
+const db = new Database(process.env.DATABASE || 'shop.db')
+db.exec(`
+  CREATE TABLE IF NOT EXISTS orders (
+    id CHAR(36) PRIMARY KEY, status VARCHAR(10) NOT NULL, expires BIGINT NOT NULL, has_task INT NOT NULL DEFAULT 0);
+  CREATE INDEX IF NOT EXISTS orders_without_task ON orders (has_task, status, expires)`)
+
+const now = (): number => Date.now() / 1000
+
+/** This can come twice, late, or after the payment. */
+function cancel(order: Order): void {
+  db.prepare("UPDATE orders SET status = 'cancelled' WHERE id = ? AND expires = ? AND status = 'unpaid'")
+    .run(order.id, order.expires)
+}
+
+function isGenuine(request: Request, body: Buffer): boolean {
+  const sent = request.get('webhook-timestamp')
+  const isRecent = Math.abs(now() - Number(sent)) <= 300
+  const hmac = createHmac('sha256', secret).update(`${request.get('webhook-id')}.${sent}.`).update(body)
+  const expected = Buffer.from(`v1,${hmac.digest('base64')}`)
+  return isRecent && (request.get('webhook-signature') ?? '').split(' ').map(given => Buffer.from(given))
+    .some(given => given.length === expected.length && timingSafeEqual(given, expected))
+}
+
+/** The name and the fixed time make it safe to send a task twice, also from two instances. */
+async function createTasks(node: string, orders: Order[]): Promise<void> {
+  const tasks = orders.map(({ id, expires }) => ({
+    name: `order/${id}/cancel`, type: 2, format: String(expires), if_past: 'run', retry: { for: '24h' },
+    callback: { url: `${callbackUrl}/xcron/cancel`, body: { id, expires } },
+  }))
+  const response = await fetch(`${node}/xcron/createTasks`, {
+    method: 'POST',
+    headers: { 'Content-Type': 'application/json', ...(apiKey ? { Authorization: `Bearer ${apiKey}` } : {}) },
+    body: JSON.stringify({ tasks }),
+    signal: AbortSignal.timeout(5000),
+  })
+  if (!response.ok) throw new Error(await response.text())
+
+  // The call succeeds even if xcron refuses some of its tasks.
+  const { results } = (await response.json() as Created).data
+  for (const [index, { id }] of orders.entries()) {
+    if (results[index].code === 0) db.prepare('UPDATE orders SET has_task = 1 WHERE id = ?').run(id)
+    else console.error(`xcron refused the task of order ${id}: ${results[index].message}`)
+  }
+}
+
+/** Gives each unpaid order its task. After a failure, it asks the next node. */
+async function sendTasks(): Promise<never> {
+  for (let failures = 0; ; await sleep(1000)) {
+    try {
+      const orders = db.prepare<[], Order>(
+        "SELECT id, expires FROM orders WHERE has_task = 0 AND status = 'unpaid' ORDER BY expires LIMIT 500").all()
+      orders.filter(order => order.expires <= now()).forEach(cancel)
+      const waiting = orders.filter(order => order.expires > now())
+      if (waiting.length > 0) await createTasks(nodes[failures % nodes.length], waiting)
+    } catch (failure) {
+      failures++
+      console.error('Orders wait for their tasks.', failure)
+    }
+  }
+}
+
+const app = express()
+
+// The signature covers the bytes as they came, so this route must stand before express.json().
+app.post('/xcron/cancel', express.raw({ type: '*/*' }), (request, response) => {
+  const body: unknown = request.body
+  if (!Buffer.isBuffer(body) || !isGenuine(request, body)) return response.sendStatus(401)
+  cancel(JSON.parse(body.toString()) as Order)
+  return response.sendStatus(200)
+})
+app.use(express.json())
+
+// These two stand for your shop's API, which has its own login. No customer waits for xcron.
+app.post('/orders', (_, response) => {
+  const id = randomUUID()
+  db.prepare("INSERT INTO orders (id, status, expires) VALUES (?, 'unpaid', ?)").run(id, Math.ceil(now()) + paySeconds)
+  response.send(id)
+})
+app.post('/orders/:id/paid', (request, response) => {
+  const { changes } =
+    db.prepare("UPDATE orders SET status = 'paid' WHERE id = ? AND status <> 'cancelled'").run(request.params.id)
+  response.send(changes === 1 ? 'paid' : 'refund')
+})
+
+app.listen(port, '127.0.0.1')
+await sendTasks()

@@ -1,0 +1,138 @@
+"""Cancels the orders that are not paid in time. docs/guides/orders.md explains it."""
+import base64
+import hmac
+import json
+import math
+import os
+import sqlite3
+import threading
+import time
+import uuid
+from contextlib import closing
+from typing import NamedTuple
+from urllib.error import HTTPError
+from urllib.request import Request, urlopen
+
+from flask import Flask, abort, request
+
+PORT = int(os.getenv("PORT") or 8080)
+PAY_SECONDS = int(os.getenv("PAY_SECONDS") or 1800)
+NODES = (os.getenv("XCRON_NODES") or "http://localhost:8000").split()
+API_KEY = os.getenv("XCRON_API_KEY")
+CALLBACK_URL = os.getenv("CALLBACK_URL") or f"http://localhost:{PORT}"
+DATABASE = os.getenv("DATABASE") or "shop.db"
+SECRET = base64.b64decode(os.getenv("WEBHOOK_SECRET", "").removeprefix("whsec_"))
+if len(SECRET) < 24:
+    raise SystemExit("Set WEBHOOK_SECRET to the secret with which xcron signs.")
+
+app = Flask(__name__)
+app.config["MAX_CONTENT_LENGTH"] = 100_000
+
+
+class Order(NamedTuple):
+    id: str
+    expires: int
+
+
+def connect() -> sqlite3.Connection:
+    """This stands for your database. Each statement commits at once."""
+    return sqlite3.connect(DATABASE, timeout=30, isolation_level=None)
+
+
+def change(sql: str, *values: object) -> int:
+    with closing(connect()) as db:
+        return db.execute(sql, values).rowcount
+
+
+def cancel(order: Order) -> None:
+    """This can come twice, late, or after the payment."""
+    change("UPDATE orders SET status = 'cancelled' WHERE id = ? AND expires = ? AND status = 'unpaid'", *order)
+
+
+def is_genuine(body: bytes) -> bool:
+    run, sent = request.headers.get("webhook-id", ""), request.headers.get("webhook-timestamp", "")
+    if not sent.isdecimal() or abs(time.time() - float(sent)) > 300:
+        return False
+    expected = b"v1," + base64.b64encode(hmac.digest(SECRET, f"{run}.{sent}.".encode() + body, "sha256"))
+    signatures = request.headers.get("webhook-signature", "").encode().split()
+    return any(hmac.compare_digest(given, expected) for given in signatures)
+
+
+def create_tasks(node: str, orders: list[Order]) -> None:
+    """The name and the fixed time make it safe to send a task twice, also from two instances."""
+    tasks = [{
+        "name": f"order/{order.id}/cancel", "type": 2, "format": str(order.expires), "if_past": "run",
+        "retry": {"for": "24h"}, "callback": {"url": f"{CALLBACK_URL}/xcron/cancel", "body": order._asdict()},
+    } for order in orders]
+    call = Request(f"{node}/xcron/createTasks", json.dumps({"tasks": tasks}).encode())
+    call.add_header("Content-Type", "application/json")
+    if API_KEY:
+        call.add_header("Authorization", f"Bearer {API_KEY}")
+    try:
+        with urlopen(call, timeout=5) as response:
+            results = json.load(response)["data"]["results"]
+    except HTTPError as refusal:
+        raise RuntimeError(refusal.read().decode()) from refusal
+
+    # The call succeeds even if xcron refuses some of its tasks.
+    for order, result in zip(orders, results):
+        if result["code"] == 0:
+            change("UPDATE orders SET has_task = 1 WHERE id = ?", order.id)
+        else:
+            app.logger.error("xcron refused the task of order %s: %s", order.id, result["message"])
+
+
+def send_tasks() -> None:
+    """Gives each unpaid order its task. After a failure, it asks the next node."""
+    query = "SELECT id, expires FROM orders WHERE has_task = 0 AND status = 'unpaid' ORDER BY expires LIMIT 500"
+    failures = 0
+    while True:
+        try:
+            with closing(connect()) as db:
+                orders = [Order(*row) for row in db.execute(query)]
+            waiting = []
+            for order in orders:
+                if order.expires <= time.time():
+                    cancel(order)
+                else:
+                    waiting.append(order)
+            if waiting:
+                create_tasks(NODES[failures % len(NODES)], waiting)
+        except Exception as failure:
+            failures += 1
+            app.logger.error("Orders wait for their tasks. %s", failure)
+        time.sleep(1)
+
+
+@app.post("/xcron/cancel")
+def receive() -> str:
+    # The signature covers the bytes as they came, and not the parsed JSON.
+    body = request.get_data()
+    if not is_genuine(body):
+        abort(401)
+    cancel(Order(**json.loads(body)))
+    return "OK"
+
+
+# These two stand for your shop's API, which has its own login. No customer waits for xcron.
+@app.post("/orders")
+def create() -> str:
+    order = Order(str(uuid.uuid4()), math.ceil(time.time()) + PAY_SECONDS)
+    change("INSERT INTO orders (id, status, expires) VALUES (?, 'unpaid', ?)", *order)
+    return order.id
+
+
+@app.post("/orders/<order_id>/paid")
+def pay(order_id: str) -> str:
+    changed = change("UPDATE orders SET status = 'paid' WHERE id = ? AND status <> 'cancelled'", order_id)
+    return "paid" if changed == 1 else "refund"
+
+
+change("""CREATE TABLE IF NOT EXISTS orders (
+  id CHAR(36) PRIMARY KEY, status VARCHAR(10) NOT NULL, expires BIGINT NOT NULL, has_task INT NOT NULL DEFAULT 0)""")
+change("CREATE INDEX IF NOT EXISTS orders_without_task ON orders (has_task, status, expires)")
+
+# The loop starts with the import, so that it also runs under "flask run" and gunicorn.
+threading.Thread(target=send_tasks, daemon=True).start()
+if __name__ == "__main__":
+    app.run("127.0.0.1", PORT)
