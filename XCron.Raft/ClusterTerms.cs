@@ -46,4 +46,9 @@ public sealed class ClusterTerms
 
     /// <summary>A sentence that says how to try out a copy of a directory.</summary>
     public string HowToTestCopy { get; init; } = "Test a copy only where it cannot reach the cluster.";
+
+    /// <summary>Sentences for an empty node that finds no cluster. No final stop.</summary>
+    internal string HowToBegin =>
+        "If all data is lost, first make sure that the old cluster stays down. Then give every node the addresses of "
+        + $"all new nodes in {Peers}, remove {Join}, and restart them";
 }

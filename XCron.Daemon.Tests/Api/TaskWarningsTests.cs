@@ -56,8 +56,8 @@ internal sealed class TaskWarningsTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(warnings, Has.Length.EqualTo(101));
-            Assert.That(warnings[0], Is.EqualTo($"tasks[2]: {own}"));
-            Assert.That(warnings[^1], Is.EqualTo("Warnings that are not shown: 3."));
+            Assert.That(warnings[1], Is.EqualTo($"tasks[2]: {own}"));
+            Assert.That(warnings[^1], Is.EqualTo("Warnings that are not shown: 4."));
             Assert.That(_host.Warned, Has.Count.EqualTo(103).And.Unique);
         }
     }

@@ -58,6 +58,46 @@ internal sealed class BackupRecipeTests : DaemonFixture
         Assert.That(await TypeAsync("xcron changes pay/settle", node), Does.Match("(?s)resume.*restore.*create"));
     }
 
+    /// <summary>The nodes get their peers, their secret and their backups in the way of the chart.</summary>
+    [TestCase("PEER_HOSTS PEER_HOSTS PEER_HOSTS")]
+    [TestCase("JOIN JOIN JOIN")]
+    [TestCase("PEER_HOSTS JOIN JOIN")]
+    [NonParallelizable]
+    public async Task Three_empty_nodes_say_how_to_begin_and_then_take_the_backup(string settings)
+    {
+        await using var nodes = new DaemonGroup();
+        var hosts = string.Join(',', Enumerable.Range(0, 3).Select(_ => nodes.Add().Address).ToArray());
+        await File.WriteAllTextAsync(Path.Join(_folder, "shared-secret"), "a long random text");
+        foreach (var (node, setting) in nodes.All.Zip(settings.Split(' ')))
+        {
+            node.Environment["XCRON_PEER__SELF"] = node.Address;
+            node.Environment["XCRON_PEER__SHARED_SECRET_FILE"] = Path.Join(_folder, "shared-secret");
+            node.Environment["XCRON_BACKUP__TO"] = Path.Join(_folder, "backups");
+            node.Environment[$"XCRON_PEER__{setting}"] = hosts;
+            node.Start();
+        }
+
+        foreach (var node in settings.Contains("JOIN") ? nodes.All : [])
+        {
+            const string Advice = "all new nodes in peer_hosts, remove [peer] join";
+            await node.WaitUntilLiveAsync();
+            await node.UntilStatusSaysAsync(Advice);
+            Assert.That($"{await node.GetAsync("/xcron/status")}", Does.Not.Contain("no_leader"));
+            Assert.That(node.Output, Does.Contain(Advice));
+        }
+
+        foreach (var node in nodes.All.Where(static node => node.Environment.ContainsKey("XCRON_PEER__JOIN")))
+        {
+            await node.StopAsync(Eventually.Limit);
+            (node.Environment["XCRON_PEER__JOIN"], node.Environment["XCRON_PEER__PEER_HOSTS"]) = (null, hosts);
+            node.Start();
+        }
+
+        await Task.WhenAll(nodes.All.Select(static node => node.WaitUntilReadyAsync()));
+        await TypeAsync(Recipe("delete order/1001"), nodes[1]);
+        Assert.That((await Receiver.WaitForAsync(1)).Single().Path, Is.EqualTo("/order/1002"));
+    }
+
     [Test]
     public async Task One_task_was_deleted()
     {

@@ -113,6 +113,19 @@ internal sealed class OperatorTests : DaemonFixture
     }
 
     [Test]
+    public async Task An_empty_variable_that_switches_off_the_keys_is_a_problem()
+    {
+        await File.WriteAllTextAsync(PathOf("keys.toml"), $"auth.api_keys = ['admin:sha256:{new string('0', 64)}']");
+
+        var node = await Daemons.StartOneAsync(
+            ["--conf", PathOf("keys.toml")], static one => one.Environment["XCRON_AUTH__API_KEYS"] = "");
+
+        var problem = (await node.GetAsync("/xcron/status")).GetProperty("data").GetProperty("problems")[0];
+        Assert.That($"{problem}", Does.Contain("keys_switched_off").And.Contain("XCRON_AUTH__API_KEYS"));
+        Assert.That(node.Output, Does.Contain("XCRON_AUTH__API_KEYS is empty"));
+    }
+
+    [Test]
     [Platform("Linux")]
     [Category("Release")]
     public async Task Systemd_hears_why_a_node_waits_and_then_that_it_is_ready()

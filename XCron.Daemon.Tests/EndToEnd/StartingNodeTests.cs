@@ -35,6 +35,17 @@ internal sealed class StartingNodeTests : DaemonFixture
         Assert.That(Receiver.Callbacks, Has.Count.EqualTo(1), $"{answer}");
     }
 
+    [Test]
+    public async Task It_does_not_say_that_it_belongs_to_another_cluster()
+    {
+        var node = await StartWaitingAsync();
+        using var client = new HttpClient { DefaultRequestHeaders = { { "X-Xcron-Cluster", $"{Guid.Empty}" } } };
+
+        using var response = await client.GetAsync(new Uri($"{node.HttpAddress}/xcron/listTasks"));
+
+        Assert.That(await response.Content.ReadAsStringAsync(), Does.Contain("is starting").And.Contain("not_written"));
+    }
+
     private async Task<DaemonProcess> StartWaitingAsync()
     {
         var node = Daemons.Add("--peer.join", Daemons.Add().Address);

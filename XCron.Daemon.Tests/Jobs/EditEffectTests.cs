@@ -50,6 +50,22 @@ internal sealed class EditEffectTests : IDisposable
         Assert.That(Sent, Is.EqualTo(sent));
     }
 
+    [Test]
+    public async Task The_same_times_in_another_zone_give_no_warning([Values(0, 10, 24)] int afterHours)
+    {
+        await _world.CreateAsync("job", "0 17 * * *", InOrder);
+        await PassHoursAsync(afterHours);
+
+        var there = await _world.OnJobAsync("updateTask", """ "format": "0 1 * * *", "timezone": "Asia/Shanghai" """);
+        await PassHoursAsync(24);
+        var back = await _world.OnJobAsync("updateTask", """ "format": "0 17 * * *", "timezone": "UTC" """);
+        await PassHoursAsync(36 - afterHours);
+
+        Assert.That(WarningsOf(there), Is.Empty);
+        Assert.That(WarningsOf(back), Is.Empty);
+        Assert.That(Sent, Is.EqualTo("15 17:00, 16 17:00, 17 17:00"));
+    }
+
     [TestCase("hour bank")]
     [TestCase("hour closed")]
     [TestCase("bank hour closed")]

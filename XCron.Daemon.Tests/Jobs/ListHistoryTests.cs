@@ -163,6 +163,10 @@ internal sealed class ListHistoryTests : IDisposable
         Assert.That(string.Join(' ', await RowsAsync(filter, "name")), Is.EqualTo(names));
     }
 
+    [Test]
+    public async Task A_prefix_with_a_query_says_why_it_finds_nothing() => Assert.That(
+        $"{await _world.GetAsync("listHistory?url_prefix=http://shop.test/a%3Fid")}", Does.Contain("keeps no queries"));
+
     [TestCase("", "a_b/1")]
     [TestCase("name=axb/bad", "")]
     [TestCase("name_prefix=a", "a_b/1")]

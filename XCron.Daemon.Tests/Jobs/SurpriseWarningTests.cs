@@ -14,6 +14,20 @@ internal sealed class SurpriseWarningTests : IDisposable
 
     public void Dispose() => _world.Dispose();
 
+    [TestCase("*/90 * * * *", "@every 90m")]
+    [TestCase("0/90 * * * * ?", "@every 90s")]
+    [TestCase("CRON_TZ=Asia/Shanghai 0 1 * * *; 0 */36 * * *", "@every 36h")]
+    [TestCase("0 0 0 */45 * ?", "@every 45d")]
+    [TestCase("*/60 */24 * * *", null)]
+    [TestCase("0 */30 * * * ?", null)]
+    public async Task A_step_that_is_longer_than_its_field_names_the_interval(string format, string? interval)
+    {
+        var answer = await _world.DoAsync(
+            "createTask", $$"""{"type": 1, "format": "{{format}}", "callback": {"url": "http://shop.test/"} }""");
+
+        Assert.That($"{answer}", interval is null ? Does.Not.Contain("@every") : Does.Contain(interval));
+    }
+
     [Test]
     public async Task Run_now_leaves_the_time_of_a_one_time_task()
     {

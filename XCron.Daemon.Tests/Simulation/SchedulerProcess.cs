@@ -269,7 +269,7 @@ internal sealed class SchedulerProcess : IDisposable
     private async Task StopAsync()
     {
         IsStopping = true;
-        await Scheduler.StopAsync(CancellationToken.None);
+        await Scheduler.StopAsync(TimeSpan.Zero, static _ => Task.CompletedTask, CancellationToken.None);
         HasStopped = true;
     }
 

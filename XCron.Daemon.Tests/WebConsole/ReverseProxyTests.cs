@@ -11,16 +11,16 @@ namespace XCron.Daemon.Tests.WebConsole;
 [Category("Release")]
 internal sealed class ReverseProxyTests : DaemonFixture
 {
-    private const string Plain = "location / { proxy_pass http://127.0.0.1:8000; }";
+    private const string Plain = "location / { proxy_pass http://10.0.0.1:8000; }";
     private const string Gone = "This node is not responding";
 
     private static IEnumerable<TestCaseData> Prefixes =>
     [
         new TestCaseData(DocumentedCodeTests.Example("nginx.conf"), "", "/cron")
             .SetArgDisplayNames("the documented header"),
-        new TestCaseData("location /a/b/ { proxy_pass http://127.0.0.1:8000/; }", "/a/b", "/a/b")
+        new TestCaseData("location /a/b/ { proxy_pass http://10.0.0.1:8000/; }", "/a/b", "/a/b")
             .SetArgDisplayNames("the setting, and a proxy that removes the prefix"),
-        new TestCaseData("location /xcron { proxy_pass http://127.0.0.1:8000; }", "/xcron", "/xcron")
+        new TestCaseData("location /xcron { proxy_pass http://10.0.0.1:8000; }", "/xcron", "/xcron")
             .SetArgDisplayNames("the setting, and a proxy that leaves the prefix in"),
     ];
 
@@ -29,7 +29,7 @@ internal sealed class ReverseProxyTests : DaemonFixture
     {
         // If nginx held the events back, they would need hours to fill this buffer.
         const string Buffers = "proxy_buffer_size 4m; proxy_buffers 4 4m;";
-        await using var nginx = await Nginx.StartAsync(Buffers + Plain, await Daemons.StartOneAsync());
+        await using var nginx = await StartNginxAsync(Buffers + Plain, await Daemons.StartOneAsync());
         using var client = new HttpClient();
 
         using var events = new StreamReader(await client.GetStreamAsync($"{nginx.Address}/xcron/events"));
@@ -38,12 +38,12 @@ internal sealed class ReverseProxyTests : DaemonFixture
     }
 
     [TestCase(Plain)]
-    [TestCase("location / { proxy_pass http://127.0.0.1:8000; proxy_ignore_headers X-Accel-Buffering; }")]
+    [TestCase("location / { proxy_pass http://10.0.0.1:8000; proxy_ignore_headers X-Accel-Buffering; }")]
     [TestCase(Plain + " location /xcron/events { return 502; }")]
     public async Task The_page_follows_its_node_and_says_when_it_is_gone_whatever_happens_to_the_stream(string location)
     {
         var daemon = await Daemons.StartOneAsync();
-        await using var nginx = await Nginx.StartAsync(location, daemon);
+        await using var nginx = await StartNginxAsync(location, daemon);
         await using var page = await Browser.OpenAsync(nginx.Address);
         page.ExpectedError = "net::ERR|status of 502";
         await page.GoToAsync("/queues");
@@ -62,7 +62,7 @@ internal sealed class ReverseProxyTests : DaemonFixture
     public async Task Everything_works_under_a_path(string location, string setting, string prefix)
     {
         var daemon = await Daemons.StartOneAsync([$"--path_prefix={setting}"]);
-        await using var nginx = await Nginx.StartAsync(location, daemon);
+        await using var nginx = await StartNginxAsync(location, daemon);
         await using var page = await Browser.OpenAsync(nginx.Address);
         var root = nginx.Address + prefix;
 
@@ -86,4 +86,8 @@ internal sealed class ReverseProxyTests : DaemonFixture
         Assert.That(document.GetProperty("servers")[0].GetProperty("url").GetString(), Is.EqualTo(prefix));
         Assert.That((await daemon.GetAsync("/xcron/cluster")).GetProperty("code").GetInt32(), Is.Zero, "directly");
     }
+
+    /// <summary>Takes a whole server, or only its locations.</summary>
+    private static Task<ReverseProxy> StartNginxAsync(string settings, DaemonProcess node) => ReverseProxy.StartAsync(
+        "nginx", settings.Contains("listen") ? settings : $"server {{ listen 8080; {settings} }}", node);
 }

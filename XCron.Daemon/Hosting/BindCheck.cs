@@ -24,6 +24,9 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
     public string? Explain(string? whyNotReady) =>
         whyNotReady is not null && _fault is { } fault ? $"{fault}; {whyNotReady}" : whyNotReady;
 
+    public string? FindFaultWithoutLookup() =>
+        IPEndPoint.TryParse(self, out var own) ? FindFault([own.Address]) : null;
+
     /// <summary>Looks at least once, and until the node is ready, because its name may not exist at first.</summary>
     public async Task RunAsync(
         NameLookups names, Func<bool> isReady, TimeProvider time, ILogger logger, CancellationToken stopping)

@@ -37,6 +37,9 @@ internal sealed class ClusterView(
     private readonly long _startedMs = time.GetUtcNow().ToUnixTimeMilliseconds();
     private readonly string _httpAddress = PartOptions.HttpAddress(options);
 
+    // Written by a reload, and read by requests.
+    private volatile string _keysEmptiedBy = options.KeysEmptiedBy;
+
     /// <summary>The machine's clock, also while the cluster overrules it. People must see how wrong it is.</summary>
     public required TimeProvider Clock { get; init; }
 
@@ -56,6 +59,8 @@ internal sealed class ClusterView(
         && (status.InstallingSnapshot > LogIndex.Zero || status.Membership.Find(status.Self) is null);
 
     public string? HostOf(NodeId id) => raft.Status?.Membership.Find(id)?.Address;
+
+    public void Reload(XCronOptions newer) => _keysEmptiedBy = newer.KeysEmptiedBy;
 
     /// <summary>Returns the values that alerts watch.</summary>
     public NodeFigures ForAlerts(FiringStation firing) => new()
@@ -95,6 +100,7 @@ internal sealed class ClusterView(
             FollowsLog = readiness.FollowsLog,
             SecondCluster = raft.WhySecondCluster ?? "",
             NamesNoPeers = !options.IsMeantForMany,
+            KeysEmptiedBy = _keysEmptiedBy,
             Links = { poll.Links },
             OddSettings = { poll.FindOddSettings() ?? [] },
             IsDiskFull = raft.IsDiskFull,
@@ -267,6 +273,7 @@ internal sealed class ClusterView(
             Stranger = answer is null ? poll.StrangerAt(member.Id) : null,
             SecondCluster = ResponseValue.OrNull(condition?.SecondCluster ?? ""),
             NamesNoPeers = condition is { NamesNoPeers: true },
+            KeysEmptiedBy = ResponseValue.OrNull(LatestOf(member.Id, answers)?.Reply.Condition?.KeysEmptiedBy ?? ""),
             OddSettings = condition?.OddSettings ?? [],
             IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,

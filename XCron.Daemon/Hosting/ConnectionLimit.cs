@@ -32,6 +32,9 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     // How many more connections are accepted to get an error response. Further ones are closed without a response.
     private readonly int _told = most / 8;
 
+    // Set by the stop, and read by each request.
+    private volatile bool _endsKeepAlive;
+
     public int Port => port;
 
     public string Name => name;
@@ -89,7 +92,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         // In a burst of new connections none of them is idle yet, but many soon are.
         if (!HasPlace())
             await Task.Delay(LeastIdle, time);
-        var connection = new Connection(context, time);
+        var connection = new Connection(this, context, time);
         if (!TryEnter(connection))
             return;
 
@@ -104,6 +107,24 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
             lock (_gate)
                 _open.Remove(connection);
         }
+    }
+
+    /// <summary>From now on, each response tells its client that it is the last one on its connection.</summary>
+    public void EndKeepAlive() => _endsKeepAlive = true;
+
+    /// <summary>Closes the connections that have had no request for this long.</summary>
+    public void CloseIdle(TimeSpan idle)
+    {
+        foreach (var connection in CopyOpen().Where(one => !one.HasRequest && one.IdleFor >= idle))
+            connection.Close();
+    }
+
+    public void AbortAll() => Array.ForEach(CopyOpen(), static connection => connection.Abort());
+
+    private Connection[] CopyOpen()
+    {
+        lock (_gate)
+            return [.. _open];
     }
 
     private bool HasPlace()
@@ -159,7 +180,8 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         return longest;
     }
 
-    private sealed class Connection(ConnectionContext context, TimeProvider time) : IClientConnection
+    private sealed class Connection(ConnectionLimit limit, ConnectionContext context, TimeProvider time)
+        : IClientConnection
     {
         // Written by the requests of this connection, and read by searches for an idle one. HTTP/2 can have several
         // requests at the same time.
@@ -175,6 +197,10 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
             ? null
             : time.GetElapsedTime(Volatile.Read(ref _idleSince)) - (waiting > 0 ? BodyPatience : TimeSpan.Zero);
 
+        public bool HasRequest => Volatile.Read(ref _requests) > 0;
+
+        public void Abort() => context.Abort(new ConnectionAbortedException("The node stops."));
+
         public void BeginWait()
         {
             Volatile.Write(ref _idleSince, time.GetTimestamp());
@@ -186,6 +212,8 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         public async Task AnswerAsync(HttpContext request, RequestDelegate next)
         {
             Interlocked.Increment(ref _requests);
+            if (limit._endsKeepAlive)
+                request.Response.Headers.Connection = "close";
             try
             {
                 await next(request);

@@ -2,11 +2,8 @@ using System.Diagnostics;
 using System.Net;
 using System.Runtime.InteropServices;
 using XCron.Daemon.Basics.Platform;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.Node.Firing;
-using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Tls;
 using XCron.Daemon.State.Compatibility.Version01;
 using XCron.Raft;
@@ -64,7 +61,7 @@ internal static class Daemon
         else
             logger.ConfiguredByFile(file);
 
-        WarnOfSetup(options, logger);
+        SettingWarnings.Log(options, logger);
         int? exitCode = null;
         try
         {
@@ -118,24 +115,6 @@ internal static class Daemon
                 return Failed;
             case var outcome:
                 throw new UnreachableException($"No outcome: {outcome}.");
-        }
-    }
-
-    private static void WarnOfSetup(XCronOptions options, ILogger logger)
-    {
-        if (!options.IsApiGuarded)
-            logger.ApiIsOpen(
-                options.Get(Settings.Open) ? "everyone" : "clients in private networks and on this machine");
-        if (options.IsMeantForMany && !options.IsPeerPortGuarded)
-            logger.PeersAreOpen();
-        if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
-            logger.UtcFileReplaced(mounted);
-        if (PlaceWarnings.OfSettings(options.Places) is { } unreachable)
-            logger.LimitOutOfReach(unreachable);
-        foreach (var key in (TypedKey<TimeSpan>[])[Settings.HistoryKeep, Settings.FailedRetention])
-        {
-            if (options.Get(key) is { Ticks: > 0 } kept && kept < HistoryOptions.ShortestMeant)
-                logger.RetentionIsShort(key.Label, kept.TotalSeconds);
         }
     }
 
@@ -210,7 +189,9 @@ internal static class Daemon
             exitCode = Failed;
         }
 
-        if (!await TryStopAsync(() => StopAsync(host, app, signals.AtOnce), logger))
+        // A node that has failed could only answer with errors.
+        var delay = exitCode == 0 ? options.Get(Settings.ShutdownDelay) : TimeSpan.Zero;
+        if (!await TryStopAsync(() => StopAsync(host, app, delay, signals.AtOnce), logger))
             exitCode = Failed;
         if (signals.HasCome)
             exitCode ??= 0;
@@ -233,9 +214,12 @@ internal static class Daemon
         }
     }
 
-    private static async Task StopAsync(SchedulerHost host, WebApplication app, CancellationToken atOnce)
+    private static async Task StopAsync(
+        SchedulerHost host, WebApplication app, TimeSpan delay, CancellationToken atOnce)
     {
-        await host.StopAsync(atOnce);
+        var clients = app.Services.GetRequiredService<ClientPort>();
+        clients.EndKeepAlive();
+        await host.StopAsync(delay, clients.CloseAsync, atOnce);
         await app.StopAsync(CancellationToken.None);
     }
 

@@ -55,6 +55,11 @@ internal static class DaemonHost
         AddLimit(options.Get(Settings.MonitorPort), "monitor", FileDescriptors.ForMonitor);
         AddLimit(options.Get(Settings.PeerPort), "peer",
             (int)Math.Min(FileDescriptors.ForPeers, MemoryShares.PeerConnections));
+        builder.Services.AddSingleton(made => new ClientPort(
+            made.GetServices<ConnectionLimit>().First(limit => limit.Port == options.Get(Settings.HttpPort)),
+            TimeProvider.System));
+        builder.Services.AddOptions<SocketTransportOptions>()
+            .Configure<ClientPort>(static (sockets, clients) => sockets.CreateBoundListenSocket = clients.Bind);
 
         // By default, the server reads ahead up to 1 MiB per connection, which the API's limits do not cover.
         builder.Services.Configure<SocketTransportOptions>(sockets => sockets.MaxReadBufferSize = ReadBufferBytes);

@@ -222,6 +222,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _firingOptions.Sender.SigningSecrets = options.Get(Settings.SigningSecrets);
         _firingOptions.Sender.Accounts.Replace(options.Credentials, _around.CallbackTls);
         _settings.Reload(options);
+        _clusterView.Reload(options);
         _alerts.Reload(options.Alerts);
         _around.Peer.Secrets.Replace(options.SharedSecrets);
         ApiParts.Keys.Replace(PartOptions.HashesOf(options, _around.LocalKey), _signIn.Of(options));
@@ -278,11 +279,14 @@ internal sealed class Scheduler : IAsyncDisposable
 
     /// <summary>
     /// Gives the shards and the leadership to other nodes, and waits until the current callbacks have ended and their
-    /// results are recorded. The Raft node can then be stopped. The API works until the end.
+    /// results are recorded. The Raft node can then be stopped.
     /// </summary>
-    /// <param name="atOnce">Stops waiting for callbacks.</param>
-    public async Task StopAsync(CancellationToken atOnce)
+    /// <param name="delay">The API works at least this long, within drain_timeout.</param>
+    /// <param name="closeApi">Takes no more requests, and waits for those that have begun.</param>
+    /// <param name="atOnce">Stops waiting.</param>
+    public async Task StopAsync(TimeSpan delay, Func<CancellationToken, Task> closeApi, CancellationToken atOnce)
     {
+        var start = _time.GetTimestamp();
         Readiness.Stage = "stopping";
         var eventsEnding = Api.Events.StopAsync();
         using var late = new CancellationTokenSource(_options.Get(Settings.DrainTimeout), _time);
@@ -295,6 +299,7 @@ internal sealed class Scheduler : IAsyncDisposable
             if (_firing.Figures.AttemptsInFlight is > 0 and var callbacks)
                 _logger.Draining(callbacks, _options.Get(Settings.DrainTimeout).TotalSeconds);
             await LookUntilAsync(() => !_firing.IsBusy || _firing.Failure.IsCompleted, limit.Token);
+            await LookUntilAsync(() => _time.GetElapsedTime(start) >= delay, limit.Token);
         }
 
         await _firing.StopAsync(limit.Token);
@@ -302,6 +307,7 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             // Other nodes may need this one for the majority that records the results of their callbacks.
             await LookUntilAsync(() => !_lease.MaySend || !IsAnyoneFinishing, limit.Token);
+            await closeApi(atOnce);
             await _lease.EndAsync();
 
             // This node may have become the leader again, because another leader has stopped in the meantime.

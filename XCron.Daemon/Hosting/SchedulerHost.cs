@@ -96,9 +96,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
     {
         _machine.Start();
         _rates.Start();
-
-        // A single node on the loopback is meant to be out of reach.
-        if (_options.IsMeantForMany || !IPAddress.IsLoopback(_options.Get(Settings.Bind)))
+        if (_options.MustBeReachable)
         {
             var (clock, stopping) = (TimeProvider.System, _stopping.Token);
             var names = new NameLookups(Dns.GetHostAddresses, clock, _logger);
@@ -132,10 +130,10 @@ internal sealed class SchedulerHost : IAsyncDisposable
     public async Task EndsAsync() => await await Task.WhenAny(
         Cluster.Completion, Scheduler.Firing.Failure, FirstFailure.OfAsync(_loops), Cluster.Leaving);
 
-    /// <param name="atOnce">Stops waiting for callbacks.</param>
-    public async Task StopAsync(CancellationToken atOnce)
+    /// <inheritdoc cref="Scheduler.StopAsync" path="/param"/>
+    public async Task StopAsync(TimeSpan delay, Func<CancellationToken, Task> closeApi, CancellationToken atOnce)
     {
-        await Scheduler.StopAsync(atOnce);
+        await Scheduler.StopAsync(delay, closeApi, atOnce);
         await _stopping.CancelAsync();
         await Task.WhenAll(_loops).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 

@@ -26,6 +26,9 @@ internal sealed class AskAround(
     /// <summary>The last answers of all hosts, as text. Thread-safe.</summary>
     public string Heard => _heard;
 
+    /// <summary>Gets <see cref="Heard"/> when all hosts were asked in vain.</summary>
+    public Action<string> RoundFailed { get; init; } = static _ => { };
+
     /// <summary>Returns the first membership that a host returns.</summary>
     /// <param name="ask">Asks one host. It may throw <see cref="PeerCallException"/>, and the exceptions for a
     /// membership that cannot be read.</param>
@@ -44,6 +47,7 @@ internal sealed class AskAround(
                 Heed(address, answer.Instead);
             }
 
+            RoundFailed(_heard);
             await Task.Delay(_backoff.Next(), timeProvider, stopping);
         }
     }

@@ -14,6 +14,9 @@ internal sealed class ClusterSearch(
     Random random,
     ClusterTrace trace)
 {
+    /// <summary>Called with what the hosts have said, after each round that has found no cluster.</summary>
+    public Action<string> NotFound { get; init; } = static _ => { };
+
     /// <summary>Returns the members of the cluster as one of its nodes knows them, without this node.</summary>
     public Task<Membership> RunAsync(CancellationToken stopping) =>
         new AskAround(
@@ -22,7 +25,10 @@ internal sealed class ClusterSearch(
             options,
             timeProvider,
             random,
-            trace.NoClusterYet).RunAsync(AskAsync, stopping);
+            trace.NoClusterYet)
+        {
+            RoundFailed = NotFound,
+        }.RunAsync(AskAsync, stopping);
 
     private async Task<HostAnswer> AskAsync(string address, CancellationToken cancellationToken)
     {

@@ -34,6 +34,9 @@ internal sealed partial class ClusterTrace(ILogger logger)
     [LoggerMessage(4007, LogLevel.Warning, "Cannot join a cluster yet. {Address}: {Why}.")]
     public partial void NoClusterYet(string address, string why);
 
+    [LoggerMessage(4013, LogLevel.Warning, "No cluster was found. {Advice}.")]
+    public partial void NoClusterFound(string advice);
+
     [LoggerMessage(4008, LogLevel.Warning,
         "The cluster has not added this node yet. {Address} says: {Why}. Trying again.")]
     public partial void NotTakenIn(string address, string why);

@@ -178,6 +178,8 @@ internal abstract record FormationDecision
         {
             if (reply.Address != address)
                 return $"{address} calls itself {reply.Address}: {terms.Peers} must be the same on every node.";
+            if (reply.PeerHosts.Count == 0)
+                return $"{address} has neither a cluster nor {terms.Peers}. {terms.HowToBegin}.";
             if (!reply.PeerHosts.ToHashSet(StringComparer.Ordinal).SetEquals(peerHosts))
             {
                 return $"{address} has {terms.Peers} {string.Join(", ", reply.PeerHosts)}; "

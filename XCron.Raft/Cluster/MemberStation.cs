@@ -235,9 +235,18 @@ internal sealed class MemberStation
     {
         if (_options.Join.Count > 0)
         {
-            _stage = $"looking for the cluster of {_options.Terms.Join}";
+            var looking = _stage = $"looking for the cluster of {_options.Terms.Join}";
+            var advice = "This node has no data. It forms no cluster by itself, because the old one may only be out of "
+                + $"reach. {_options.Terms.HowToBegin}";
             return new ClusterSearch(Identity, _options.Join, _dialer, _options, _time, NewRandom(), _trace)
-                .RunAsync(stopping);
+            {
+                NotFound = heard =>
+                {
+                    if (_stage == looking)
+                        _trace.NoClusterFound(advice);
+                    _stage = $"{looking} ({heard}). {advice}";
+                },
+            }.RunAsync(stopping);
         }
 
         var waiting = _stage = $"waiting for the other nodes in {_options.Terms.Peers} to form the cluster";

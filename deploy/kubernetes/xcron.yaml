@@ -125,6 +125,7 @@ spec:
             - {name: XCRON_API_KEY_FILE, value: /tmp/xcron-key}
             - name: XCRON_CONF
               value: /etc/xcron/xcron.toml
+            - {name: XCRON_SHUTDOWN_DELAY, value: "5"}
           livenessProbe:
             httpGet: {path: /livez, port: monitor}
             periodSeconds: 10

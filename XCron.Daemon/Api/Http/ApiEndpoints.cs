@@ -79,6 +79,8 @@ internal sealed class ApiEndpoints
         try
         {
             await _parts.Keys.PrepareAsync(request, route?.Call.Role ?? ApiRole.None);
+            if (ExpectedCluster.IsTooEarly(request, _parts.Cluster))
+                await _parts.State.Replica.ReadBarrierAsync(context.RequestAborted);
             if (route is null)
                 await ResponseWriter.ErrorAsync(context, requestId, _unknownPath);
             else if (request.Method != route.Call.Method)

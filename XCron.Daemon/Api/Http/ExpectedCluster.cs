@@ -19,6 +19,15 @@ internal static class ExpectedCluster
         + "of one cluster, and restart it",
         ApiReason.NotWritten);
 
+    private static readonly ApiError Starting = new(
+        ApiCode.NoLeader,
+        "this node is starting and does not know its cluster yet, so nothing was written; try again",
+        ApiReason.NotWritten);
+
+    /// <summary>A node opens its ports before it has read its log. Until then, it cannot answer the header.</summary>
+    public static bool IsTooEarly(HttpRequest request, IClusterView cluster) =>
+        request.Headers.TryGetValue(Header, out var expected) && expected != Any && cluster.ClusterId is null;
+
     /// <summary>Returns the error. Otherwise, a request with the header gets this cluster's id in it.</summary>
     public static ApiError? Refuse(HttpRequest request, IClusterView cluster)
     {
@@ -26,7 +35,7 @@ internal static class ExpectedCluster
             return null;
         var own = cluster.ClusterId?.ToString();
         if (expected != Any && expected != own)
-            return Other;
+            return own is null ? Starting : Other;
         request.HttpContext.Response.Headers[Header] = own;
         return null;
     }

@@ -130,6 +130,9 @@ internal sealed record MemberFigures
     /// <summary>Whether it would form a cluster of its own after the loss of its disk.</summary>
     public bool NamesNoPeers { get; init; }
 
+    /// <summary>The empty variable that has switched off the API keys of its file.</summary>
+    public string? KeysEmptiedBy { get; init; }
+
     /// <summary>The names of the settings in which it does not agree with most nodes.</summary>
     public IReadOnlyList<string> OddSettings { get; init; } = [];
 

@@ -12,7 +12,7 @@ internal static class TaskWarnings
     /// <summary>Every create runs each check, so a check must return at once for a task that it is not about.</summary>
     private static readonly Check[] Checks =
     [
-        AmbiguousFormat,
+        MisleadingFormat,
         BodyField.Warning,
         SilentJob,
         LongBackoff,
@@ -33,10 +33,13 @@ internal static class TaskWarnings
         return warnings;
     }
 
-    private static Wording? AmbiguousFormat(EncodedDefinition definition) =>
-        definition.Type == TaskType.Periodic
-            ? ScheduleParser.FindAmbiguity(definition.Format)?.Warning
-            : null;
+    private static Wording? MisleadingFormat(EncodedDefinition definition)
+    {
+        if (definition.Type != TaskType.Periodic)
+            return null;
+        var format = definition.Format;
+        return ScheduleParser.FindAmbiguity(format)?.Warning ?? LongStep.FindWarning(format);
+    }
 
     /// <summary>Compares with the usual time between runs, which is the median of some in a row.</summary>
     private static Wording? LongBackoff(EncodedDefinition definition)

@@ -231,6 +231,9 @@ internal static class FindingKinds
     /// <summary>With the member's address as name, and the IP address of the other process as detail.</summary>
     public const string NodeCloned = "node_cloned";
 
+    /// <summary>The empty variable in Detail overrides the API keys in the file of a member.</summary>
+    public const string KeysSwitchedOff = "keys_switched_off";
+
     /// <summary>With name, and what to do as detail.</summary>
     public const string SecondCluster = "second_cluster";
 

@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Firing;
 
 namespace XCron.Daemon.Hosting.Configuration;
 
@@ -84,8 +83,9 @@ internal static class ConfigurationLoader
         var options = Bind(values, environment, self, zone, tls, credentials, secrets);
         if (commandLine.OnlyChecks)
         {
-            var warning = PlaceWarnings.OfSettings(options.Places) is { } text ? $"warning: {text}\n" : "";
-            return new ConfigurationOutcome.Print($"The configuration is valid ({file.Name ?? "no file"}).\n{warning}");
+            return new ConfigurationOutcome.Print(
+                $"The configuration is valid ({file.Name ?? "no file"}).\n"
+                + SettingWarnings.TextOf(options, environment));
         }
 
         return recover is null

@@ -32,9 +32,12 @@ internal sealed class ConfigurationValues
             return;
         }
 
-        var reading = key.Read(setting.Value);
+        var (reading, overrides) = (key.Read(setting.Value), !IsDefault(key));
+        var slip = ValueMistakes.SlipOf(setting, overrides);
         if (reading.Requirement is null)
-            _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, Overrides: !IsDefault(key));
+            _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, overrides, slip);
+        else if (ValueMistakes.CauseOf(key, setting) is { } cause)
+            _errors.Add($"{setting.Where}: {key.Label} {cause}.");
         else if (key.IsSecret || !QuotesValues)
             _errors.Add($"{setting.Where}: {key.Label} must be {key.Expectation}.");
         else
@@ -75,6 +78,8 @@ internal sealed class ConfigurationValues
     /// <summary>Whether the key has a value that does not count, because a stronger source has the key too.</summary>
     public bool IsOverridden(ConfigurationKey key) => _written.GetValueOrDefault(key) is { Overrides: true };
 
+    public Slip SlipOf(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Slip ?? Slip.None;
+
     /// <summary>Compares the values as they were written, because parsed secrets do not show all of theirs.</summary>
     public bool Differs(ConfigurationKey key, ConfigurationValues other) => TextOf(key) != other.TextOf(key);
 
@@ -94,5 +99,5 @@ internal sealed class ConfigurationValues
 
     private string TextOf(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Text ?? key.DefaultToml;
 
-    private sealed record Written(object Value, string Text, string Where, bool Overrides);
+    private sealed record Written(object Value, string Text, string Where, bool Overrides, Slip Slip = Slip.None);
 }

@@ -104,6 +104,11 @@ internal static class Settings
         + "callback takes. The service manager must wait 15 s longer: TimeoutStopSec in systemd, "
         + "terminationGracePeriodSeconds in Kubernetes.");
 
+    public static readonly TypedKey<TimeSpan> ShutdownDelay = Add(
+        "shutdown_delay", TimeSpan.Zero, ValueKinds.Seconds(0, 3600),
+        "How many seconds a node that is stopped keeps serving after /readyz has turned, so that a load balancer can "
+        + "notice. Use more than its health check needs for that, such as 5. The delay runs within drain_timeout.");
+
     public static readonly TypedKey<IReadOnlyList<string>> PeerHosts = Add("peer.peer_hosts", [], ValueKinds.Hosts(),
         "All nodes of a new cluster, with their peer ports. Use the same list on every node: [\"10.0.0.1:8899\", "
         + "\"10.0.0.2:8899\", \"10.0.0.3:8899\"]. Empty: a single node.");

@@ -75,7 +75,8 @@ internal static partial class ValueKinds
         return OfStruct<TimeSpan>(
             string.Create(
                 CultureInfo.InvariantCulture, $"a whole number of milliseconds from {min} to {max}{OrDuration}"),
-            raw => whole.Read(raw) is { Requirement: null } reading ? TimeSpan.FromMilliseconds(reading.Value)
+            raw => whole.Read(RawValue.OfNumber(raw.Number ?? raw.Text ?? "")) is { Requirement: null } reading
+                ? TimeSpan.FromMilliseconds(reading.Value)
                 : DurationMs(raw) is { } ms && ms >= min && ms <= max ? TimeSpan.FromMilliseconds((int)ms)
                 : null,
             span => span.TotalMilliseconds.ToString(CultureInfo.InvariantCulture));
@@ -223,7 +224,7 @@ internal static partial class ValueKinds
             Quote);
 
     private static decimal? SecondsOf(RawValue raw) =>
-        decimal.TryParse(raw.Number, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
+        decimal.TryParse(raw.Number ?? raw.Text, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds)
             ? seconds
             : DurationMs(raw) / 1000;
 

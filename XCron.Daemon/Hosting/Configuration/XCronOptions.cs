@@ -61,6 +61,15 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>Whether this node is configured to be part of a cluster with other nodes.</summary>
     public bool IsMeantForMany => Get(Settings.PeerHosts).Count > 1 || Get(Settings.Join).Count > 0;
 
+    /// <summary>A single node on the loopback is meant to be out of reach.</summary>
+    public bool MustBeReachable => IsMeantForMany || !IPAddress.IsLoopback(Get(Settings.Bind));
+
+    /// <summary>The empty variable that has switched off the API keys of the file, or an empty text.</summary>
+    public string KeysEmptiedBy => SlipOf(Settings.ApiKeys) == Slip.Empty ? Settings.ApiKeys.Variable : "";
+
+    /// <summary>What looks wrong in the variable that has set this key.</summary>
+    public Slip SlipOf(ConfigurationKey key) => _values.SlipOf(key);
+
     public T Get<T>(TypedKey<T> key)
         where T : notnull => _values.Get(key);
 }

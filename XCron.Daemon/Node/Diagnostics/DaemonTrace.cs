@@ -221,6 +221,19 @@ internal static partial class DaemonTrace
     [LoggerMessage(528, LogLevel.Warning, "{Warning}")]
     public static partial void LimitOutOfReach(this ILogger logger, string warning);
 
+    [LoggerMessage(529, LogLevel.Warning,
+        "The variable {Variable} is empty, and so switches off {Setting} of the file. To use the file, do not set the "
+        + "variable at all. Compose passes an unset variable as an empty one")]
+    public static partial void SettingEmptied(this ILogger logger, string variable, string setting);
+
+    [LoggerMessage(530, LogLevel.Warning,
+        "The variable {Variable} has quotes, which are now a part of {Setting}. Docker's --env-file does not remove "
+        + "them")]
+    public static partial void SettingQuoted(this ILogger logger, string variable, string setting);
+
+    [LoggerMessage(531, LogLevel.Warning, "shutdown_delay is longer than drain_timeout, which cuts it short")]
+    public static partial void DelayIsCutShort(this ILogger logger);
+
     [LoggerMessage(525, LogLevel.Warning,
         "{Setting} is only {Seconds} seconds. A number means seconds, and m means minutes, so write days as \"30d\"")]
     public static partial void RetentionIsShort(this ILogger logger, string setting, double seconds);

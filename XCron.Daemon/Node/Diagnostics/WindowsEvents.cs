@@ -1,5 +1,7 @@
 using System.ComponentModel;
+using System.Diagnostics;
 using System.Runtime.Versioning;
+using System.Security;
 using Microsoft.Extensions.Logging.EventLog;
 
 namespace XCron.Daemon.Node.Diagnostics;
@@ -11,7 +13,7 @@ namespace XCron.Daemon.Node.Diagnostics;
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsEvents : ILoggerProvider
 {
-    private readonly EventLogLoggerProvider _events = new(new EventLogSettings { SourceName = "xcron" });
+    private readonly EventLogLoggerProvider _events = new(new EventLogSettings { SourceName = FindSource() });
 
     public static void AddTo(ILoggingBuilder logging) =>
         logging.Services.AddSingleton<ILoggerProvider, WindowsEvents>();
@@ -19,6 +21,25 @@ internal sealed class WindowsEvents : ILoggerProvider
     public ILogger CreateLogger(string categoryName) => new DroppingLogger(_events.CreateLogger(categoryName));
 
     public void Dispose() => _events.Dispose();
+
+    /// <summary>
+    /// .NET registers a missing source if it may. Otherwise its search ends with a SecurityException, and its logger
+    /// would then drop all events.
+    /// </summary>
+    private static string FindSource()
+    {
+        try
+        {
+            if (EventLog.SourceExists("xcron") || Environment.IsPrivilegedProcess)
+                return "xcron";
+        }
+        catch (Exception denied) when (denied is SecurityException or UnauthorizedAccessException)
+        {
+            // A service account cannot search all logs.
+        }
+
+        return "Application";
+    }
 
     private sealed class DroppingLogger(ILogger events) : ILogger
     {

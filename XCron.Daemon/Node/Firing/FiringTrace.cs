@@ -43,6 +43,10 @@ internal static partial class FiringTrace
         "Stopped with {InFlight} aborted attempts and {Results} unrecorded results. The next owner sends them again.")]
     public static partial void CutOff(this ILogger logger, int inFlight, int results);
 
+    [LoggerMessage(3013, LogLevel.Warning,
+        "{Count} more one-time tasks failed for good in the last minute. See each with: xcron history --status failed")]
+    public static partial void ManyRunsFailed(this ILogger logger, long count);
+
     [LoggerMessage(3011, LogLevel.Warning,
         "Task {Task} ({Name}): run {Run} failed for good after attempt {Attempts}: {Error}{At}")]
     public static partial void RunFailed(

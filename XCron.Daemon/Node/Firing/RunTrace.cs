@@ -90,8 +90,9 @@ internal static class RunTrace
     /// <param name="before">The task while the run was open.</param>
     /// <param name="run">The run as it was open.</param>
     /// <param name="end">The result of the run.</param>
+    /// <param name="flood">Decides whether a one-time task gets the warning.</param>
     /// <param name="logger">Gets the warning.</param>
-    public static void Ended(TaskRecord before, OpenRun run, FinishedRun end, ILogger logger)
+    public static void Ended(TaskRecord before, OpenRun run, FinishedRun end, FailureFlood flood, ILogger logger)
     {
         var hasFailed = end.Status == RunStatus.Failed;
         if (!hasFailed && !Source.HasListeners())
@@ -116,7 +117,7 @@ internal static class RunTrace
         }
 
         // Log inside the span, so that the exported log record is linked to the trace.
-        if (hasFailed)
+        if (hasFailed && (before.Definition.Type == TaskType.Periodic || flood.MayLog()))
         {
             var name = before.Definition.Name;
             logger.RunFailed(before.Id, name, RunId.Format(before.Id, run.Sequence), end.Attempt, end.Error, At(end));

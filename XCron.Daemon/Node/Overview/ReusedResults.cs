@@ -1,8 +1,8 @@
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Uses the result of a slow search again for a while, so that each search takes at most 5 % of a core. Callers wait
-/// for each other, so that many requests cost one search. Thread-safe.
+/// Uses the result of a slow search again for a while, so that each search usually takes at most 5 % of a core.
+/// Callers wait for each other, so that many requests cost one search. Thread-safe.
 /// </summary>
 internal sealed class ReusedResults<TQuery, TResult>(Func<TQuery, TResult> search, TimeProvider time)
     where TQuery : notnull
@@ -12,6 +12,9 @@ internal sealed class ReusedResults<TQuery, TResult>(Func<TQuery, TResult> searc
 
     private static readonly TimeSpan Quick = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>A search can also have taken long because the process has stalled.</summary>
+    private static readonly TimeSpan MaxReuse = TimeSpan.FromSeconds(10);
+
     private readonly Lock _lock = new();
     private readonly Dictionary<TQuery, (TResult Result, long Began, TimeSpan Took)> _results = [];
 
@@ -19,7 +22,8 @@ internal sealed class ReusedResults<TQuery, TResult>(Func<TQuery, TResult> searc
     {
         lock (_lock)
         {
-            if (_results.Remove(query, out var last) && time.GetElapsedTime(last.Began) < ReuseFactor * last.Took)
+            if (_results.Remove(query, out var last) && time.GetElapsedTime(last.Began) is var age
+                && age < ReuseFactor * last.Took && age < last.Took + MaxReuse)
                 return (_results[query] = last).Result;
 
             var began = time.GetTimestamp();

@@ -36,9 +36,9 @@ internal sealed partial class BackupOptions
 
     public static bool IsBucket(string to) => to.StartsWith("s3://", StringComparison.Ordinal);
 
-    /// <summary>A misspelled scheme must not become the name of a directory.</summary>
+    /// <summary>A misspelled scheme, or a location with quotes, must not become the name of a directory.</summary>
     public static bool IsValid(string to) => to.Length <= MaxLength && !to.Any(char.IsControl)
-        && (IsBucket(to) ? BucketUrl().IsMatch(to) : !Scheme().IsMatch(to));
+        && (IsBucket(to) ? BucketUrl().IsMatch(to) : !SchemeOrQuote().IsMatch(to));
 
     public static bool IsEndpoint(string text) => Uri.TryCreate(text, UriKind.Absolute, out var url)
         && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" };
@@ -61,8 +61,8 @@ internal sealed partial class BackupOptions
     [GeneratedRegex("^s3://[A-Za-z0-9][A-Za-z0-9._-]*(/[^/]+)*/?$")]
     private static partial Regex BucketUrl();
 
-    [GeneratedRegex("^[A-Za-z][A-Za-z0-9+]+:")]
-    private static partial Regex Scheme();
+    [GeneratedRegex("^\\s*([\"'“]|[A-Za-z][A-Za-z0-9+]+:)")]
+    private static partial Regex SchemeOrQuote();
 }
 
 /// <summary>The usual variables of AWS. Each is empty if it is not set.</summary>

@@ -98,6 +98,7 @@ serviceAccount:
 
 # Any other setting, as a variable of the environment, such as XCRON_DEFAULT_TIMEZONE: Asia/Shanghai.
 # Pods whose first address is IPv6 need XCRON_BIND: "::".
+# The chart sets XCRON_SHUTDOWN_DELAY to 5, unless you set it here. Raise it for a slow load balancer.
 settings: {}
 
 # Default: 20 s more than XCRON_DRAIN_TIMEOUT in settings, so 90. Set it if drain_timeout is in your xcron.toml.

@@ -47,13 +47,23 @@ internal sealed class RunComparison(
         [
             isWatched ? OfRarer(before, after) : null,
             OfMoreOften(before, after),
-            .. period is null ? [] : Around(period).Select(first => Of(period, first, isWatched)),
+            .. period is null || IsOnlyNewZone() ? [] : Around(period).Select(first => Of(period, first, isWatched)),
             OfDismissals(),
         ];
         return all.OfType<Wording>();
     }
 
     private static string Format(long timeMs, Timetable table) => DebtCauses.Format(timeMs, table.Zone);
+
+    /// <summary>The same times can get other dates in a new zone. No run is then lost or added.</summary>
+    private bool IsOnlyNewZone()
+    {
+        const int ComparedRuns = 3;
+        var (timeMs, isSame) = (0L, old.Zone.Timezone != next.Zone.Timezone);
+        for (var run = 0; run < ComparedRuns && isSame; run++)
+            (isSame, timeMs) = (old.ComingAfter(timeMs) == next.ComingAfter(timeMs), old.ComingAfter(timeMs));
+        return isSame;
+    }
 
     /// <summary>In another zone, it can be yesterday or tomorrow.</summary>
     private IEnumerable<DateOnly> Around(Period period)

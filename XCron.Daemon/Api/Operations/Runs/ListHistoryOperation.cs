@@ -21,6 +21,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
     private const string Status = "status";
     private const string Cursor = "cursor";
     private const string EndedUntil = "ended_until";
+    private const string QueryIsNotKept = "url_prefix has a query, so it finds nothing. The history keeps no queries, "
+        + "because they can have secrets. End the prefix before the \"?\".";
 
     /// <summary>In the order of <see cref="HistoryStatus"/>.</summary>
     private static readonly string[] Statuses = ["ok", "failed", "skipped", "cancelled", "deleted", "dismissed"];
@@ -114,7 +116,9 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             CompleteSince = Moment.OrNull(page.Newest?.CompleteSinceMs ?? 0),
             NextCursor = page.Next is var (term, entry, ordinal) ? $"{term:x}-{entry:x}-{ordinal:x}" : null,
             Unfinished = page.IsOutOfTime,
-            Warnings = page.Error is null ? null : [$"Rows may be missing: {page.Error}."],
+            Warnings = page.Error is not null ? [$"Rows may be missing: {page.Error}."]
+                : query.UrlPrefix.Contains('?') ? [QueryIsNotKept]
+                : null,
         };
     }
 

@@ -56,6 +56,7 @@ internal static class Causes
         (FindingKinds.Stranger or FindingKinds.NodeNotReady, FindingKinds.NodeDown) => cause.Name == found.Name,
         (FindingKinds.NodeNotReady, FindingKinds.MemberGone) => cause.Name == found.Name,
         (FindingKinds.RunsLate, FindingKinds.QueueBacklog) => !found.RunningOut,
+        (FindingKinds.KeysSwitchedOff, FindingKinds.KeysSwitchedOff) => true,
         (FindingKinds.NoLeader, FindingKinds.WritesFailing) => true,
 
         // A full memory refuses a create before it is proposed, so it does not explain a failed proposal.

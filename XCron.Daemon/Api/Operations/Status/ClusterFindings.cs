@@ -36,6 +36,11 @@ internal static class ClusterFindings
         where member.ClaimedFrom is not null
         select new Finding { Kind = FindingKinds.NodeCloned, Name = member.Host, Detail = member.ClaimedFrom };
 
+    public static IEnumerable<Finding> OfKeys(ClusterFigures cluster) =>
+        from member in cluster.Members
+        where member.KeysEmptiedBy is not null
+        select new Finding { Kind = FindingKinds.KeysSwitchedOff, Name = member.Host, Detail = member.KeysEmptiedBy };
+
     /// <summary>One problem for all nodes whose writes fail. It has a name if that is only one node.</summary>
     public static IEnumerable<Finding> OfWrites(IEnumerable<MemberFigures> members)
     {

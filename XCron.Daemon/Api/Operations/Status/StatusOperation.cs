@@ -103,15 +103,13 @@ internal sealed class StatusOperation(
     private Finding[] FindWithoutState(ClusterFigures cluster)
     {
         // The cluster may work well without this node, which knows nothing about that.
-        if (cluster.LeftOut is var (left, advice))
+        if ((cluster.LeftOut ?? cluster.NotStarted) is var (left, advice))
         {
             var own = new Finding { Kind = FindingKinds.NodeNotReady };
             return [state.Guard is null ? own with { Name = left, Detail = advice } : own];
         }
 
-        Finding[] nodes = cluster.NotStarted is var (self, why) && state.Guard is null
-            ? [new() { Kind = FindingKinds.NodeNotReady, Name = self, Detail = why }]
-            : [.. OfNodes(cluster)];
+        Finding[] nodes = [.. OfNodes(cluster)];
         var host = clusterView.HostOf(cluster.Self);
         var isOwnFault = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog)
             && nodes.Any(found => found.Kind == FindingKinds.NodeNotReady && found.Name == host);
@@ -137,7 +135,7 @@ internal sealed class StatusOperation(
     private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster, IEnumerable<MemberFigures> writers)
     {
         var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfWrites(writers))
-            .Concat(ClusterFindings.OfClones(cluster))
+            .Concat(ClusterFindings.OfClones(cluster)).Concat(ClusterFindings.OfKeys(cluster))
             .Concat(ClusterFindings.OfCertificates(cluster, state.NowMs)[true]);
         return state.Guard is null ? all : all.Select(StoredFindings.ForTeams).OfType<Finding>();
     }

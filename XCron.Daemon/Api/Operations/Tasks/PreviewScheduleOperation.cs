@@ -106,7 +106,11 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
             Description = schedule.Describe(language),
             Readings = ReadingsOf(ambiguity, language),
             DaysOff = calendar?.DaysOff(afterMs, times[^1]) is [_, ..] days ? days : null,
-            Warnings = [.. new[] { ambiguity?.Warning, calendar?.Warning(times[^1]) }.OfType<Wording>()],
+            Warnings =
+            [
+                .. new[] { ambiguity?.Warning, LongStep.FindWarning(format), calendar?.Warning(times[^1]) }
+                    .OfType<Wording>(),
+            ],
         };
         return null;
     }

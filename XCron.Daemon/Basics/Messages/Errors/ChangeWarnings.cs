@@ -39,6 +39,12 @@ internal static class ChangeWarnings
         "{0}，执行器崩溃后要过 {1}才会被发现。请设置更短的心跳间隔，并让执行器更频繁地报告。",
         cause, Lengths.Of(seconds));
 
+    public static Wording StepTooLong(object? step, object? field, object? size, object? interval) => new(
+        "The step {0} does not fit the {1} field, which begins again after {2}. So only its first value counts. For "
+        + "such an interval, write \"{3}\".",
+        "{1}字段只有 {2} 个值，容不下步长 {0}，所以只有第一个值生效。要按这个间隔执行，请写“{3}”。",
+        step, field, size, interval);
+
     public static Wording SomeRefused(object? refused, object? all, object? first, object? why) => new(
         "xcron has refused {0} of {1} tasks; results has each cause. The first is tasks[{2}]: {3}",
         "{1} 个任务中有 {0} 个被拒绝，原因见 results。第一个是 tasks[{2}]：{3}",

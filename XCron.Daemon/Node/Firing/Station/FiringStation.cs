@@ -27,6 +27,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     private readonly TimingInbox _timingInbox;
     private readonly AttemptInbox _attempts;
     private readonly LoggedOutcomes _outcomes;
+    private readonly FailureFlood _flood;
     private readonly CallbackSender _sender;
     private readonly DueRewind _rewind;
     private readonly CancellationTokenSource _stopping = new();
@@ -83,6 +84,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         };
         _attempts = new AttemptInbox(Endpoints, time);
         _outcomes = new LoggedOutcomes(tasks, self, _attempts);
+        _flood = new FailureFlood(time, logger);
         _rewind = new DueRewind(tasks, replica, () => maySend() && !IsTimeDisputed(), self, time, logger);
         Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _attempts, time, logger)
         {
@@ -223,6 +225,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
             return null;
         var sleepMs = Timing.RunOnce();
         Dispatcher.Heartbeat();
+        _flood.Report();
         return sleepMs;
     }
 
@@ -245,6 +248,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         var cutOff = await Dispatcher.StopAsync(deadline);
         Results.Complete();
         await _resultsRunning;
+        _flood.Report(isLast: true);
         if (cutOff + Results.Waiting > 0)
             _logger.CutOff(cutOff, Results.Waiting);
     }
@@ -311,7 +315,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
         if (_logsRuns)
             RunTrace.Log(before, run, _logger);
         if (open is not null)
-            RunTrace.Ended(before, open, run, _logger);
+            RunTrace.Ended(before, open, run, _flood, _logger);
     }
 
     public void AttemptFailed(TaskId task, FinishedRun attempt) => _outcomes.AttemptFailed(task, attempt);

@@ -73,6 +73,9 @@ containers:
       - {name: XCRON_API_KEY_FILE, value: /tmp/xcron-key}
       - name: XCRON_CONF
         value: /etc/xcron/xcron.toml
+      {{- if not (contains "XCRON_SHUTDOWN_DELAY" (list .Values.settings .Values.extraEnv | toJson)) }}
+      - {name: XCRON_SHUTDOWN_DELAY, value: "5"}
+      {{- end }}
       {{- if .Values.tls.httpSecret }}
       - {name: XCRON_TLS__HTTP_CERT, value: /etc/xcron-tls/http/tls.crt}
       - {name: XCRON_TLS__HTTP_KEY, value: /etc/xcron-tls/http/tls.key}

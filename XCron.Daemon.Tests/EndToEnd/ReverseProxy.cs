@@ -1,0 +1,98 @@
+using System.ComponentModel;
+using System.Diagnostics;
+using System.Net;
+using System.Net.Sockets;
+using System.Text.RegularExpressions;
+using XCron.Raft.Tests.EndToEnd;
+
+namespace XCron.Daemon.Tests.EndToEnd;
+
+/// <summary>
+/// An nginx or an haproxy. Its settings have the addresses of the manual: it listens on 8080, and the nodes are
+/// 10.0.0.1 to 10.0.0.3. Without the program, the test is skipped.
+/// </summary>
+internal sealed class ReverseProxy : IAsyncDisposable
+{
+    private readonly string _folder = Directory.CreateTempSubdirectory("xcron-proxy-").FullName;
+    private Process? _process;
+
+    private ReverseProxy()
+    {
+    }
+
+    public int Port { get; } = FreePorts.Take(1)[0];
+
+    public string Address => $"http://127.0.0.1:{Port}";
+
+    /// <param name="program">"nginx" or "haproxy".</param>
+    /// <param name="settings">For nginx, the content of its http block.</param>
+    /// <param name="nodes">A single one stands for all three.</param>
+    public static async Task<ReverseProxy> StartAsync(
+        string program, string settings, params IReadOnlyList<DaemonProcess> nodes)
+    {
+        var proxy = new ReverseProxy();
+        settings = Regex.Replace(settings, "(listen|bind) :?8080", $"$1 127.0.0.1:{proxy.Port}");
+        settings = Regex.Replace(settings, @"10\.0\.0\.(\d):8000( check port 9910)?", found =>
+        {
+            var ports = nodes[(found.Groups[1].Value[0] - '1') % nodes.Count].Ports;
+            return $"127.0.0.1:{ports.Http}" + (found.Groups[2].Success ? $" check port {ports.Monitor}" : "");
+        });
+        try
+        {
+            await proxy.RunAsync(program, settings);
+            return proxy;
+        }
+        catch (Exception failure)
+        {
+            await proxy.DisposeAsync();
+            if (failure is Win32Exception)
+                Assert.Ignore($"there is no {program}");
+            throw;
+        }
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        if (_process is not null)
+        {
+            _process.Kill();
+            await _process.WaitForExitAsync();
+            _process.Dispose();
+        }
+
+        Directory.Delete(_folder, recursive: true);
+    }
+
+    private static string WholeFileOfNginx(string http) =>
+        $$"""
+        daemon off; master_process off; pid nginx.pid;
+        events { worker_connections 4000; }
+        http {
+            access_log off;
+            client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp;
+            scgi_temp_path tmp;
+            {{http}}
+        }
+        """;
+
+    private async Task RunAsync(string program, string settings)
+    {
+        var (file, log) = (Path.Combine(_folder, "settings"), Path.Combine(_folder, "error.log"));
+        await File.WriteAllTextAsync(file, program == "nginx" ? WholeFileOfNginx(settings) : settings);
+        await File.WriteAllTextAsync(log, "");
+
+        // Debian's folder is not on the PATH of ordinary users.
+        _process = Process.Start(
+            File.Exists($"/usr/sbin/{program}") ? $"/usr/sbin/{program}" : program,
+            program == "nginx" ? ["-p", _folder, "-c", file, "-e", log] : ["-q", "-f", file]);
+        await Eventually.HoldsAsync(IsListeningAsync, () => $"{program} does not listen: {File.ReadAllText(log)}");
+    }
+
+    private async Task<bool> IsListeningAsync()
+    {
+        using var client = new TcpClient();
+        var connecting = client.ConnectAsync(IPAddress.Loopback, Port);
+        await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return connecting.IsCompletedSuccessfully;
+    }
+}

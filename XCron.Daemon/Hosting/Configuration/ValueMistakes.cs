@@ -1,0 +1,54 @@
+using System.Text.RegularExpressions;
+
+namespace XCron.Daemon.Hosting.Configuration;
+
+/// <summary>What a variable of the environment has probably got by mistake.</summary>
+internal enum Slip
+{
+    None,
+
+    /// <summary>It overrides a value of the file with nothing. Compose passes an unset variable like this.</summary>
+    Empty,
+
+    /// <summary>Docker's --env-file leaves the quotes in a value.</summary>
+    Quoted,
+}
+
+/// <summary>Recognises common mistakes in values. Its texts quote nothing, because a value can be secret.</summary>
+internal static partial class ValueMistakes
+{
+    private const string Escapes = "has a password with a character that must be escaped. Write / as %2F, # as %23, "
+        + "? as %3F, @ as %40, % as %25, a comma as %2C and a space as %20";
+
+    public static Slip SlipOf(Setting setting, bool overrides) => setting switch
+    {
+        { Origin: not SettingOrigin.Environment } => Slip.None,
+        { Value.Text: "" } when overrides => Slip.Empty,
+        { Value.Text: ['"', .., '"'] or ['\'', .., '\''] } => Slip.Quoted,
+        _ => Slip.None,
+    };
+
+    /// <summary>Why the key has refused this value, as a text after its name. Null if nothing is known.</summary>
+    public static string? CauseOf(ConfigurationKey key, Setting setting)
+    {
+        if (SlipOf(setting, overrides: false) == Slip.Quoted)
+            return "has quotes as a part of its value. Remove them; --env-file passes them on, unlike a shell";
+
+        var value = setting.Value;
+        var texts = (value.Items ?? []).Append(value).Select(static one => one.Text ?? "").ToList();
+        if (key == Settings.AlertsTo && texts.Exists(WebAddressWithUser().IsMatch))
+        {
+            return "has an http address with a user and a password, which xcron does not send. Put a token into its "
+                + "path or query, or let the receiver check the signature";
+        }
+
+        var takesPassword = key == Settings.AlertsTo || key == Settings.Proxy;
+        return takesPassword && texts.Exists(UnescapedPassword().IsMatch) ? Escapes : null;
+    }
+
+    [GeneratedRegex(@"^(\w+\+)?https?://[^/?#]*@")]
+    private static partial Regex WebAddressWithUser();
+
+    [GeneratedRegex(@"^(smtps?://[^:/?]+:((?!://).)*[/#?,\s]((?!://).)*@[^@/?\s]+/?\?|http://[^:/]+:.*[/#?@].*@)")]
+    private static partial Regex UnescapedPassword();
+}
