@@ -161,16 +161,27 @@ public sealed class StateMismatchException : Exception
 
 /// <summary>
 /// The digest of this node's state (<see cref="IDigestStateMachine"/>) differs from those of so many voters that no
-/// majority can share it. The node stops, so that it gives no wrong answers. Its files are left unchanged.
+/// majority can share it. The node stops, so that it gives no wrong answers. It keeps its data, and each later start
+/// throws this again, until you use <see cref="RaftRecovery.Leave"/> or <see cref="RaftRecovery.ForceNewCluster"/>.
 /// </summary>
 public sealed class StateDivergedException : Exception
 {
     internal StateDivergedException(LogIndex index, string digests)
-        : base(
+        : this(
             $"The nodes have applied the same commands up to index {index}, but the digests of their states differ: "
-            + $"{digests}. Either Apply, RestoreAsync or ComputeDigest gives different results in different processes, "
-            + "or something else has changed the state. Correct the program. If this node's snapshot or database has "
-            + "the wrong state, let the node join again with an empty directory.")
+            + $"{digests}.")
     {
     }
+
+    internal StateDivergedException(string evidence)
+        : base(
+            $"{evidence} Either Apply, RestoreAsync or ComputeDigest gives different results in different processes, "
+            + "or something else has changed the state. This node does not start again until you act. Correct the "
+            + "program, and delete no directory. If a majority still runs, let this node join again "
+            + "(RaftRecovery.Leave). Otherwise, first choose one node whose state you keep "
+            + "(RaftRecovery.ForceNewCluster). \"Compare the states\" in GUIDE.md has the steps.") =>
+        Evidence = evidence;
+
+    /// <summary>Sentences that say what the node has seen.</summary>
+    internal string Evidence { get; }
 }

@@ -82,6 +82,33 @@ public sealed class RaftDirectory : IDisposable
     }
 
     /// <summary>
+    /// Fills an empty directory from a backup of <see cref="RaftNode.BackUpAsync"/>. Its node is then the only member
+    /// of a new cluster, which others can join. That cluster has a new id, so it cannot disturb the old one. This needs
+    /// twice the size of the backup on the disk. After a failure or a crash, call it again before you start the node.
+    /// </summary>
+    /// <param name="path">The directory. It is created if it does not exist.</param>
+    /// <param name="backup">Is read to its end, and not closed.</param>
+    /// <param name="address">The address at which other nodes reach this node, as "host:port".</param>
+    /// <exception cref="InvalidOperationException">The directory is not empty.</exception>
+    /// <exception cref="LogDamagedException">The backup is damaged or incomplete.</exception>
+    /// <exception cref="UnsupportedFormatException">A newer version wrote the backup.</exception>
+    /// <exception cref="IOException">The directory is in use, or cannot be written.</exception>
+    public static void Restore(string path, Stream backup, string address)
+    {
+        ArgumentNullException.ThrowIfNull(backup);
+        var self = new Member(NewNodeId(), address);
+        self.ThrowIfInvalid(nameof(address));
+        using var directoryLock = DirectoryLock.Acquire(path);
+        var disk = new PosixDisk(path);
+        DirectoryReplacement.Finish(disk);
+        if (disk.List().Any(static name => name != DirectoryLock.FileName)
+            || DirectoryReplacement.FoldersOf(disk).Count > 0)
+            throw new InvalidOperationException($"{path} is not empty. Restore the backup into a new directory.");
+
+        Backup.Restore(disk, backup, self);
+    }
+
+    /// <summary>
     /// Makes the node a member of a new cluster. This cannot be undone. Call it on every node of the cluster, with the
     /// same membership.
     /// </summary>

@@ -9,18 +9,18 @@ namespace XCron.Raft;
 /// <summary>One node of a replicated state machine. All members are thread-safe.</summary>
 public sealed class RaftNode : IAsyncDisposable
 {
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
-
     private readonly NodeAssembly _node;
     private readonly RaftOptions _options;
+    private readonly Waits _waits;
     private readonly ILogger _logger;
     private readonly BackgroundTasks _background;
     private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private int _stopping;
     private Exception? _failure;
 
-    private RaftNode(NodeAssembly node, RaftOptions options, BackgroundTasks background, ILogger logger)
+    private RaftNode(NodeAssembly node, RaftOptions options, Waits waits, BackgroundTasks background, ILogger logger)
     {
+        _waits = waits;
         _node = node;
         _options = options;
         _background = background;
@@ -69,6 +69,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// <exception cref="UnsupportedFormatException">A newer version wrote a file.</exception>
     /// <exception cref="DiskFullException">There is no disk space for the first segment of the log.</exception>
     /// <exception cref="StateMismatchException">The state machine has applied another log.</exception>
+    /// <exception cref="StateDivergedException">An earlier process stopped with this exception.</exception>
     /// <exception cref="NotSupportedException">The data has a version that the state machine does not know.</exception>
     public static Task<RaftNode> StartAsync(
         RaftDirectory directory,
@@ -135,7 +136,7 @@ public sealed class RaftNode : IAsyncDisposable
 
             try
             {
-                if (await done.WaitAsync(left, time, cancellationToken).ConfigureAwait(false))
+                if (await _waits.For(done, left, cancellationToken))
                     return true;
             }
             catch (TimeoutException)
@@ -144,7 +145,7 @@ public sealed class RaftNode : IAsyncDisposable
             }
 
             // There is no leader, or it has just changed. Ask the next one.
-            await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
+            await _waits.Delay(_options.RetryDelay, cancellationToken);
         }
 
         return false;
@@ -248,8 +249,7 @@ public sealed class RaftNode : IAsyncDisposable
 
         try
         {
-            return await done.Task.WaitAsync(_options.RequestTimeout, _options.TimeProvider, cancellationToken)
-                .ConfigureAwait(false);
+            return await _waits.For(done.Task, _options.RequestTimeout, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -263,7 +263,7 @@ public sealed class RaftNode : IAsyncDisposable
     /// </summary>
     /// <param name="cancellationToken">Ends the stream.</param>
     public IAsyncEnumerable<Membership> WatchMembershipAsync(CancellationToken cancellationToken = default) =>
-        _node.Loop.Memberships.WatchAsync(cancellationToken);
+        _node.Loop.Memberships.WatchAsync(_waits, cancellationToken);
 
     /// <summary>
     /// Takes a snapshot now, in addition to the automatic ones (<see cref="RaftOptions.SnapshotLogBytes"/>), and
@@ -282,10 +282,30 @@ public sealed class RaftNode : IAsyncDisposable
         return await done.Task.WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Writes a backup for <see cref="RaftDirectory.Restore"/>. It has every command that any node acknowledged before
+    /// this call. You can call this on any node. It costs a snapshot, and the node goes on meanwhile.
+    /// </summary>
+    /// <param name="destination">Is neither flushed nor closed. If this method throws, discard its content.</param>
+    /// <param name="cancellationToken">Cancels the backup.</param>
+    /// <exception cref="TimeoutException">No leader has confirmed that this node is up to date.</exception>
+    /// <exception cref="IOException">The snapshot could not be written or read.</exception>
+    public async Task BackUpAsync(Stream destination, CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(destination);
+        if (!await ReadBarrierAsync(cancellationToken).ConfigureAwait(false))
+            throw new TimeoutException("No leader has confirmed that this node is up to date. No backup was written.");
+
+        await SnapshotAsync(cancellationToken).ConfigureAwait(false);
+        using var snapshot = _node.Parts.Keeper.OpenNewest()
+            ?? throw new IOException("The new snapshot could not be read. No backup was written.");
+        await Backup.WriteAsync(snapshot, destination, cancellationToken).ConfigureAwait(false);
+    }
+
     /// <summary>Returns the current leadership, and then every change in order. Ends when the node stops.</summary>
     /// <param name="cancellationToken">Ends the stream.</param>
     public IAsyncEnumerable<LeadershipChange> WatchLeadershipAsync(CancellationToken cancellationToken = default) =>
-        _node.Loop.Leadership.WatchAsync(cancellationToken);
+        _node.Loop.Leadership.WatchAsync(_waits, cancellationToken);
 
     /// <summary>
     /// Stops the node. Proposals in progress end with an unknown outcome, and later ones are rejected. Everything that
@@ -301,6 +321,10 @@ public sealed class RaftNode : IAsyncDisposable
 
         await StopAsync().ConfigureAwait(false);
     }
+
+    /// <summary>For a simulation, which turns the stations of the node itself, and never disposes it.</summary>
+    internal static RaftNode WithoutThreads(NodeAssembly node, RaftOptions options) =>
+        new(node, options, new Waits(options.TimeProvider, staysInContext: true), new(), NullLogger.Instance);
 
     /// <summary>Starts an election now, so that a test need not wait for its first leader.</summary>
     internal void Campaign() => _node.Loop.TryPost(new NodeInput.Campaign());
@@ -350,7 +374,8 @@ public sealed class RaftNode : IAsyncDisposable
                 logger,
                 cancellationToken)
             .ConfigureAwait(false);
-        var node = new RaftNode(assembly, options, background, logger);
+        var waits = new Waits(options.TimeProvider, staysInContext: false);
+        var node = new RaftNode(assembly, options, waits, background, logger);
         background.Failed = node.Fail;
         directory.MarkLogBegun();
         node.Start();
@@ -396,12 +421,12 @@ public sealed class RaftNode : IAsyncDisposable
         var began = time.GetTimestamp();
         for (var left = _options.RequestTimeout; ;)
         {
-            var outcome = await ChangeOnceAsync(edit, expected, left, cancellationToken).ConfigureAwait(false);
+            var outcome = await _waits.For(ChangeOnceAsync(edit, expected, left, cancellationToken));
             if (outcome is not ChangeOutcome.Refused refused || !IsTooEarly(edit, refused.Reason))
                 return outcome;
 
             // The last attempt needs time to be committed, or its outcome would be unknown.
-            await Task.Delay(RetryDelay, time, cancellationToken).ConfigureAwait(false);
+            await _waits.Delay(_options.RetryDelay, cancellationToken);
             left = _options.RequestTimeout - time.GetElapsedTime(began);
             if (left < _options.ElectionTimeout)
                 return refused;
@@ -428,7 +453,7 @@ public sealed class RaftNode : IAsyncDisposable
 
         try
         {
-            return await done.Task.WaitAsync(timeout, _options.TimeProvider, cancellationToken).ConfigureAwait(false);
+            return await _waits.For(done.Task, timeout, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -450,6 +475,8 @@ public sealed class RaftNode : IAsyncDisposable
         // Logging and stopping need memory. If they fail too, the application must still learn of the failure.
         if (failure is OutOfMemoryException)
             _ended.TrySetException(failure);
+        if (failure is StateDivergedException diverged)
+            _node.StoreVerdict(diverged);
         if (failure is LogDivergedException or StateDivergedException or LogDamagedException { IsOutdated: true })
             RaftTrace.LogDoesNotFit(_logger, failure.Message);
         else

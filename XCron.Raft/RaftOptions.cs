@@ -147,6 +147,9 @@ public sealed class RaftOptions
     /// </summary>
     public int Seed { get; init; } = Guid.NewGuid().GetHashCode();
 
+    /// <summary>How long a read or a change waits before it asks again. Only a simulation sets it.</summary>
+    internal TimeSpan RetryDelay { get; init; } = TimeSpan.FromMilliseconds(20);
+
     /// <summary>Tells apart what two copies of a directory propose and append. Only a simulation sets it.</summary>
     internal int ProcessBits { get; init; } = Guid.NewGuid().GetHashCode();
 

@@ -118,7 +118,8 @@ public sealed class RaftRecovery : IDisposable
 
     /// <summary>
     /// Makes this node the only member of its cluster, with a new epoch. Use this if a majority of the nodes is lost
-    /// for good. The cluster then has the data that this node has, and loses everything that only other nodes had.
+    /// for good, or if their states have diverged. The cluster then has the data that this node has, and loses
+    /// everything that only other nodes had.
     /// Nodes with the old epoch are rejected. They and new nodes can join with an empty directory.
     /// </summary>
     /// <param name="address">The address at which other nodes reach this node, as "host:port". Null: the address that
@@ -246,7 +247,7 @@ public sealed class RaftDirectoryReport
         SnapshotIndex = findings.Snapshot?.Index ?? LogIndex.Zero;
         DurableIndex = LogIndex.Max(findings.Promised, findings.Last);
         Damage = findings.Damage;
-        WhyOut = findings.Seat.Loss is SeatLoss.Retired or SeatLoss.Diverged ? findings.Seat.Cause : null;
+        WhyOut = findings.Seat.Loss is SeatLoss.Retired or SeatLoss.Diverged ? findings.Seat.Cause : findings.Verdict;
     }
 
     /// <summary>The id of the node, or <see cref="NodeId.None"/> if it cannot be read.</summary>

@@ -80,7 +80,8 @@ internal sealed class InProcessNode : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        await _host.StopAsync(TimeSpan.Zero, static _ => Task.CompletedTask, atOnce: new CancellationToken(canceled: true));
+        await _host.StopAsync(
+            TimeSpan.Zero, static _ => Task.CompletedTask, atOnce: new CancellationToken(canceled: true));
         await _server.DisposeAsync();
         await _host.DisposeAsync();
         _tls.Dispose();

@@ -180,7 +180,7 @@ internal sealed class ClockFaultTests
             if (isKilled)
                 cluster.Kill(leader);
             else
-                leader.Process!.Context.Do(() => _ = leader.Process.Raft.TransferLeadershipAsync(default, default));
+                leader.Process!.Context.Do(() => _ = leader.Process.Raft.HandOverAsync());
             cluster.GoOnUntilElected();
             cluster.GoOn(3000);
             if (isKilled)

@@ -76,7 +76,7 @@ internal sealed class DaylightSavingFailoverTests
         if (isKilled)
             cluster.Kill(leader);
         else
-            leader.Process!.Context.Do(() => _ = leader.Process.Raft.TransferLeadershipAsync(default, default));
+            leader.Process!.Context.Do(() => _ = leader.Process.Raft.HandOverAsync());
         cluster.GoOnUntilElected();
         cluster.GoOn(4 * 60_000);
         if (isKilled)

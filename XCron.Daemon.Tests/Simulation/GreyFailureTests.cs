@@ -214,7 +214,7 @@ internal sealed class GreyFailureTests
             else if (fault == "log")
                 _cluster.World.Network.CutLog(machine.Id);
             else
-                machine.LongFlushMs = 3500;
+                machine.FlushMs = 3500;
         }
 
         _cluster.GoOn(90_000);
@@ -342,7 +342,7 @@ internal sealed class GreyFailureTests
     private void SetFlush(int ms)
     {
         foreach (var machine in Machines)
-            machine.LongFlushMs = ms;
+            machine.FlushMs = ms;
     }
 
     private List<ClientOperation> CreateFor(int lengthMs, int everyMs, SimulatedMachine of, int bodyBytes = 0)

@@ -25,7 +25,7 @@ internal sealed class GreyFaults(SimulationWorld world)
             case FaultKind.LongFlushesOfOne or FaultKind.LongFlushesOfAll:
                 var flushMs = random.Next(1500, 6000);
                 foreach (var machine in victims)
-                    machine.LongFlushMs = flushMs;
+                    machine.FlushMs = flushMs;
                 break;
             case FaultKind.CutInPieces:
                 CutInPieces(victim.Id, random.Next(3000, 25_000), random.Next(500, 6000), lengthMs);

@@ -55,7 +55,7 @@ internal sealed class Nemesis
         foreach (var machine in _world.Machines)
         {
             machine.PausedUntilMs = 0;
-            (machine.SlowDiskMs, machine.FlushMs, machine.LongFlushMs) = (0, 0, 0);
+            (machine.SlowDiskMs, machine.FlushMs) = (0, 0);
             machine.Disk.BytesUntilFull = null;
             machine.Clock.Drift(0);
             SetClock(machine, 0);
@@ -193,7 +193,7 @@ internal sealed class Nemesis
                 return _world.Time.NowMs % 2 == 0 ? _members.TransferTo(victim) : _members.ToggleDrain(victim);
             case FaultKind.Transfer:
                 if (Leader()?.Process is { } process)
-                    process.Context.Do(() => _ = process.Raft.TransferLeadershipAsync(NodeId.None, default));
+                    process.Context.Do(() => _ = process.Raft.HandOverAsync());
                 break;
             case FaultKind.Stop:
                 if (victim.IsRunning)

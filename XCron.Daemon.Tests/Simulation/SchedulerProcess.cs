@@ -48,18 +48,21 @@ internal sealed class SchedulerProcess : IDisposable
     {
         (_machine, _world, _clock) = (machine, world, new ProcessClock(machine.Clock));
         _gainedAtStartMs = machine.Clock.GainedMs;
-        Raft = new ProcessRaft(machine.Id, _clock, world.Timeouts);
+        Raft = new ProcessRaft(machine.Id);
         _dialer = new SimulatedDialer(machine.Id, world);
         Context.Do(() => Scheduler = new Scheduler(OptionsOf(machine, world), SurroundingsOf(random)));
         State.Observe(world.PastRuns.NewWitness());
         _dialer.Station = Raft.Members = MembersOf(Scheduler.Session);
         _transport = new DaemonTransport(
             machine.Id, machine.Address, world.Network, id => (DaemonTransport?)world.NodeOf(id)?.Parts.Transport);
-        Node = BuildNode(random);
-        LongFlushes.Attach(Node.Parts.Writer, machine, world);
-        Raft.Attach(Node);
-        _stations = new ProcessStations(Node, machine.Clock, () => machine.DiskLatencyMs, world.Time, random);
-        Context.Do(() => _loops.AddRange(Raft.Members.Start(Raft, CancellationToken.None)));
+        var options = RaftOptionsOf(random);
+        Node = BuildNode(options);
+        _stations = new ProcessStations(Node, Context, machine.Clock, world.Time, random)
+        {
+            DiskLatencyMs = () => machine.DiskLatencyMs,
+        };
+        machine.Disk.Meanwhile = _stations.Threads.Meanwhile;
+        Context.Do(() => _loops.AddRange(Raft.Attach(RaftNode.WithoutThreads(Node, options), _transport)));
         Context.Do(() => _loops.AddRange(Scheduler.Start(CancellationToken.None)));
     }
 
@@ -114,8 +117,7 @@ internal sealed class SchedulerProcess : IDisposable
         {
             did |= _clock.FireDue();
             did |= Context.Drain();
-            did |= _stations.Turn(nowMs);
-            Raft.Look();
+            did |= _stations.Turn();
             if (did || nowMs >= _timingDueMs)
                 did |= TurnTiming(nowMs);
             did |= Context.Drain();
@@ -216,23 +218,25 @@ internal sealed class SchedulerProcess : IDisposable
         return new Guid(secret);
     }
 
-    private NodeAssembly BuildNode(Random random)
+    private RaftOptions RaftOptionsOf(Random random) => new()
     {
-        var options = new RaftOptions
-        {
-            ElectionTimeout = _world.Timeouts.Election,
-            HeartbeatInterval = _world.Timeouts.Heartbeat,
-            RequestTimeout = _world.Timeouts.Request,
-            SegmentBytes = 64 * 1024,
-            SnapshotLogBytes = _world.Plan.SnapshotLogBytes,
-            CachedLogBytes = 64 * 1024,
-            TimeProvider = _clock,
-            Seed = random.Next(),
-        };
+        ElectionTimeout = _world.Timeouts.Election,
+        HeartbeatInterval = _world.Timeouts.Heartbeat,
+        RequestTimeout = _world.Timeouts.Request,
+        RetryDelay = _world.Timeouts.Retry,
+        SegmentBytes = 64 * 1024,
+        SnapshotLogBytes = _world.Plan.SnapshotLogBytes,
+        CachedLogBytes = 64 * 1024,
+        TimeProvider = _clock,
+        Seed = random.Next(),
+    };
+
+    private NodeAssembly BuildNode(RaftOptions options)
+    {
+        var state = new WatchedState(State, _world.Witness) { Meanwhile = () => _stations?.Threads.Meanwhile() };
         var building = NodeAssembly.BuildAsync(
-            _machine.Disk, _machine.Told ?? _world.Initial, _machine.Id, options,
-            new WatchedState(State, _world.Witness), _transport, work => _stations!.Background(work),
-            NullLogger.Instance, default);
+            _machine.Disk, _machine.Told ?? _world.Initial, _machine.Id, options, state, _transport,
+            work => _stations.Background.Add(work), NullLogger.Instance, default);
         return building.IsCompleted
             ? building.Result
             : throw new InvalidOperationException("A simulated start has nothing to wait for.");

@@ -55,9 +55,6 @@ internal sealed class SimulatedMachine(
     /// <summary>How long every write takes at least.</summary>
     public int FlushMs { get; set; }
 
-    /// <summary>Unlike <see cref="FlushMs"/>, this lets no write join a flush that has begun.</summary>
-    public int LongFlushMs { get; set; }
-
     /// <summary>It tells the others neither its links nor its troubles, as the releases before 0.5.</summary>
     public bool HidesCondition { get; set; }
 

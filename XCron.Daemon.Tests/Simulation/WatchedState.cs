@@ -6,8 +6,12 @@ namespace XCron.Daemon.Tests.Simulation;
 /// <summary>The state machine of a process, with somebody who looks on as each command is applied.</summary>
 internal sealed class WatchedState(SchedulerState state, LogWitness witness) : IStateMachine
 {
+    /// <summary>Called before each batch. Other threads can run here.</summary>
+    public Action? Meanwhile { get; init; }
+
     public void Apply(ReadOnlySpan<LogEntry> batch, Span<ApplyResult> results)
     {
+        Meanwhile?.Invoke();
         for (var i = 0; i < batch.Length; i++)
         {
             var before = witness.Before(batch[i], state);

@@ -1,36 +1,18 @@
-using System.Collections.Concurrent;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using XCron.Raft.Tests.Runtime;
-using XCron.Raft.Tests.Storage;
 
 namespace XCron.Raft.Tests.EndToEnd;
 
-/// <summary>Applications with AddRaft, on real disks and ports. Some tests set the exit code of this process.</summary>
+/// <summary>Applications with AddRaft, on real disks and ports.</summary>
 [CancelAfter(60_000)]
 [NonParallelizable]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class ClusterHostingTests : IDisposable
+internal sealed class ClusterHostingTests : HostingFixture
 {
-    private static readonly TimeSpan Look = TimeSpan.FromMilliseconds(20);
-
-    private readonly TemporaryDirectory _folder = new();
-    private readonly string[] _peers = [FreePorts.NextAddress(), FreePorts.NextAddress(), FreePorts.NextAddress()];
-    private readonly List<IHost> _hosts = [];
-    private readonly Messages _log = new();
-
-    public void Dispose()
-    {
-        _hosts.ForEach(static host => host.Dispose());
-        _folder.Dispose();
-        Environment.ExitCode = 0;
-    }
-
     [Test]
     public async Task Nodes_wait_for_each_other_and_a_stopping_one_serves_until_its_services_have_stopped(
         CancellationToken cancellation)
@@ -60,16 +42,16 @@ internal sealed class ClusterHostingTests : IDisposable
         await NodeOf(founder).ProposeAsync(new byte[] { 5 });
         await StartAsync(1, Joining);
         var third = await StartAsync(2, Joining);
-        await UntilVoterAsync(_peers[1]);
-        await UntilVoterAsync(_peers[2]);
+        await UntilVoterAsync(Addresses[1]);
+        await UntilVoterAsync(Addresses[2]);
         await third.StopAsync(cancellation);
-        var copy = Directory.CreateDirectory(Path.Combine(_folder.Path, "copy")).FullName;
+        var copy = Directory.CreateDirectory(Path.Combine(Folder.Path, "copy")).FullName;
         foreach (var file in Directory.GetFiles(DirectoryOf(2)))
             File.Copy(file, Path.Combine(copy, Path.GetFileName(file)));
 
-        _peers[2] = FreePorts.NextAddress();
+        Addresses[2] = FreePorts.NextAddress();
         third = await StartAsync(2, Joining);
-        await UntilVoterAsync(_peers[2]);
+        await UntilVoterAsync(Addresses[2]);
         var elsewhere = FreePorts.NextAddress();
         await AssertStopsAsync(
             await StartAsync(2, options => Joining(options) with { Directory = copy, Address = elsewhere }),
@@ -83,7 +65,7 @@ internal sealed class ClusterHostingTests : IDisposable
 
         Assert.That(third.Services.GetRequiredService<SumMachine>().Sum, Is.EqualTo(5));
 
-        ClusterOptions Joining(ClusterOptions options) => options with { Peers = [], Join = [_peers[0]] };
+        ClusterOptions Joining(ClusterOptions options) => options with { Peers = [], Join = [Addresses[0]] };
 
         async Task UntilVoterAsync(string address) => await NodeOf(founder).Node!.WatchMembershipAsync(cancellation)
             .FirstAsync(now => now.Members.Any(one => one.Address == address && now.IsVoter(one.Id)), cancellation);
@@ -126,7 +108,7 @@ internal sealed class ClusterHostingTests : IDisposable
 
         ClusterOptions Secured(ClusterOptions options) => options with
         {
-            Peers = _peers[..2],
+            Peers = Addresses[..2],
             PeerTls = host => new()
             {
                 TargetHost = host, RemoteCertificateValidationCallback = (_, shown, _, _) => certificate.Equals(shown),
@@ -136,9 +118,10 @@ internal sealed class ClusterHostingTests : IDisposable
     }
 
     [Test]
-    public async Task A_node_that_is_not_among_its_peers_says_so(CancellationToken cancellation) =>
+    public async Task A_node_that_is_not_among_itsAddresses_says_so(CancellationToken cancellation) =>
         await AssertStopsAsync(
-            await StartAsync(0, options => options with { Peers = _peers[1..] }), "must be one of Peers", cancellation);
+            await StartAsync(0, options => options with { Peers = Addresses[1..] }), "must be one of Peers",
+            cancellation);
 
     [Test]
     public async Task An_application_stops_while_it_waits_for_its_cluster(CancellationToken cancellation)
@@ -153,86 +136,9 @@ internal sealed class ClusterHostingTests : IDisposable
         Assert.That(() => RaftDirectory.Open(DirectoryOf(0)).Dispose(), Throws.Nothing);
     }
 
-    private static ClusterNode NodeOf(IHost host) => host.Services.GetRequiredService<ClusterNode>();
-
-    /// <summary>Waits until the health check gives this reason, or none.</summary>
-    private static async Task UntilAsync(IHost host, string? why, CancellationToken cancellation)
-    {
-        var health = host.Services.GetRequiredService<HealthCheckService>();
-        while ((await health.CheckHealthAsync(cancellation)).Entries["raft"] is var now
-            && (why is null ? now.Status != HealthStatus.Healthy : now.Description?.Contains(why) != true))
-        {
-            await Task.Delay(Look, TimeProvider.System, cancellation);
-        }
-    }
-
-    private async Task AssertStopsAsync(IHost host, string why, CancellationToken cancellation)
-    {
-        await host.WaitForShutdownAsync(cancellation);
-
-        Assert.That(_log.Critical, Has.Some.Contains(why));
-        Assert.That(Environment.ExitCode, Is.EqualTo(1));
-        Environment.ExitCode = 0;
-    }
-
-    private string DirectoryOf(int index) => Path.Combine(_folder.Path, $"{index}");
-
-    private async Task<IHost> StartAsync(
-        int index, Func<ClusterOptions, ClusterOptions>? change = null, Action<IServiceCollection>? add = null)
-    {
-        var options = new ClusterOptions
-        {
-            Directory = DirectoryOf(index),
-            Address = _peers[index],
-            Peers = [.. _peers],
-            SharedSecret = "s3cret",
-            Raft = new() { SegmentBytes = 64 << 10 },
-        };
-        var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Logging.AddProvider(_log);
-        builder.Services.AddSingleton<LastWords>()
-            .AddHostedService(static made => made.GetRequiredService<LastWords>());
-        builder.Services.AddRaft<SumMachine>(change?.Invoke(options) ?? options);
-        add?.Invoke(builder.Services);
-        _hosts.Add(builder.Build());
-        await _hosts[^1].StartAsync();
-        return _hosts[^1];
-    }
-
-    /// <summary>It is added before the node, so the host stops it after the node's own service.</summary>
-    private sealed class LastWords(ClusterNode node) : IHostedService
-    {
-        public bool IsOn { get; set; }
-
-        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-        public Task StopAsync(CancellationToken cancellationToken) =>
-            IsOn ? node.ProposeAsync(new byte[] { 9 }).AsTask() : Task.CompletedTask;
-    }
-
     private sealed class Broken(ClusterNode node) : LeaderService(node)
     {
         protected override Task LeadAsync(LeaderTerm term, CancellationToken cancellationToken) =>
             throw new InvalidOperationException("a bug");
-    }
-
-    private sealed class Messages : ILoggerProvider, ILogger
-    {
-        public ConcurrentQueue<string> Critical { get; } = new();
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel == LogLevel.Critical;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter) => Critical.Enqueue(formatter(state, exception));
-
-        public void Dispose()
-        {
-        }
     }
 }

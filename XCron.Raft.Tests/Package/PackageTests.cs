@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Raft.Tests.Package;
 
@@ -10,6 +11,52 @@ namespace XCron.Raft.Tests.Package;
 [Category("Release")]
 internal sealed partial class PackageTests
 {
+    /// <summary>Runs three shared servers, keeps the state of one, and restores its backup into three others.</summary>
+    private const string OperatorOfGuide = """
+        Console.WriteLine($"shared: {await AddOnEachAsync("old")}");
+        await Diverged.KeepAsync(OptionsOf("old", 2), new Counter());
+        await using (var kept = ClusterNode.Open(OptionsOf("old", 2)))
+        {
+            await kept.StartAsync(new Counter());
+            await Backups.TakeAsync(kept, "backup");
+        }
+
+        Backups.Restore(OptionsOf("new", 0), "backup");
+        Console.WriteLine($"restored: {await AddOnEachAsync("new")}");
+
+        ClusterOptions OptionsOf(string cluster, int index) => new()
+        {
+            Directory = cluster + index, Address = args[index], Peers = args[..3], SharedSecret = "s3cret",
+            Raft = new() { RequestTimeout = TimeSpan.FromMinutes(1) },
+        };
+
+        async Task<string> AddOnEachAsync(string cluster)
+        {
+            using var stop = new CancellationTokenSource();
+            using var http = new HttpClient();
+            var urls = args[3..].Select(address => new Uri($"http://{address}/add/5")).ToArray();
+            var servers = urls.Select((url, i) => SharedServer.RunAsync(OptionsOf(cluster, i), url.Port, stop.Token))
+                .ToArray();
+            var sums = new List<string>();
+            while (sums.Count < urls.Length)
+            {
+                try
+                {
+                    var response = await http.PostAsync(urls[sums.Count], null);
+                    sums.Add(await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
+                }
+                catch (HttpRequestException)
+                {
+                    await Task.Delay(100);
+                }
+            }
+
+            stop.Cancel();
+            await Task.WhenAll(servers);
+            return sums[^1];
+        }
+        """;
+
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(5);
 
     private DirectoryInfo _directory = null!;
@@ -86,6 +133,7 @@ internal sealed partial class PackageTests
             var put = JsonSerializer.SerializeToUtf8Bytes(new Put("colour", "blue"));
             Console.Write(await StoreTests.A_write_survives_its_leader(put));
             Console.Write(await CounterTests.Limits_work_after_the_last_upgrade());
+            {OperatorOfGuide}
 
             {readme[readme.IndexOf("record Put", StringComparison.Ordinal)..]}
             {string.Concat(CSharpBlock().Matches(_package.Guide).Select(static block => block.Groups[1].Value))}
@@ -95,7 +143,10 @@ internal sealed partial class PackageTests
 
         await RunAsync(project, "build", "-o", "out", "-warnaserror");
 
-        Assert.That(await RunAsync(project, "out/guide.dll"), Does.Contain("TrueTrue"));
+        var addresses = Enumerable.Range(0, 6).Select(static _ => FreePorts.NextAddress());
+        Assert.That(
+            await RunAsync(project, ["out/guide.dll", .. addresses]),
+            Does.Contain("TrueTrue").And.Contain("shared: 15").And.Contain("restored: 30"));
     }
 
     [Test]
@@ -124,6 +175,7 @@ internal sealed partial class PackageTests
     {
         Assert.That(_package.Readme, Does.Not.Match(@"\]\((?!https://|#)"), "a relative link is dead in a gallery");
         Assert.That(_package.Files, Does.Contain("GUIDE.md"));
+        Assert.That(_package.Guide, Does.Not.Match(@"\]\((?!https://|#|README\.md)"));
     }
 
     [Test]

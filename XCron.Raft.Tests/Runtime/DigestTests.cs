@@ -66,6 +66,16 @@ internal sealed class DigestTests
         Assert.That((_nodes[1].Process, WhyNotReady(_nodes[0])), Is.EqualTo(((object?)null, (string?)null)));
     }
 
+    [Test]
+    public void A_node_that_has_stopped_does_not_start_again([Values] bool isDiskFull)
+    {
+        Start(3);
+        Change(_nodes[1], 1);
+        RunUntilStops(beforeVerdict: node => node.Disk.BytesUntilFull = isDiskFull ? 0 : null);
+
+        Assert.That(_nodes[1].Start, Throws.TypeOf<StateDivergedException>().With.Message.Contains("earlier process"));
+    }
+
     private static string? WhyNotReady(SimulatedNode node) => MemberStation.WhyNotInStep(StationCluster.StatusOf(node));
 
     private static void Change(SimulatedNode node, int state) => node.Machine.Apply(
@@ -80,7 +90,7 @@ internal sealed class DigestTests
     }
 
     /// <summary>Ends each process that fails, and returns what they have said.</summary>
-    private List<string> RunUntilStops()
+    private List<string> RunUntilStops(Action<SimulatedNode>? beforeVerdict = null)
     {
         List<string> messages = [];
         for (var ms = 0; ms < 3000; ms++)
@@ -96,7 +106,9 @@ internal sealed class DigestTests
                 catch (StateDivergedException failure)
                 {
                     messages.Add(failure.Message);
-                    node.Kill();
+                    beforeVerdict?.Invoke(node);
+                    node.Process!.StoreVerdict(failure);
+                    node.Crash();
                 }
             }
         }

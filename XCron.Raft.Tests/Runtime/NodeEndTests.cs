@@ -21,4 +21,18 @@ internal sealed class NodeEndTests
         Assert.That(node.Leadership, Is.EqualTo(ended));
         Assert.That((node.Status.Role, node.Status.Leader), Is.EqualTo((RaftRole.Follower, NodeId.None)));
     }
+
+    [Test]
+    public void A_proposal_in_the_batch_that_stops_the_node_gets_an_outcome()
+    {
+        var cluster = new StationCluster(3);
+        var leader = cluster.Elect();
+        leader.Process!.Superseded(epoch: 9);
+        var outcome = cluster.Propose(leader);
+
+        Assert.That(leader.Process.Loop.RunOnce, Throws.TypeOf<ClusterSupersededException>());
+        leader.Process.Loop.EndWaits();
+
+        Assert.That(outcome(), Is.EqualTo(new ProposeOutcome.Rejected(RejectReason.Stopping)));
+    }
 }

@@ -56,6 +56,19 @@ internal sealed class SnapshotTriggerTests
         Assert.That((_taken, (await done.Task).Value), Is.EqualTo((2, _applied)));
     }
 
+    [Test]
+    public async Task A_second_snapshot_at_the_same_index_keeps_the_fallback()
+    {
+        using var single = new SingleNode();
+        await single.RunAsync(new SumMachine(), 1, 0, 2, 0, 0);
+        single.Damage("snapshot-*", ^1);
+        var state = new SumMachine();
+
+        await single.RunAsync(state);
+
+        Assert.That((state.Sum, state.Restores), Is.EqualTo((3L, 1)));
+    }
+
     private void Apply(int entries)
     {
         for (var i = 0; i < entries; i++)

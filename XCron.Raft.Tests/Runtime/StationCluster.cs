@@ -83,10 +83,11 @@ internal sealed class StationCluster
     {
         var payload = new byte[Math.Max(bytes, KeyValueCommand.Bytes)];
         BinaryPrimitives.WriteInt64LittleEndian(payload, ++_lastCommand);
-        var proposal = node.Process!.Proposals.Rent();
-        proposal.Begin(payload, node.Process.Clock.NowMs, urgency, term);
-        Assert.That(node.Process.Loop.TryPost(proposal));
-        var asked = proposal.Outcome;
+        return OutcomeOf(node.ProposeAsync(payload, term, urgency));
+    }
+
+    private static Func<ProposeOutcome?> OutcomeOf(ValueTask<ProposeOutcome> asked)
+    {
         ProposeOutcome? told = null;
         return () =>
         {

@@ -32,12 +32,10 @@ internal sealed class ClientOracle(Random random)
         var command = commandOf(++_lastId);
         if (term is { } bound)
             _bound.Add(command.Id, bound);
-        var proposal = process.Proposals.Rent();
-        proposal.Begin(command.Encode(padding: random.Next(60)), process.Clock.NowMs, term: term);
-        Assert.That(process.Loop.TryPost(proposal), "the loop takes proposals");
+        var payload = command.Encode(padding: random.Next(60));
         var core = process.Loop.Core;
         var led = core.Leader == NodeId.None ? default : core.Term;
-        var asked = new Asked(command, node, node.Lives, led, proposal.Outcome) { Bound = term };
+        var asked = new Asked(command, node, node.Lives, led, node.ProposeAsync(payload, term)) { Bound = term };
         _asked.Add(asked);
         return asked;
     }

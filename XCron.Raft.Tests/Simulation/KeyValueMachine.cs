@@ -26,6 +26,9 @@ internal class KeyValueMachine : IStateMachine
     /// <summary>Told of every command in order: its entry and the hash after it.</summary>
     public Action<LogEntry, ulong> OnApplied { get; init; } = static (_, _) => { };
 
+    /// <summary>Called before each batch and each restore. Other threads can run here.</summary>
+    public Action? Meanwhile { get; set; }
+
     /// <summary>0 where nothing was written.</summary>
     public long this[int key] => _registers.GetValueOrDefault(key);
 
@@ -37,6 +40,7 @@ internal class KeyValueMachine : IStateMachine
     /// <summary>The result's code is the command's id, negative where its condition did not hold.</summary>
     public void Apply(ReadOnlySpan<LogEntry> batch, Span<ApplyResult> results)
     {
+        Meanwhile?.Invoke();
         for (var i = 0; i < batch.Length; i++)
         {
             var command = KeyValueCommand.Decode(batch[i].Payload.Span);
@@ -54,6 +58,7 @@ internal class KeyValueMachine : IStateMachine
 
     public ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
     {
+        Meanwhile?.Invoke();
         Restores++;
         Load(snapshot);
         return ValueTask.CompletedTask;

@@ -1,92 +1,122 @@
-using System.Runtime.ExceptionServices;
 using XCron.Raft.Runtime;
 
 namespace XCron.Raft.Tests.Simulation;
 
 /// <summary>
-/// Turns the stations of a process's node when they have work or are due, some of them a little late.
+/// Turns the stations of a process's node when they have work or are due. The writer and the applier take a batch at
+/// once, and finish it later. So a write that comes during a flush waits for that one, and then for its own.
 /// </summary>
-internal sealed class ProcessStations(
-    NodeAssembly node, MachineClock clock, Func<int> diskLatencyMs, VirtualTime time, Random random)
+internal sealed class ProcessStations
 {
-    private const long None = -1;
+    private const long Idle = long.MaxValue;
 
-    private readonly Queue<Func<Task>> _background = new();
+    private readonly NodeAssembly _node;
+    private readonly MachineClock _clock;
+    private readonly VirtualTime _time;
+    private readonly Random _random;
     private long _loopDueMs;
     private long _writerDueMs;
-    private long _writeMs = None;
-    private long _applyMs = None;
 
-    public bool HasWork => node.Loop.Waiting > 0 || node.Parts.Reader.Waiting > 0 || _background.Count > 0
-        || (node.Parts.Writer.Waiting > 0 && _writeMs == None) || (node.Parts.Applier.Waiting > 0 && _applyMs == None);
+    // When each will finish what it has begun.
+    private long _writtenMs = Idle;
+    private long _appliedMs = Idle;
+    private long _backgroundMs = Idle;
 
-    public long NextDueMs
+    public ProcessStations(
+        NodeAssembly node, ProcessContext context, MachineClock clock, VirtualTime time, Random random)
     {
-        get
-        {
-            var nextMs = Math.Min(_loopDueMs, _writeMs == None ? _writerDueMs : _writeMs);
-            return _applyMs == None ? nextMs : Math.Min(nextMs, _applyMs);
-        }
+        (_node, _clock, _time, _random) = (node, clock, time, random);
+        Threads = new Interleaving(
+            random, () => WatchLoop(TurnLoop), TurnWriter, TurnApplier, TurnReader, TurnBackground, context.Drain);
     }
 
-    public void Background(Func<Task> work) => _background.Enqueue(work);
+    public required Func<int> DiskLatencyMs { get; init; }
+
+    /// <summary>Gets each turn of the loop, and must run it.</summary>
+    public Func<Func<bool>, bool> WatchLoop { get; init; } = static turn => turn();
+
+    public Interleaving Threads { get; }
+
+    public BackgroundWork Background { get; } = new();
+
+    public bool HasWork => _node.Loop.Waiting > 0 || _node.Parts.Reader.Waiting > 0
+        || (_node.Parts.Writer.Waiting > 0 && _writtenMs == Idle)
+        || (_node.Parts.Applier.Waiting > 0 && _appliedMs == Idle)
+        || (Background.HasWork && _backgroundMs == Idle);
+
+    public long NextDueMs => Math.Min(Math.Min(_loopDueMs, WriterMs), Math.Min(_appliedMs, _backgroundMs));
+
+    private long WriterMs => _writtenMs == Idle ? _writerDueMs : _writtenMs;
 
     /// <summary>To be called as the process.</summary>
-    public bool Turn(long nowMs)
+    public bool Turn()
     {
         var did = false;
-        if (node.Loop.Waiting > 0 || nowMs >= _loopDueMs)
-        {
-            node.Loop.RunOnce();
-            _loopDueMs = TrueMsAfter(node.Loop.SleepMs);
-            did = true;
-        }
-
-        var isWaitedFor = node.Parts.Writer.Waiting > 0;
-        if (IsTime(ref _writeMs, isWaitedFor, diskLatencyMs(), nowMs) || (!isWaitedFor && nowMs >= _writerDueMs))
-        {
-            node.Parts.Writer.RunOnce();
-            _writerDueMs = TrueMsAfter(node.Parts.Writer.SleepMs == 0 ? 1 : node.Parts.Writer.SleepMs);
-            did = true;
-        }
-
-        if (IsTime(ref _applyMs, node.Parts.Applier.Waiting > 0, random.Next(4) == 0 ? random.Next(4) : 0, nowMs))
-        {
-            node.Parts.Applier.RunOnce();
-            did = true;
-        }
-
-        if (node.Parts.Reader.Waiting > 0)
-        {
-            node.Parts.Reader.RunOnce();
-            did = true;
-        }
-
-        if (_background.TryDequeue(out var work))
-        {
-            var done = work();
-            Assert.That(done.IsCompleted, "background work of a simulated node is synchronous");
-            if (done.Exception?.InnerException is { } failure)
-                ExceptionDispatchInfo.Throw(failure);
-            did = true;
-        }
-
+        for (var thread = 0; thread < Threads.Count; thread++)
+            did |= Threads.Turn(thread);
         return did;
     }
 
-    private static bool IsTime(ref long atMs, bool hasWork, long latencyMs, long nowMs)
+    private bool TurnLoop()
     {
-        if (!hasWork)
+        if (_node.Loop.Waiting == 0 && _time.NowMs < _loopDueMs)
             return false;
-        if (atMs == None)
-            atMs = nowMs + latencyMs;
-        if (nowMs < atMs)
-            return false;
-        atMs = None;
+
+        _node.Loop.RunOnce();
+        _loopDueMs = TrueMsAfter(_node.Loop.SleepMs);
         return true;
     }
 
+    private bool TurnWriter()
+    {
+        var writer = _node.Parts.Writer;
+        if (_writtenMs == Idle && writer.Waiting > 0 && writer.TakeBatch())
+            _writtenMs = _time.NowMs + DiskLatencyMs();
+        if (_time.NowMs < WriterMs)
+            return false;
+
+        writer.RunOnce();
+        (_writtenMs, _writerDueMs) = (Idle, TrueMsAfter(writer.SleepMs == 0 ? 1 : writer.SleepMs));
+        return true;
+    }
+
+    private bool TurnApplier()
+    {
+        var applier = _node.Parts.Applier;
+        if (_appliedMs == Idle && applier.Waiting > 0 && applier.TakeBatch())
+            _appliedMs = NowOrSoonMs(maxMs: 4);
+        if (_time.NowMs < _appliedMs)
+            return false;
+
+        applier.RunOnce();
+        _appliedMs = Idle;
+        return true;
+    }
+
+    private bool TurnReader()
+    {
+        if (_node.Parts.Reader.Waiting == 0)
+            return false;
+
+        _node.Parts.Reader.RunOnce();
+        return true;
+    }
+
+    /// <summary>The state goes on changing between the capture of a snapshot and its write.</summary>
+    private bool TurnBackground()
+    {
+        if (_backgroundMs == Idle && Background.HasWork)
+            _backgroundMs = NowOrSoonMs(maxMs: 200);
+        if (_time.NowMs < _backgroundMs)
+            return false;
+
+        _backgroundMs = Idle;
+        return Background.RunOne();
+    }
+
+    private long NowOrSoonMs(int maxMs) => _time.NowMs + (_random.Next(4) == 0 ? _random.Next(maxMs) : 0);
+
     private long TrueMsAfter(int sleepMs) => sleepMs == Timeout.Infinite
         ? long.MaxValue
-        : Math.Max(time.NowMs, clock.TrueMsOf(clock.MonotonicMs + sleepMs));
+        : Math.Max(_time.NowMs, _clock.TrueMsOf(_clock.MonotonicMs + sleepMs));
 }

@@ -33,7 +33,7 @@ internal sealed class SimulatedClients(
             return;
 
         if (isRead)
-            Read(client, node, process);
+            Read(client, node);
         else
             Write(client, node, process);
     }
@@ -67,13 +67,16 @@ internal sealed class SimulatedClients(
             time.NowMs));
     }
 
-    private void Read(Client client, SimulatedNode node, NodeAssembly process)
+    /// <summary>Looks at the state as soon as the barrier allows it. Null if that fails.</summary>
+    private static async Task<Seen?> ReadAsync(SimulatedNode node, int key, long lastBefore) =>
+        await node.Raft.ReadBarrierAsync()
+            ? new Seen(node.Machine[key], IsCurrent: lastBefore == 0 || node.Machine.Holds(lastBefore))
+            : null;
+
+    private void Read(Client client, SimulatedNode node)
     {
-        var done = process.Parts.Reads.Join(out var isNew);
-        if (isNew)
-            process.Loop.TryPost(new NodeInput.ReadsWaiting());
-        client.Reading = new Reading(node, node.Lives, oracle.LastAcknowledged, done);
-        var key = random.Next(plan.Keys);
+        var (key, last) = (random.Next(plan.Keys), oracle.LastAcknowledged);
+        node.Context.Do(() => client.Reading = new Reading(node, node.Lives, last, ReadAsync(node, key, last)));
         Begin(client, new HistoryEvent(
             client.Process, HistoryKind.Invoke, HistoryOperation.Read, key, 0, 0, time.NowMs));
     }
@@ -100,8 +103,7 @@ internal sealed class SimulatedClients(
             return;
 
         client.Reading = null;
-        var isServed = isAlive && reading.Done.IsCompletedSuccessfully && new ValueTask<bool>(reading.Done).Result;
-        if (!isServed)
+        if (!isAlive || !reading.Done.IsCompleted || new ValueTask<Seen?>(reading.Done).Result is not { } seen)
         {
             coverage.Reached(RareEvent.ReadFailed);
             End(client, HistoryKind.Fail); // it changed nothing, so it can as well never have been
@@ -111,11 +113,10 @@ internal sealed class SimulatedClients(
         ReadsServed++;
         if (reading.Node.Process!.Loop.Core.Role.Kind != RaftRole.Leader)
             coverage.Reached(RareEvent.ReadAtFollower);
-        var machine = reading.Node.Machine;
         Assert.That(
-            reading.LastBefore == 0 || machine.Holds(reading.LastBefore),
+            seen.IsCurrent,
             $"a read on {reading.Node.Id} missed command {reading.LastBefore}, acknowledged before it began");
-        End(client, HistoryKind.Ok, machine[client.Doing.Key]);
+        End(client, HistoryKind.Ok, seen.Value);
     }
 
     private bool IsOutOfPatience(Client client) => time.NowMs - client.Doing.TimeMs > plan.PatienceMs;
@@ -150,5 +151,7 @@ internal sealed class SimulatedClients(
         public bool IsBusy => Asked is not null || Reading is not null;
     }
 
-    private sealed record Reading(SimulatedNode Node, int Life, long LastBefore, Task<bool> Done);
+    private sealed record Reading(SimulatedNode Node, int Life, long LastBefore, Task<Seen?> Done);
+
+    private sealed record Seen(long Value, bool IsCurrent);
 }

@@ -11,6 +11,8 @@ internal sealed class SimulatedClock(VirtualTime time) : TimeProvider
     /// <summary>1: as true time.</summary>
     public double Rate { get; private set; } = 1;
 
+    public ProcessTimers Timers => field ??= new(() => GetTimestamp() / TicksAMs);
+
     public override long TimestampFrequency => 1000 * TicksAMs;
 
     public void ChangeRate(double rate)
@@ -25,4 +27,7 @@ internal sealed class SimulatedClock(VirtualTime time) : TimeProvider
     public override long GetTimestamp() => _sinceTicks + (long)((time.NowMs - _sinceMs) * TicksAMs * Rate);
 
     public override DateTimeOffset GetUtcNow() => time.GetUtcNow();
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        Timers.Create(callback, state, dueTime, period);
 }

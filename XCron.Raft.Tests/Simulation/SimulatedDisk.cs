@@ -34,6 +34,9 @@ internal sealed class SimulatedDisk : IDisk
     /// </summary>
     public int? CrashAtOperation { get; set; }
 
+    /// <summary>Called before each operation, until the process ends. Its other threads can run here.</summary>
+    public Action? Meanwhile { get; set; }
+
     /// <summary>How many bytes all files may have together; null: any.</summary>
     public long? Capacity { get; set; }
 
@@ -274,11 +277,13 @@ internal sealed class SimulatedDisk : IDisk
     private void Restart()
     {
         Lives++;
+        Meanwhile = null;
         Disarm();
     }
 
     private void Count()
     {
+        Meanwhile?.Invoke();
         Operations++;
         if (Operations >= CrashAtOperation)
             throw new SimulatedDiskCrash(Operations);

@@ -15,8 +15,8 @@ internal sealed class SimulatedNode(
     Func<SimulatedNode, SimulatedTransport> newTransport,
     Random random)
 {
-    private readonly Queue<Func<Task>> _background = new();
     private readonly bool _isPersistent = plan.PersistentStates > 0 && random.NextDouble() < plan.PersistentStates;
+    private Interleaving _threads = new(random);
 
     public NodeId Id => id;
 
@@ -37,6 +37,11 @@ internal sealed class SimulatedNode(
 
     /// <summary>Null while the process is down.</summary>
     public NodeAssembly? Process { get; private set; }
+
+    /// <summary>What the application of its latest process calls. Begin anything that waits in the context.</summary>
+    public RaftNode Raft { get; private set; } = null!;
+
+    public ProcessContext Context { get; private set; } = new();
 
     public KeyValueMachine Machine { get; private set; } = new();
 
@@ -67,6 +72,9 @@ internal sealed class SimulatedNode(
     /// <summary>Whether this process, and no later one, is still there.</summary>
     public bool IsInLife(int life) => Lives == life && Process is not null;
 
+    public ValueTask<ProposeOutcome> ProposeAsync(byte[] command, Term? term, ProposalUrgency urgency = default) =>
+        term is { } bound ? Raft.ProposeAsync(command, bound, urgency) : Raft.ProposeAsync(command, urgency);
+
     /// <summary>Starts a process.</summary>
     /// <returns>Why it is not there: it refuses its disk, or died at once; null where it runs.</returns>
     public Exception? Start()
@@ -80,12 +88,17 @@ internal sealed class SimulatedNode(
             Machine.Load(new MemoryStream(Database));
         try
         {
+            var (options, background) = (Options(), new BackgroundWork());
             var building = NodeAssembly.BuildAsync(
-                Disk, initial, id, Options(), Machine, Transport, _background.Enqueue, NullLogger.Instance, default);
+                Disk, initial, id, options, Machine, Transport, background.Add, NullLogger.Instance, default);
             if (!building.IsCompleted)
                 throw new InvalidOperationException("A simulated start has nothing to wait for.");
 
             Process = building.Result;
+            (Raft, Context) = (RaftNode.WithoutThreads(Process, options), new ProcessContext());
+            _threads = new Interleaving(
+                random, TurnLoop, TurnWriter, TurnApplier, TurnReader, background.RunOne, TurnCallers);
+            Disk.Meanwhile = Machine.Meanwhile = _threads.Meanwhile;
             return null;
         }
         catch (SimulatedDiskCrash death)
@@ -125,14 +138,14 @@ internal sealed class SimulatedNode(
             Watch.Exited(this);
     }
 
-    /// <summary>Turns each station at most once, in a random order and not always.</summary>
+    /// <summary>Turns each thread, in a random order and not always.</summary>
     public void Turn()
     {
-        var first = random.Next(5);
-        for (var i = 0; i < 5 && IsRunning; i++)
+        var first = random.Next(_threads.Count);
+        for (var i = 0; i < _threads.Count && IsRunning; i++)
         {
             if (random.Next(4) != 0)
-                Guard(() => TurnStation((first + i) % 5, Process!));
+                Guard(() => _threads.Turn((first + i) % _threads.Count));
         }
     }
 
@@ -189,42 +202,39 @@ internal sealed class SimulatedNode(
             Database = persistent.Save();
         Process = null;
         Transport?.Die();
-        _background.Clear();
+        Context.Die();
+        Clock.Timers.Clear();
     }
 
-    private void TurnStation(int station, NodeAssembly process)
+    private bool TurnLoop() => Turn(Process!.Loop, finishes: true);
+
+    private bool TurnWriter() => Turn(Process!.Parts.Writer, random.NextDouble() < DiskSpeed && IsQuick());
+
+    private bool TurnApplier() => Turn(Process!.Parts.Applier, !ApplyHangs && IsQuick());
+
+    private bool TurnReader()
     {
-        switch (station)
-        {
-            case 0:
-                process.Loop.RunOnce();
-                break;
-            case 1 when random.NextDouble() < DiskSpeed:
-                process.Parts.Writer.RunOnce();
-                break;
-            case 1:
-            case 2 when ApplyHangs:
-                break;
-            case 2:
-                process.Parts.Applier.RunOnce();
-                break;
-            case 3:
-                if (process.Parts.Reader.Waiting > 0)
-                    Watch.ReadsFromDisk(this);
-                process.Parts.Reader.RunOnce();
-                break;
-            default:
-                if (_background.TryDequeue(out var work))
-                    Finish(work());
-                break;
-        }
+        if (Process!.Parts.Reader.Waiting > 0)
+            Watch.ReadsFromDisk(this);
+        return Turn(Process.Parts.Reader, IsQuick());
     }
 
-    private static void Finish(Task work)
+    private bool TurnCallers()
     {
-        Assert.That(work.IsCompleted, "background work of a simulated node is synchronous");
-        if (work.IsFaulted)
-            throw work.Exception.InnerException!;
+        var did = false;
+        Context.Do(() => did = Clock.Timers.FireDue() | Context.Drain());
+        return did;
+    }
+
+    private bool IsQuick() => random.Next(3) != 0;
+
+    /// <summary>A station that does not finish keeps its batch, and later jobs wait for the next one.</summary>
+    private static bool Turn<TJob>(Station<TJob> station, bool finishes)
+    {
+        var hasWork = station.TakeBatch();
+        if (finishes)
+            station.RunOnce();
+        return hasWork;
     }
 }
 

@@ -110,6 +110,29 @@ internal sealed class LogReplayTests
             Throws.TypeOf<LogDamagedException>());
     }
 
+    [Test]
+    public void No_power_failure_takes_away_an_entry_that_was_applied_after_a_kill([Range(1, 20)] int seed)
+    {
+        var disk = new SimulatedDisk();
+        using (var log = Sample.Open(disk))
+        {
+            Write(log, Sample.Entries(1, 2), commit: 2);
+            disk.CrashAtOperation = disk.Operations + 2; // between the write and its sync
+            Assert.That(() => Write(log, Sample.Entries(3, 2), commit: 4), Throws.TypeOf<SimulatedDiskCrash>());
+        }
+
+        disk.Kill();
+        using var opened = Sample.Open(disk, apply: applied =>
+        {
+            var failed = disk.Fork();
+            failed.Crash(new Random(seed));
+            using var later = Sample.Open(failed);
+            Assert.That(later.LastIndex, Is.AtLeast(applied[^1].Index));
+        });
+
+        Assert.That(opened.Recovery.Applied.Value, Is.EqualTo(4));
+    }
+
     private static SimulatedDisk WithFiveEntries(long commit)
     {
         var disk = new SimulatedDisk();

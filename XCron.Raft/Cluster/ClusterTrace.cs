@@ -113,7 +113,8 @@ internal sealed partial class ClusterTrace(ILogger logger)
     public partial void SeatNotNoted(string name, string why);
 
     [LoggerMessage(4070, LogLevel.Warning,
-        "Everybody who can reach port {Port} can read and change the data. Set SharedSecret on all nodes")]
+        "Everybody who can reach port {Port} can read and change the data, unless Listen demands client "
+        + "certificates. Set SharedSecret on all nodes")]
     public partial void PeersAreOpen(int port);
 
     [LoggerMessage(4071, LogLevel.Critical, "The application stops, because its Raft node cannot run: {Why}")]

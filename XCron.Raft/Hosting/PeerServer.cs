@@ -19,7 +19,9 @@ internal static class PeerServer
     public static WebApplication Build(ClusterOptions options, ClusterNode node, ILoggerFactory loggers)
     {
         var address = new Uri($"http://{options.Address}");
-        if (!address.IsLoopback && options is { Secrets.Presented: "", PeerTls: null })
+
+        // TLS alone does not check who calls, and what Listen demands of callers cannot be seen from here.
+        if (!address.IsLoopback && options.Secrets.Presented.Length == 0)
             new ClusterTrace(ClusterNode.LoggerOf(loggers)).PeersAreOpen(address.Port);
 
         var builder = WebApplication.CreateEmptyBuilder(new());

@@ -14,13 +14,15 @@ internal sealed class NodeAssembly : IRaftTransportHost
     // The term of the first entry of a new cluster. It has no leader.
     private static readonly Term FormationTerm = new(1);
 
+    private readonly IDisk _disk;
     private readonly ILogger _logger;
 
     // A node that has just joined reads the log from the beginning, where the epoch is still lower than the known one.
     private readonly long _leastEpoch;
 
-    private NodeAssembly(LogIdentity identity, long leastEpoch, ILogger logger, LoopClock clock)
+    private NodeAssembly(IDisk disk, LogIdentity identity, long leastEpoch, ILogger logger, LoopClock clock)
     {
+        _disk = disk;
         Self = identity.Node;
         ClusterId = identity.ClusterId;
         _leastEpoch = leastEpoch;
@@ -61,8 +63,11 @@ internal sealed class NodeAssembly : IRaftTransportHost
         ILogger logger,
         CancellationToken cancellationToken)
     {
+        if (VerdictFile.Load(disk) is { } evidence)
+            throw new StateDivergedException(evidence);
+
         var identity = new LogIdentity(initial.ClusterId, self);
-        var node = new NodeAssembly(identity, initial.Epoch, logger, new LoopClock(options.TimeProvider));
+        var node = new NodeAssembly(disk, identity, initial.Epoch, logger, new LoopClock(options.TimeProvider));
         var store = new SnapshotStore(disk, identity);
         var snapshot = await RestoreNewestAsync(store, stateMachine, cancellationToken).ConfigureAwait(false);
         var outcomes = new AwaitedOutcomes(self);
@@ -103,6 +108,19 @@ internal sealed class NodeAssembly : IRaftTransportHost
         transport.Start(node);
         transport.SetPeers([.. core.Membership.Members.Where(member => member.Id != self)]);
         return node;
+    }
+
+    /// <summary>Keeps this directory from starting again. Call this before anybody learns of the failure.</summary>
+    public void StoreVerdict(StateDivergedException diverged)
+    {
+        try
+        {
+            VerdictFile.Save(_disk, diverged.Evidence);
+        }
+        catch (IOException failure)
+        {
+            RaftTrace.VerdictNotStored(_logger, VerdictFile.Name, failure.Message);
+        }
     }
 
     public void Deliver(Message message)

@@ -111,6 +111,13 @@ internal sealed class NodeLoop : Station<NodeInput>
 
     protected override void Work(List<NodeInput> batch)
     {
+        // First, so that EndWaits finds them if the core throws. Nothing else would end their wait.
+        foreach (var input in batch)
+        {
+            if (input is Proposal proposal)
+                _gathered.Add(proposal);
+        }
+
         var nowMs = _clock.NowMs;
         _isDiskBehind = _parts.Writer.Waiting >= MaxWritesWaiting;
         _core.Tick(nowMs);
@@ -173,9 +180,8 @@ internal sealed class NodeLoop : Station<NodeInput>
     {
         switch (input)
         {
-            case Proposal proposal:
-                _gathered.Add(proposal);
-                break;
+            case Proposal:
+                break; // already gathered
             case NodeInput.Received when _isDiskBehind:
                 RaftMetrics.MessagesDropped.Add(1);
                 break;
@@ -378,9 +384,13 @@ internal sealed class NodeLoop : Station<NodeInput>
 
     private void TakeSnapshot(SnapshotMark mark)
     {
-        // The log between the last two snapshots is kept for peers that are a little behind.
-        var keepFrom = (_core.Log.Snapshot?.Index ?? LogIndex.Zero).Next;
-        var first = _core.OnSnapshotTaken(mark, keepFrom, _parts.Log.DurableBytes);
+        // The log between the last two snapshots is kept for peers that are a little behind, and for the case that the
+        // newest is damaged. One that repeats an index is no further snapshot.
+        var previous = _core.Log.Snapshot?.Index ?? LogIndex.Zero;
+        if (mark.Index <= previous)
+            return;
+
+        var first = _core.OnSnapshotTaken(mark, keepFrom: previous.Next, _parts.Log.DurableBytes);
         Require(_parts.Writer.TryPost(new LogWriterJob(null, first)));
     }
 

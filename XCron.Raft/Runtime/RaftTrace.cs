@@ -49,6 +49,11 @@ internal static partial class RaftTrace
     [LoggerMessage(59, LogLevel.Critical, "The node stops. {Why}")]
     public static partial void LogDoesNotFit(ILogger logger, string why);
 
+    [LoggerMessage(61, LogLevel.Critical,
+        "The file {Name} could not be written. If it is missing, this node can start again with its wrong state, so "
+        + "keep it stopped: {Why}")]
+    public static partial void VerdictNotStored(ILogger logger, string name, string why);
+
     [LoggerMessage(13, LogLevel.Information, "Connected to {Peer} at {Address} ({Lane})")]
     public static partial void PeerConnected(ILogger logger, NodeId peer, string address, string lane);
 

@@ -42,6 +42,9 @@ internal sealed class SnapshotKeeper(
         }
     }
 
+    /// <summary>Opens the newest snapshot, like <see cref="Open"/>.</summary>
+    public SnapshotSource? OpenNewest() => store.Latest is { } newest ? Open(newest.Index, newest.Term) : null;
+
     /// <summary>Aborts the current snapshot. Dispose when it has ended.</summary>
     public void Stop() => _stopping.Cancel();
 
@@ -49,8 +52,6 @@ internal sealed class SnapshotKeeper(
 
     private async Task WriteAsync(SnapshotMark mark, ISnapshotView view)
     {
-        // The previous snapshot and the log after it are kept. So if the new file is damaged later, nothing is lost.
-        var before = store.Latest ?? mark;
         SnapshotMark? written = null;
         try
         {
@@ -65,7 +66,7 @@ internal sealed class SnapshotKeeper(
             }
 
             written = mark;
-            store.DeleteOlderThan(before);
+            store.DeleteAllButNewestTwo();
             tell(new NodeInput.SnapshotTaken(mark));
             RaftTrace.SnapshotTaken(logger, mark.Index.Value);
         }

@@ -65,10 +65,22 @@ internal abstract class Station<TJob>(string name, int capacity, LoopClock? cloc
         return true;
     }
 
-    /// <summary>Works on all that waits.</summary>
+    /// <summary>
+    /// Takes all that waits as the next batch, unless there already is one. A simulation calls this early, so that
+    /// other things happen while the station is busy.
+    /// </summary>
+    /// <returns>Whether the batch has a job.</returns>
+    public bool TakeBatch()
+    {
+        if (_batch.Count == 0)
+            _inbox.Take(ref _batch);
+        return _batch.Count > 0;
+    }
+
+    /// <summary>Works on the next batch.</summary>
     public void RunOnce()
     {
-        _inbox.Take(ref _batch);
+        TakeBatch();
         Work(_batch);
         _batch.Clear();
     }

@@ -117,12 +117,12 @@ internal sealed class ChangeLog<T>(T first)
     public void Close() => _last.Next.TrySetResult(null);
 
     /// <summary>The current state, then every change, until the node stops.</summary>
-    public async IAsyncEnumerable<T> WatchAsync([EnumeratorCancellation] CancellationToken cancellation)
+    public async IAsyncEnumerable<T> WatchAsync(Waits waits, [EnumeratorCancellation] CancellationToken cancellation)
     {
         for (Link? link = _last; link is not null;)
         {
             yield return link.Change;
-            link = await link.Next.Task.WaitAsync(cancellation).ConfigureAwait(false);
+            link = await waits.For(link.Next.Task, Timeout.InfiniteTimeSpan, cancellation);
         }
     }
 

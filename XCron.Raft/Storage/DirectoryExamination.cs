@@ -25,7 +25,10 @@ internal sealed class DirectoryExamination
         var seat = SeatFile.Load(_disk);
         if (seat.Loss == SeatLoss.Outdated)
             _damage.Add(new LogDamagedException(seat.Cause));
-        var findings = new DirectoryFindings { Identity = identity, Owner = owner, Seat = seat, Damage = _damage };
+        var findings = new DirectoryFindings
+        {
+            Identity = identity, Owner = owner, Seat = seat, Verdict = VerdictFile.Load(_disk), Damage = _damage,
+        };
         if (owner is null)
             return findings;
 
@@ -151,6 +154,9 @@ internal sealed record DirectoryFindings
     public LogIdentity? Owner { get; init; }
 
     public SeatNotes Seat { get; init; } = new();
+
+    /// <summary>What the <see cref="VerdictFile"/> says, or null.</summary>
+    public string? Verdict { get; init; }
 
     /// <summary>The damage in the order in which it was found. Empty if there is none.</summary>
     public IReadOnlyList<LogDamagedException> Damage { get; init; } = [];

@@ -4,7 +4,7 @@ namespace XCron.Raft.Storage;
 
 /// <summary>Replays the batches of a log in order, and checks each of them against the state of the log.</summary>
 /// <param name="snapshot">The snapshot in the state machine. Entries up to it are skipped.</param>
-/// <param name="apply">Receives committed entries as soon as they are read, so that a long log does not need more
+/// <param name="apply">Receives committed entries while the log is read, so that a long log does not need more
 /// memory than a short one. Null: all entries are kept.</param>
 internal sealed class LogReplay(SnapshotMark? snapshot, Action<LogEntry[]>? apply = null)
 {
@@ -29,6 +29,8 @@ internal sealed class LogReplay(SnapshotMark? snapshot, Action<LogEntry[]>? appl
 
     public BatchExtent Apply(string file, long offset, in FrameHeader header, ReadOnlySpan<byte> body, LogFormat format)
     {
+        // This frame was written after the sync of the one before it.
+        ApplyCommitted();
         try
         {
             body = format.CurrentRecords(body);
@@ -42,13 +44,30 @@ internal sealed class LogReplay(SnapshotMark? snapshot, Action<LogEntry[]>? appl
             if (problem is not null)
                 throw new LogDamagedException(file, offset, problem);
 
-            ApplyCommitted();
             return extent;
         }
         catch (FormatException malformed)
         {
             throw new LogDamagedException(file, offset, malformed.Message);
         }
+    }
+
+    /// <summary>
+    /// Call this when all frames so far are durable. A killed process may not have synced its last one, and a power
+    /// failure must not take away an entry that the state machine has seen.
+    /// </summary>
+    public void ApplyCommitted()
+    {
+        // After a gap nothing is applied. Such a log is rejected at the end.
+        if (apply is null || Entries.Count == 0 || Entries[0].Index != Applied.Next || _position.Commit <= Applied)
+            return;
+
+        var committed = CollectionsMarshal.AsSpan(Entries)[..(int)(_position.Commit - Applied)].ToArray();
+        apply(committed);
+        foreach (var entry in committed)
+            KeepLandmark(entry);
+        Applied = _position.Commit;
+        Entries.RemoveRange(0, committed.Length);
     }
 
     private string? ApplyOpening(ReadOnlySpan<byte> body)
@@ -127,20 +146,6 @@ internal sealed class LogReplay(SnapshotMark? snapshot, Action<LogEntry[]>? appl
             default:
                 return $"a batch has a record {record.Kind}.";
         }
-    }
-
-    private void ApplyCommitted()
-    {
-        // After a gap nothing is applied. Such a log is rejected at the end.
-        if (apply is null || Entries.Count == 0 || Entries[0].Index != Applied.Next || _position.Commit <= Applied)
-            return;
-
-        var committed = CollectionsMarshal.AsSpan(Entries)[..(int)(_position.Commit - Applied)].ToArray();
-        apply(committed);
-        foreach (var entry in committed)
-            KeepLandmark(entry);
-        Applied = _position.Commit;
-        Entries.RemoveRange(0, committed.Length);
     }
 
     // A copy without a reference to the rest of the batch.

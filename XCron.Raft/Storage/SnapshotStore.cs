@@ -200,8 +200,7 @@ internal sealed class SnapshotStore
     }
 
     /// <summary>
-    /// Keeps only the newest two, as after writing a snapshot. Otherwise, a node that is often behind and loads one
-    /// snapshot after another would fill its disk.
+    /// The older of the two is the fallback: if the newest is damaged later, the log continues from that one.
     /// </summary>
     public void DeleteAllButNewestTwo()
     {

@@ -329,6 +329,7 @@ internal sealed class WriteAheadLog : IDisposable
         _staged.StartBehind(_written);
 
         _writer.Continue(scan.Sequence, scan.Chain, scan.LastFrame);
+        replay.ApplyCommitted();
         OpenWatermark(watermark);
 
         var wasReset = snapshot is not null && DoesNotLeadTo(snapshot);

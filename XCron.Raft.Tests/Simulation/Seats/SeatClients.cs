@@ -25,7 +25,7 @@ internal sealed class SeatClients(SeatWorld world)
     /// <returns>Whether it was acknowledged.</returns>
     public async Task<bool> WriteAsync(SeatProcess process, bool isLarge = false)
     {
-        var (id, raft) = (++_lastId, process.Raft!);
+        var (id, raft) = (++_lastId, process.Node!);
         var command = new KeyValueCommand(id, Key: 0, id, Expected: null).Encode(isLarge ? Packets.MaxBytes : 0);
         if (await raft.ProposeAsync(command, ProposalUrgency.Ordinary) is not ProposeOutcome.Applied)
             return false;

@@ -14,8 +14,6 @@ namespace XCron.Raft.Tests.Simulation.Seats;
 /// </summary>
 internal sealed class SeatProcess
 {
-    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
-
     private readonly SeatWorld _world;
     private readonly MachineClock _hardware;
     private readonly ProcessClock _clock;
@@ -68,7 +66,10 @@ internal sealed class SeatProcess
     public NodeId Id => Station.Identity.Self;
 
     /// <summary>Null until the node runs.</summary>
-    public ProcessNode? Raft { get; private set; }
+    public RaftNode? Node { get; private set; }
+
+    /// <inheritdoc cref="Node"/>
+    public NodeAccess? Raft { get; private set; }
 
     public RaftCore? Core => _node?.Loop.Core;
 
@@ -79,7 +80,7 @@ internal sealed class SeatProcess
     /// <summary>A process in quarantine does not open the port for its peers.</summary>
     public bool Listens => IsAlive && _quarantine is null;
 
-    public string? WhyNotReady => _quarantine?.WaitsFor ?? Station.WhyNotReady(Raft?.Status);
+    public string? WhyNotReady => _quarantine?.WaitsFor ?? Station.WhyNotReady(Node?.Status);
 
     /// <summary>Not null if the process has ended for a reason that the product has words for.</summary>
     public Exception? Exit { get; private set; }
@@ -108,9 +109,7 @@ internal sealed class SeatProcess
             Context.Do(() =>
             {
                 did = _clock.FireDue() | Context.Drain() | Transport.Turn();
-                did |= _stations is not null && _world.Witness.Watch(this, () => _stations.Turn(_world.NowMs));
-                Raft?.Look();
-                did |= Context.Drain();
+                did |= _stations?.Turn() ?? Context.Drain();
             });
             if (_loops.Find(static loop => loop.IsFaulted) is { } failed)
                 ExceptionDispatchInfo.Throw(failed.Exception!.InnerException!);
@@ -152,12 +151,16 @@ internal sealed class SeatProcess
         };
         var node = _node = await NodeAssembly.BuildAsync(
             Machine.Disk, directory.InitialMembership!, Id, options, State, Transport,
-            work => _stations!.Background(work), NullLogger.Instance, CancellationToken.None);
+            work => _stations!.Background.Add(work), NullLogger.Instance, CancellationToken.None);
         directory.MarkLogBegun();
-        _stations = new ProcessStations(node, _hardware, FlushMs, _world.Time, _world.Random);
-        var raft = Raft = new ProcessNode(Id, _clock, options.RequestTimeout, RetryDelay);
-        raft.Attach(node);
-        _loops.AddRange(Station.Start(raft, CancellationToken.None));
+        _stations = new ProcessStations(node, Context, _hardware, _world.Time, _world.Random)
+        {
+            DiskLatencyMs = FlushMs, WatchLoop = turn => _world.Witness.Watch(this, turn),
+        };
+        Machine.Disk.Meanwhile = State.Meanwhile = _stations.Threads.Meanwhile;
+        Node = RaftNode.WithoutThreads(node, options);
+        Raft = new NodeAccess(Node, Transport, directory.InitialMembership!.Epoch);
+        _loops.AddRange([.. Station.Start(Raft, CancellationToken.None), .. Raft.Watch(CancellationToken.None)]);
     }
 
     private int FlushMs() => Machine.SlowFlush.UntilMs > _world.NowMs ? Machine.SlowFlush.Ms : _world.Random.Next(4);

@@ -31,7 +31,7 @@ internal sealed class SeatStoryTests
 
         Assert.That(original.Exit!.Message, Does.Contain($"has moved to {copy.Address}"));
         World.GoOn(PatienceMs);
-        Assert.That((original.Process?.Raft, b.Process!.Raft!.Leader), Is.EqualTo(((ProcessNode?)null, NodeId.None)));
+        Assert.That((original.Process?.Node, b.Process!.Raft!.Leader), Is.EqualTo(((RaftNode?)null, NodeId.None)));
         _simulation.Settle();
     }
 

@@ -1,0 +1,79 @@
+using XCron.Raft.Grpc;
+using XCron.Raft.Storage;
+using XCron.Raft.Tests.Runtime;
+using XCron.Raft.Tests.Simulation;
+
+namespace XCron.Raft.Tests.Storage;
+
+internal sealed class BackupTests
+{
+    private static readonly Member Self = new(new NodeId(7), "127.0.0.1:1");
+
+    private byte[] _backup = [];
+    private Guid _oldCluster;
+
+    [OneTimeSetUp]
+    public async Task BackUpAsync()
+    {
+        using var single = new SingleNode();
+        await single.RunAsync(new SumMachine(), 3, 0, 4);
+        await using var node = await single.StartAsync(new SumMachine());
+        using var content = new MemoryStream();
+        await node.BackUpAsync(content);
+        (_backup, _oldCluster) = (content.ToArray(), node.Status.Membership.ClusterId);
+    }
+
+    [Test]
+    public async Task The_restored_node_has_the_state_in_another_cluster_and_is_not_restored_over()
+    {
+        using var folder = new TemporaryDirectory();
+        Assert.That(() => Restore(_backup[..^1]), Throws.TypeOf<LogDamagedException>());
+
+        Restore(_backup);
+
+        Assert.That(() => Restore(_backup), Throws.InvalidOperationException.With.Message.Contains("not empty"));
+        using var directory = RaftDirectory.Open(folder.Path);
+        var state = new SumMachine();
+        await using var node = await RaftNode.StartAsync(directory, new(), state, new GrpcRaftTransport(new()));
+        await node.ProposeAsync(new byte[] { 1 });
+        Assert.That(state.Sum, Is.EqualTo(8));
+        Assert.That(node.Status.Membership.ClusterId, Is.Not.EqualTo(_oldCluster));
+
+        void Restore(byte[] bytes) => RaftDirectory.Restore(folder.Path, new MemoryStream(bytes), Self.Address);
+    }
+
+    [Test]
+    public void A_backup_that_is_cut_or_damaged_anywhere_is_refused()
+    {
+        for (var at = 0; at < _backup.Length; at++)
+        {
+            byte[] damaged = [.. _backup[..at], (byte)(_backup[at] ^ 1), .. _backup[(at + 1)..]];
+            foreach (var bytes in new[] { damaged, _backup[..at] })
+            {
+                Assert.That(
+                    () => Backup.Restore(new SimulatedDisk(), new MemoryStream(bytes), Self),
+                    Throws.TypeOf<LogDamagedException>(), $"byte {at} of {bytes.Length}");
+            }
+        }
+    }
+
+    [Test]
+    public void A_power_failure_during_a_restore_leaves_nothing_or_all([Range(1, 3)] int seed)
+    {
+        var whole = new SimulatedDisk();
+        Backup.Restore(whole, new MemoryStream(_backup), Self);
+        var random = new Random(seed);
+        for (var operation = 1; operation <= whole.Operations; operation++)
+        {
+            var disk = new SimulatedDisk { CrashAtOperation = operation };
+            Assert.That(
+                () => Backup.Restore(disk, new MemoryStream(_backup), Self), Throws.TypeOf<SimulatedDiskCrash>());
+            disk.Crash(random);
+
+            using var recovery = new RaftRecovery("restored", disk, directoryLock: null);
+
+            Assert.That(recovery.Report.Damage, Is.Empty, $"operation {operation}");
+            Assert.That(disk.List(), Is.Empty.Or.SupersetOf(whole.List()), $"operation {operation}");
+        }
+    }
+}
