@@ -121,22 +121,35 @@ internal sealed class ServiceInTroubleTests : IDisposable
     }
 
     [Test]
-    public void Three_nodes_do_not_drive_a_service_that_queues_into_its_timeouts([Range(1, 3)] int seed)
+    [Category("Slow")]
+    public void Three_nodes_do_not_drive_a_service_that_queues_into_its_timeouts()
     {
-        var (cluster, service) = (SimulatedCluster.Form(seed), Queue(workers: 4, workMs: 100));
-        var dueMs = ((cluster.NowMs / 1000) + 5) * 1000;
-        cluster.World.Target.Shop = call => (200, (int)(service(call.StartMs).EndMs - call.StartMs));
-        foreach (var order in Enumerable.Range(1, 500))
+        const double workMs = 12_500;
+
+        var factors = Enumerable.Range(1, 5).Select(static seed => BacklogMs(seed) / workMs).Order().ToArray();
+
+        // The first burst wastes a third. No node sees the limits of the others, so together they can overshoot again.
+        Assert.That(factors[2], Is.LessThan(1.4), "the median");
+        Assert.That(factors[^1], Is.LessThan(1.5), "the slowest");
+
+        static long BacklogMs(int seed)
         {
-            cluster.Ask("createTask", order, $$$"""
-                {"type":2,"format":"{{{dueMs / 1000}}}","retry":{"for":"1h"},
-                 "callback":{"url":"http://shop1.test/{{{order}}}","timeout":1}}
-                """);
+            var (cluster, service) = (SimulatedCluster.Form(seed), Queue(workers: 4, workMs: 100));
+            var dueMs = ((cluster.NowMs / 1000) + 5) * 1000;
+            cluster.World.Target.Shop = call => (200, (int)(service(call.StartMs).EndMs - call.StartMs));
+            foreach (var order in Enumerable.Range(1, 500))
+            {
+                cluster.Ask("createTask", order, $$$"""
+                    {"type":2,"format":"{{{dueMs / 1000}}}","retry":{"for":"1h"},
+                     "callback":{"url":"http://shop1.test/{{{order}}}","timeout":1}}
+                    """);
+            }
+
+            cluster.GoOnTo(dueMs + 20_000);
+            var successes = cluster.History.Calls.Where(static call => call.IsOk).ToArray();
+            Assert.That(successes, Has.Length.EqualTo(500));
+            return successes.Max(static call => call.AnsweredMs) - dueMs;
         }
-
-        cluster.GoOnTo(dueMs + (12_500 * 14 / 10));
-
-        Assert.That(cluster.History.Calls.Count(static call => call.IsOk), Is.EqualTo(500));
     }
 
     [Test]

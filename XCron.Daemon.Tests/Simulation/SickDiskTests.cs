@@ -105,12 +105,18 @@ internal sealed class SickDiskTests
 
         // The first slow flush of all may cost a change of the leader.
         cluster.Judge();
-        var later = calls.Where(call => call.ScheduledMs > firstDueMs + 20_000).ToArray();
+        var later = calls.Where(call => call.ScheduledMs > firstDueMs + 20_000).Select(LatenessOf).Order().ToArray();
+
+        // A claim waits for the flush that has begun, and then for its own. So a renewal can take a flush longer than
+        // the one before it, and the right to send lapses for that long: before a claim, after it, or both.
+        var claimMs = (2 * flushMs) + 200;
+        var lapsesMs = nodes == 1 ? 0 : 2 * flushMs;
         using (Assert.EnterMultipleScope())
         {
             Assert.That(calls.Select(static call => call.Task), Is.EquivalentTo(ids), "all of them, and none twice");
             Assert.That(calls.Max(LatenessOf), Is.LessThan(20_000));
-            Assert.That(later.Max(LatenessOf), Is.LessThan((3 * flushMs) + 200));
+            Assert.That(later[later.Length / 2], Is.LessThan(claimMs), "the median");
+            Assert.That(later[^1], Is.LessThan(claimMs + lapsesMs), "the latest");
         }
     }
 
