@@ -223,6 +223,21 @@ internal sealed class ApiKeysTests
         Assert.That(fresh, Is.Unique.And.All.Length.AtLeast(64));
     }
 
+    [Test]
+    public void Every_digit_of_a_hash_must_match()
+    {
+        var entry = $"read:{ApiKeyHash.Hash(ReadKey)}";
+        var request = ApiHost.Request("GET", "/xcron/stats").Request;
+        request.Headers["X-Api-Key"] = ReadKey;
+
+        for (var index = entry.LastIndexOf(':') + 1; index < entry.Length; index++)
+        {
+            var other = $"{entry[..index]}{(entry[index] == '0' ? '1' : '0')}{entry[(index + 1)..]}";
+            Assert.That(ApiKeyHash.TryParse(other, out var hash), Is.True);
+            Assert.That(new ApiKeys([hash!]).Find(request), Is.Null, other);
+        }
+    }
+
     private static DefaultHttpContext From(string address)
     {
         var context = ApiHost.Request("GET", "/xcron/stats");

@@ -17,7 +17,7 @@ internal sealed class AudienceTests
          "callback":{"url":"http://a.test","headers":{"Authorization":"{{{Secret}}}"} } }
         """;
 
-    private static readonly ApiKeys Keys = new([.. ((ApiRole[])[ApiRole.Read, ApiRole.Write, ApiRole.Admin]).Select(
+    private static readonly ApiKeys Keys = new([.. Enum.GetValues<ApiRole>().Except([ApiRole.None]).Select(
         static role => ApiKeyHash.TryParse($"{role.Name()}:{ApiKeyHash.Hash($"key of {role}")}", out var hash)
             ? hash
             : throw new InvalidOperationException($"No hash for {role}."))]);
@@ -46,6 +46,7 @@ internal sealed class AudienceTests
     }
 
     [TestCase("read", false)]
+    [TestCase("operate", false)]
     [TestCase("write", true)]
     [TestCase("admin", true)]
     public async Task Headers_of_callbacks_are_shown_to_those_who_may_write_them(string role, bool isShown)

@@ -1,6 +1,7 @@
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
+using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Shared.Definitions;
@@ -27,6 +28,10 @@ internal sealed class EveryCallTests
     private static IEnumerable<ApiCall> BodyCalls => Calls.Where(static call => call is { Body: not null });
 
     private static IEnumerable<ApiCall> ObjectCalls => BodyCalls.Where(static call => !call.TakesLines);
+
+    /// <summary>The calls that read the state, except status, which also answers without a leader.</summary>
+    private static IEnumerable<ApiCall> Queries =>
+        Calls.Where(static call => call != ApiCalls.Status && call.Query.Fields.Contains(ReadConsistency.Parameter));
 
     private static IEnumerable<object[]> WrongTypes() =>
         from fields in (FieldGroup[])[TaskFields.Task, TaskFields.Callback.Group, TaskFields.Retry.Group]
@@ -192,6 +197,17 @@ internal sealed class EveryCallTests
             if (role < call.Role)
                 Assert.That(answer.Message, Does.Contain($"needs the role {call.Role.Name()}"));
         }
+    }
+
+    [TestCaseSource(nameof(Queries))]
+    public async Task A_node_that_may_be_behind_answers_no_query(ApiCall call)
+    {
+        var host = new ApiHost(state: ApiHost.NewState());
+        host.Replica.HasBarrier = false;
+
+        var answer = await host.GetAsync(call == ApiCalls.QueryTask ? $"{call.Path}?name=a" : call.Path);
+
+        Assert.That(answer.Code, Is.EqualTo(ApiCode.NoLeader), answer.Text);
     }
 
     private static FieldTable[] Tables(ApiCall call) => [call.Query, call.Body ?? FieldTable.Empty];

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using XCron.Daemon.Api.Http;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.Tests.State;
@@ -234,6 +235,36 @@ internal sealed class ListRunsEndpointTests
 
         Assert.That(answer.Code, Is.EqualTo(1000));
         Assert.That(answer.Message, Does.Contain(inMessage));
+    }
+
+    [Test]
+    public async Task Running_runs_are_not_complete_until_a_loaded_state_has_been_read()
+    {
+        _running.Start(await _running.CreateAsync("a"));
+        var reading = new TaskCompletionSource();
+        var runs = new RecentRuns(_running.State) { Start = ReadLaterAsync };
+        var api = new ApiEndpoints(Host.Parts with { Runs = runs });
+
+        runs.StateReplaced();
+        var before = await ListAsync();
+        reading.SetResult();
+        await runs.Seeded;
+
+        Assert.That((before, await ListAsync()), Is.EqualTo(((0, false), (1, true))));
+
+        async Task ReadLaterAsync(Func<Task> read)
+        {
+            await reading.Task;
+            await read();
+        }
+
+        async Task<(int Runs, bool IsComplete)> ListAsync()
+        {
+            var context = ApiHost.Request("GET", $"{Path}?status=running");
+            await api.HandleAsync(context);
+            var data = (await ApiHost.ReadAsync(context)).Data;
+            return (data.GetProperty("runs").GetArrayLength(), data.GetProperty("complete").GetBoolean());
+        }
     }
 
     private static string[] TimesOf(ApiAnswer answer) =>

@@ -176,6 +176,26 @@ internal sealed class OneNodeTests : DaemonFixture
         Assert.That(code, Is.Zero, _daemon.Output);
     }
 
+    // The simulations give each process its own session. Only a real process shows that the daemon does so too.
+    [Test]
+    [Category("Slow")]
+    public async Task A_callback_that_kill_9_has_cut_off_is_sent_again_as_the_next_attempt()
+    {
+        Receiver.Delay = TimeSpan.FromHours(1);
+        var id = await _daemon.CreateOneShotAsync(NowMs / 1000, Receiver.Url);
+        await Eventually.HoldsAsync(() => Task.FromResult(Receiver.Callbacks.Count > 0), () => "no callback came");
+
+        await _daemon.KillAsync();
+        Receiver.Delay = TimeSpan.Zero;
+        _daemon.Start();
+        await _daemon.WaitUntilReadyAsync();
+        await UntilRunAsync(id);
+
+        Assert.That(
+            Receiver.Callbacks.Take(2).Select(static callback => callback.Headers["X-Xcron-Attempt"]),
+            Is.EqualTo(["1", "2"]));
+    }
+
     private async Task<JsonElement> UntilRunAsync(string? taskId)
     {
         var path = $"/xcron/queryTask?task_id={taskId}";

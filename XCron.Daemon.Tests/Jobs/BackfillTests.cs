@@ -298,6 +298,25 @@ internal sealed class BackfillTests : IDisposable
         Assert.That((await old.PostAsync("pauseTask", """{"name": "job", "until": "+1h"}""")).Code, Is.EqualTo(1040));
     }
 
+    [Test]
+    public async Task A_late_success_of_the_run_that_has_stopped_it_counts_after_later_runs()
+    {
+        _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
+        await _world.CreateAsync(
+            "job", "* * * * *", """ "keep_runs": 1, "async": {"timeout": 5}, "retry": {"max_attempts": 1} """);
+        await _world.OnJobAsync("backfill", Range(-60, 0));
+        await _world.PassAsync(1);
+
+        // The job times out. Then the next scheduled run takes the only row of the history.
+        _world.Respond = JobWorld.Always(HttpStatusCode.OK);
+        await _world.PassAsync(61);
+        Assert.That((Sent, await ProgressAsync()), Is.EqualTo(("job -60, job 60", "stopped 0")));
+
+        await _world.StopsAsync(_world.Calls[0], "ok");
+
+        Assert.That(await ProgressAsync(), Is.EqualTo("done 1"));
+    }
+
     private static string Range(int since, int until) => $"\"since\": {At(since)}, \"until\": {At(until)}";
 
     private static string SentBy(JobWorld world) => string.Join(

@@ -2,6 +2,7 @@ using System.Net;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Tests.Node.Firing;
+using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
@@ -509,6 +510,17 @@ internal sealed class DebtTests : IDisposable
         await _world.PassAsync(2);
 
         Assert.That(await _world.OutstandingAsync(), Is.EqualTo("job 20 paused"));
+    }
+
+    [Test]
+    public async Task A_node_that_has_loaded_a_snapshot_knows_the_deadlines()
+    {
+        await _world.CreateAsync("job", Every10, $"{Watched}, \"paused\": true");
+
+        var loaded = await StateFixture.Restored(await StateFixture.SnapshotOf(_world.State));
+
+        // A paused task never changes, so only the load can tell the watch about it.
+        Assert.That(loaded.Debts.FindOver(JobWorld.StartMs + 15_000), Is.EqualTo([loaded.FindByName("job")!.Id]));
     }
 
     public void Dispose() => _world.Dispose();

@@ -468,6 +468,19 @@ internal sealed class DoneOnceTests : IDisposable
         Assert.That(plan.GetProperty("times").GetArrayLength(), Is.Zero, $"{plan}");
     }
 
+    [Test]
+    public async Task A_watched_follower_does_not_repeat_a_day_that_has_left_its_history()
+    {
+        await _world.CreateAsync("job", "0 4 * * *", """ "timezone": "UTC", "done_within": 3600 """);
+        await _world.CreateAsync("next", "@after job", "\"keep_runs\": 1");
+        await _world.PassHoursAsync(72);
+
+        await _world.OnJobAsync("runTask", $"\"again\": \"{_world.Calls[0].RunId}\"");
+        await _world.PassAsync(2);
+
+        Assert.That((_world.DaysOf(), _world.DaysOf("next")), Is.EqualTo(("1 2 3 1", "1 2 3")));
+    }
+
     private static string Chain(string name, string more) => SetOf(
         Declared("next", "next", $"@after {name}"), Declared(name, "job", "0 4 * * *", Watched + more));
 

@@ -421,6 +421,33 @@ internal sealed class LongJobTests : IDisposable
         Assert.That(await _world.StopsAsync(Calls.Single(), "running"), Is.False);
     }
 
+    [Test]
+    public async Task A_report_that_the_throttle_has_kept_is_never_called_not_written()
+    {
+        var call = await StartAsync(Once);
+        for (var report = 0; report < 10; report++)
+            await _world.ReportAsync(call, "running");
+        _world.Replica.Barrier = static () => false;
+
+        var answer = await _world.ReportAsync(call, "running", """, "progress": 0.5""");
+
+        // The throttle writes the report when its round ends.
+        Assert.That((answer.Code, answer.Reason), Is.EqualTo((ApiCode.NoLeader, "outcome_unknown")));
+    }
+
+    [Test]
+    public async Task A_node_that_may_be_behind_does_not_call_a_token_unknown()
+    {
+        var call = await StartAsync(Once);
+        using var behind = new JobWorld();
+        behind.Replica.Barrier = static () => false;
+
+        var answer = await behind.ReportAsync(call, "ok");
+
+        // After 1030, the worker would give up, and its success would be lost.
+        Assert.That(answer.Code, Is.EqualTo(ApiCode.NoLeader), answer.Text);
+    }
+
     public void Dispose() => _world.Dispose();
 
     private async Task<JobWorld.Call> StartAsync(string options)

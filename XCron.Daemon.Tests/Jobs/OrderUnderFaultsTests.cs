@@ -6,6 +6,8 @@ using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Commands;
+using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
@@ -381,6 +383,56 @@ internal sealed class OrderUnderFaultsTests : IDisposable
         await _world.PassAsync(6);
 
         Assert.That(await _world.OutstandingAsync("&name=check"), Is.EqualTo("check 10 skipped"));
+    }
+
+    [Test]
+    public async Task The_log_refuses_the_claim_of_a_time_that_is_held_back()
+    {
+        Answer(HttpStatusCode.InternalServerError);
+        await CreateNeededChainAsync(Nightly);
+        await _world.PassAsync(61);
+        var month = _world.Tasks.FindByName("month")!;
+
+        // An owner that is behind may not know of the hold. It is in another task, so the revision still fits.
+        var claim = new ClaimRun
+        {
+            TaskId = month.Id.Value,
+            Revision = month.Revision,
+            Action = ClaimAction.Start,
+            ScheduledMs = month.NextDueMs,
+            NextDueMs = month.NextDueMs + 60_000,
+        };
+        var granted = _world.Log.Apply(TaskCommands.EncodeClaims(_world.Self, _world.Clock.NowMs, [claim]));
+
+        Assert.That(granted.Result.Code, Is.Zero);
+    }
+
+    [Test]
+    public async Task A_time_waits_for_a_needed_task_that_an_import_has_not_brought()
+    {
+        var month = JobWorld.TaskOf("month", Every10, $"{Nightly}, \"needs\": [\"job\"]").ReplaceLineEndings("");
+        await _world.DoAsync("import", $$"""{"task_id": "7", "task": {{month}} }""");
+
+        await _world.PassAsync(16);
+
+        Assert.That((Sent("month"), await _world.OutstandingAsync()), Is.EqualTo(("", "month 10 needs")));
+    }
+
+    [Test]
+    public async Task A_time_waits_until_a_needed_task_has_followed_its_new_calendar()
+    {
+        await SetDaysOffAsync("\"2027-01-15\"");
+        await _world.CreateAsync("job", Every10, $"{Nightly}, \"calendar\": \"bank\", \"timezone\": \"UTC\"");
+        await _world.CreateAsync("month", "0 * * * * *", $"{Nightly}, \"needs\": [\"job\"]");
+        var before = HolderOfMonth();
+
+        // Today is a working day again, but the owner of the job has not planned its runs yet.
+        await _world.PostAsync("setCalendar", """{"name": "bank", "off": []}""");
+
+        Assert.That((before, HolderOfMonth()), Is.EqualTo(("", "job")));
+
+        string HolderOfMonth() =>
+            _world.Tasks.Order.HoldOf(_world.Tasks.FindByName("month")!, JobWorld.StartMs + 60_000)?.Name ?? "";
     }
 
     public void Dispose() => _world.Dispose();

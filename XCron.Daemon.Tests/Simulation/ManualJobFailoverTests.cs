@@ -66,6 +66,20 @@ internal sealed class ManualJobFailoverTests
         bool HasHad200() => cluster.History.Calls.Exists(call => call.Story == job.Story && call.Status == 200);
     }
 
+    // LongJobTests shows what such an outage does to a job, but connects the API and the timing by itself.
+    [Test]
+    public void The_timing_of_a_node_hears_of_an_outage_that_its_API_has_noticed()
+    {
+        var cluster = SimulatedCluster.Form(seed: 1, nodes: 1);
+        var scheduler = cluster.Leader.Process!.Scheduler;
+        var before = scheduler.Firing.Timing.Outage.EndMs;
+        cluster.GoOn(1000);
+
+        scheduler.ApiParts.Observers.NoteOutage();
+
+        Assert.That(scheduler.Firing.Timing.Outage.EndMs, Is.AtLeast(before + 1000));
+    }
+
     private static void Disturb(SimulatedCluster cluster, ClientOperation job, Random random)
     {
         var machines = cluster.World.Machines;

@@ -98,4 +98,19 @@ internal sealed class DeleteTaskHandlerTests
         Assert.That(granted, Is.Zero);
         Assert.That(_fixture.Heard.Grants, Is.Empty);
     }
+
+    [Test]
+    public async Task A_snapshot_keeps_which_session_has_yet_to_learn_of_a_delete()
+    {
+        var id = _fixture.Create(7).Id;
+        _fixture.Start(7);
+        _fixture.Apply(TaskCommands.EncodeDelete(id));
+
+        var loaded = await Restored(await SnapshotOf(_fixture.State));
+
+        // A repeated delete can reach a node that has only the snapshot. That node must wait too.
+        Assert.That(
+            loaded.Ownership.Find(Alpha.Node)!.Recalled,
+            Is.Positive.And.EqualTo(_fixture.State.Ownership.Find(Alpha.Node)!.Recalled));
+    }
 }

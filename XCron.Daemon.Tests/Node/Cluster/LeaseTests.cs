@@ -351,6 +351,25 @@ internal sealed class LeaseTests
         world.GoOn(10_000, () => Assert.That(world.Nodes.Any(static node => node.Liveness.IsClockInDoubt), Is.False));
     }
 
+    [Test]
+    public void A_delete_of_attempts_on_two_nodes_waits_for_the_slower_one()
+    {
+        var world = new SessionWorld(3);
+        world.GoOn(5000);
+        var (quick, slow) = (world.Nodes[1], world.Nodes[2]);
+        TaskId[] ids = [Claimed(world, quick.Session), Claimed(world, slow.Session)];
+        slow.IsBehind = true;
+        foreach (var id in ids)
+            world.Log.Delete(id);
+        world.GoOn(1);
+
+        Task? answered = null;
+        world.Nodes[0].Do(() => answered = world.Nodes[0].Recalls.WaitAsync(default));
+        world.GoOn(3000, () => Assert.That(answered!.IsCompleted && slow.Lease.MaySend, Is.False, "it may still send"));
+
+        Assert.That(answered!.IsCompletedSuccessfully, Is.True);
+    }
+
     private static TaskId Claimed(SessionWorld world, OwnerSession session)
     {
         for (var number = 1; ; number++)

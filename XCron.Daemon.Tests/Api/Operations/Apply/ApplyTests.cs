@@ -279,4 +279,15 @@ internal sealed class ApplyTests
         Assert.That(answer.Code, Is.EqualTo(1040));
         Assert.That(answer.Message, Does.Contain(ApiHost.OldNode));
     }
+
+    [Test]
+    public async Task A_prune_is_answered_only_when_no_callback_of_its_tasks_can_start()
+    {
+        var host = new ApiHost(state: ApiHost.NewState());
+        await host.PostAsync("/xcron/apply", Request("", Item("a", Daily), Item("b", Daily)));
+
+        var pruned = await host.PostAsync("/xcron/apply", Request(Prune, Item("a", Daily)));
+
+        Assert.That((ChangesOf(pruned.Data), host.Recalls), Is.EqualTo(("delete b", 1)));
+    }
 }

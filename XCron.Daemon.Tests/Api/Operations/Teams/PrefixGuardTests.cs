@@ -1,6 +1,7 @@
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Teams;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
@@ -266,6 +267,28 @@ internal sealed class PrefixGuardTests
 
         Assert.That(((ProposeOutcome.Applied)outcome).Result.Code, Is.EqualTo(code));
         Assert.That(_host.DescribeOthers(), Is.EqualTo(others));
+    }
+
+    [Test]
+    public async Task A_node_that_may_be_behind_answers_no_query_of_a_team()
+    {
+        _host.Running.Host.Replica.HasBarrier = false;
+
+        Assert.That((await _host.GetAsync("queryTask?name=pay/settle")).Code, Is.EqualTo(1050));
+    }
+
+    [Test]
+    public async Task A_team_is_told_that_its_list_of_runs_is_not_complete()
+    {
+        var before = await _host.GetAsync("listRuns");
+
+        for (var run = 0; run <= RecentRuns.Kept; run++)
+            _host.Running.Run(Own);
+
+        var after = await _host.GetAsync("listRuns");
+        Assert.That(
+            (before.Data.GetProperty("complete").GetBoolean(), after.Data.GetProperty("complete").GetBoolean()),
+            Is.EqualTo((true, false)));
     }
 
     private StateAccess Limited() => NamePrefix.TryParse("pay/", out var prefix)
