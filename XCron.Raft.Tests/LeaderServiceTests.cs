@@ -59,6 +59,24 @@ internal sealed class LeaderServiceTests
         Assert.That(second.Term.Term, Is.GreaterThan(first.Term.Term));
     }
 
+    [Test]
+    public async Task It_waits_for_the_state_machine_even_if_that_takes_longer_than_a_read_may(
+        CancellationToken cancellation)
+    {
+        await using var lagging = await LaggingNode.StartAsync(cancellation);
+        var (time, retryDelay) = (lagging.Time, TimeSpan.FromMilliseconds(20));
+        using var service = new SumReader(lagging);
+        var retrying = time.TimerOf(retryDelay);
+
+        await service.StartAsync(cancellation);
+        await time.FireUntilAsync(
+            Task.WhenAny(retrying, service.Sum).WaitAsync(cancellation), lagging.Options.Raft.RequestTimeout);
+        lagging.CatchUp();
+        await time.FireUntilAsync(service.Sum.WaitAsync(cancellation), retryDelay);
+
+        Assert.That(await service.Sum.WaitAsync(cancellation), Is.EqualTo(1));
+    }
+
     private sealed record Led(TestNode<SumMachine> Node, LeaderTerm Term, long SumAtStart, Task Ended);
 
     private sealed class Recorder(TestNode<SumMachine> node, ChannelWriter<Led> terms) : LeaderService(node.Node)
@@ -70,6 +88,19 @@ internal sealed class LeaderServiceTests
             terms.TryWrite(new Led(node, term, node.State.Sum, ended.Task));
             await ended.Task;
             cancellationToken.ThrowIfCancellationRequested();
+        }
+    }
+
+    private sealed class SumReader(LaggingNode lagging) : LeaderService(lagging.Node)
+    {
+        private readonly TaskCompletionSource<long> _sum = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public Task<long> Sum => _sum.Task;
+
+        protected override Task LeadAsync(LeaderTerm term, CancellationToken cancellationToken)
+        {
+            _sum.SetResult(lagging.State.Sum);
+            return Task.CompletedTask;
         }
     }
 }

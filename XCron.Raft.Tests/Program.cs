@@ -18,6 +18,8 @@ internal static class Program
             return command.Run();
         if (args is [AcknowledgingNode.Command, var path, var proposals])
             return await AcknowledgingNode.RunAsync(path, int.Parse(proposals, CultureInfo.InvariantCulture));
+        if (args is [TracedDisk.Command, var directory])
+            return TracedDisk.Run(directory);
 
         Console.Error.WriteLine(Usage);
         return 2;

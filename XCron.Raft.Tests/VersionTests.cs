@@ -227,6 +227,33 @@ internal sealed class VersionTests
             async () => await cluster.Nodes[0].Node.ProposeAsync(VersionMark.Encode(1)), Throws.ArgumentException);
     }
 
+    [Test]
+    public async Task A_new_node_at_the_address_of_a_member_does_not_answer_for_it(CancellationToken cancellation)
+    {
+        await using var cluster = await StartAsync(2, 2, 1);
+        var (leader, old) = (await cluster.LeaderAsync(), cluster.Nodes[2].Node.Id);
+        _programs[2] = 2;
+        await cluster.Nodes[2].RestartAsync(withEmptyDisk: true);
+
+        await leader.Node.Versions!.RaiseAsync(leader.Node.Node!, cancellation);
+
+        // On a busy machine, the new node may already have replaced the member. Then the raise is right.
+        Assert.That(leader.State.Version == 1 || leader.Node.Node!.Status.Membership.Find(old) is null);
+    }
+
+    // The next leader may already have raised the version.
+    [Test]
+    public async Task A_leader_that_is_cut_off_admits_no_older_node(CancellationToken cancellation)
+    {
+        await using var cluster = await StartAsync(2, 2, 1);
+        var leader = await cluster.LeaderAsync();
+
+        cluster.Partition(leader);
+        var outcome = await leader.Node.Versions!.AdmitAsync(Joining(1), cancellation);
+
+        Assert.That(outcome, Is.TypeOf<MemberOutcome.NoLeader>());
+    }
+
     private static NodeDescription Joining(uint version) => new(new NodeId(9), "new:1", version, default);
 
     /// <summary>Uses the new command as soon as the version allows it.</summary>

@@ -467,6 +467,72 @@ internal sealed class MemberChangesTests
         Assert.That(async () => await running, Throws.Nothing);
     }
 
+    [Test]
+    public async Task A_node_of_another_cluster_is_neither_taken_in_nor_vouched_for(CancellationToken cancellationToken)
+    {
+        _raft.Silent[new NodeId(3)] = TimeSpan.FromSeconds(5);
+
+        foreach (var request in new[] { TakeIn(9, "d:1"), Vouch(3, "c:1") })
+        {
+            request.ClusterId = ByteString.CopyFrom(Guid.NewGuid().ToByteArray());
+            var reply = await _changes.AnswerAsync(request, cancellationToken);
+
+            Assert.That(reply.Message, Does.Contain("different cluster"));
+        }
+
+        Assert.That(_raft.Asked, Is.Empty);
+    }
+
+    // The original counts for nothing once the move is in a log, even if the move is never committed.
+    [Test]
+    public async Task A_leader_without_a_majority_does_not_append_a_move(CancellationToken cancellationToken)
+    {
+        _dialer.Identities.Add("x:1", new PeerIdentity(new NodeId(3), "x:1", []).Reply);
+        _raft.HasMajority = false;
+        var request = TakeIn(3, "x:1");
+        request.Forwarded = true;
+
+        var reply = await _changes.AnswerAsync(request, cancellationToken);
+
+        Assert.That(reply.Status, Is.EqualTo(MemberReply.Types.Status.NotLeader));
+        Assert.That(_raft.Asked, Is.Empty);
+    }
+
+    // After "done" or "not a member", the operator switches the node off.
+    [Test]
+    public async Task A_removal_is_not_confirmed_while_it_can_still_be_undone(CancellationToken cancellationToken)
+    {
+        var without = new Membership(ClusterId, [Of(1, "a:1"), Of(2, "b:1")]);
+        var raft = new InMemoryMembers(new NodeId(1), without) { IsCommitted = false };
+        var changes = new MemberChanges(raft, _dialer, Options, _time, new());
+
+        var again = changes.ChangeAsync(Change.Remove, "c:1", cancellationToken);
+        await _time.FireUntilAsync(again, Options.RequestTimeout);
+
+        Assert.That(await again, Is.EqualTo(new MemberOutcome.Unknown()));
+    }
+
+    [Test]
+    public async Task An_unknown_outcome_of_the_log_is_unknown_to_the_caller_too(CancellationToken cancellationToken)
+    {
+        _raft.Refuses = static () => new ChangeOutcome.Unknown();
+
+        var outcome = await _changes.ChangeAsync(Change.Remove, "c:1", cancellationToken);
+
+        Assert.That(outcome, Is.EqualTo(new MemberOutcome.Unknown()));
+    }
+
+    [Test]
+    public async Task A_node_is_added_only_by_its_configured_address(CancellationToken cancellationToken)
+    {
+        _dialer.Identities.Add("alias:1", new PeerIdentity(new NodeId(4), "d:1", []).Reply);
+
+        var answer = await _changes.ChangeAsync(Change.Add, "alias:1", cancellationToken);
+
+        Assert.That(answer, Is.TypeOf<MemberOutcome.Refused>());
+        Assert.That(_raft.Asked, Is.Empty);
+    }
+
     private static Member Of(ulong id, string address, Suffrage suffrage = Suffrage.Voter) =>
         new(new NodeId(id), address, suffrage);
 

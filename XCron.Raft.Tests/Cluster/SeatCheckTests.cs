@@ -72,6 +72,14 @@ internal sealed class SeatCheckTests
         Assert.That(await LookAsync("x:1", "y:1"), Is.Null);
     }
 
+    [Test]
+    public async Task A_node_of_another_cluster_at_peer_hosts_does_not_let_a_moved_node_start()
+    {
+        Run(2, "y:1", new Membership(Guid.NewGuid(), Stored.Members));
+
+        Assert.That(await LookAsync("x:1", "y:1"), Does.StartWith("no other node"));
+    }
+
     private static Task AssertStopsAsync(Task checking, string original) => Assert.ThatAsync(
         () => checking, Throws.TypeOf<FormationException>().With.Message.Contain($"still answers at {original}"));
 

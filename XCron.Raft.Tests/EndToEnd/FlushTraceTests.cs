@@ -1,4 +1,5 @@
 using System.Reflection;
+using XCron.Raft.Storage;
 
 namespace XCron.Raft.Tests.EndToEnd;
 
@@ -68,6 +69,43 @@ internal sealed class FlushTraceTests
             .Where(static text => text.StartsWith("fsync", StringComparison.Ordinal)).ToArray();
         foreach (var parent in (string[])["", "/new", "/new/newer"])
             Assert.That(syncs, Has.Some.Contains($"<{_path.FullName}{parent}>"));
+    }
+
+    // The simulations show that these steps are enough. Only the system calls show that the real disk takes them.
+    [Test]
+    public async Task The_real_disk_syncs_a_file_before_its_rename_and_the_directory_after_it()
+    {
+        var calls = await SystemCalls.OfAsync(
+            "fsync,fdatasync,/^rename,/^unlink",
+            Environment.ProcessPath!,
+            Assembly.GetExecutingAssembly().Location,
+            TracedDisk.Command,
+            $"{_path.FullName}/data");
+        if (calls is null)
+            Assert.Ignore("strace is not installed, or may not trace here.");
+
+        // Another thread shortens the large file, and syncs it when it has no name any more.
+        var ofDisk = calls!.All.Where(call => call.Text.Contains($"{_path.FullName}/data", StringComparison.Ordinal));
+        var steps = ofDisk.Where(call => call.Thread == ofDisk.First().Thread).Select(static call => StepOf(call.Text));
+        List<string> expected =
+        [
+            "sync small.tmp", "rename small.tmp", "sync data", "rename small", "sync folder", "sync data",
+            "unlink large",
+        ];
+
+        // A file that is shortened in steps must have lost its name for good, or a crash brings back a part of it.
+        if (DeletedFiles.IsSupported && new DriveInfo(_path.FullName).AvailableFreeSpace > 5L << 30)
+            Assert.That(steps, Is.EqualTo([.. expected, "sync data"]));
+        else
+            Assert.That(steps.Take(expected.Count), Is.EqualTo(expected));
+    }
+
+    /// <summary>The kind of a call, and the name of its first file.</summary>
+    private static string StepOf(string call)
+    {
+        var isSync = call.StartsWith('f');
+        var path = isSync ? call.Split('<', '>')[1] : call.Split('"')[1];
+        return $"{(isSync ? "sync" : call[.."rename".Length])} {Path.GetFileName(path)}";
     }
 
     private static List<int> FlushesBeforeEachAcknowledgement(SystemCalls calls)

@@ -60,6 +60,18 @@ internal sealed class EpochHandshakeTests
         }
     }
 
+    // A node that learns of a newer epoch stops.
+    [Test]
+    public void A_newer_epoch_is_not_believed_without_the_secret_or_from_another_cluster()
+    {
+        var newer = new Node(new NodeId(2), Cluster, Epoch: 2);
+
+        Assert.Throws<RpcException>(() => Handshake.Check(Handshake.HelloOf(newer, "a"), Host.Self, Host, new("b")));
+        Assert.Throws<RpcException>(() => Check(newer with { ClusterId = Guid.NewGuid() }));
+
+        Assert.That(Host.SupersededBy, Is.Empty);
+    }
+
     private static void Check(Node caller) => Handshake.Check(Handshake.HelloOf(caller, ""), Host.Self, Host, new());
 
     private sealed record Node(NodeId Self, Guid ClusterId, long Epoch) : IRaftTransportHost

@@ -50,6 +50,31 @@ internal sealed class HandshakeTests
         Assert.That(() => Handshake.Check(newer, _host.Self, _host, new(Secret)), Throws.Nothing);
     }
 
+    [Test]
+    public void The_caller_checks_the_secret_and_the_node_of_an_answer()
+    {
+        var peer = new Member(new NodeId(2), "b:1");
+
+        Assert.That(() => Check(peer.Id, Secret), Throws.Nothing);
+        Assert.That(() => Check(peer.Id, "another"), Throws.TypeOf<RpcException>());
+        Assert.That(() => Check(new NodeId(3), Secret), Throws.TypeOf<RpcException>());
+
+        void Check(NodeId from, string secret) => Handshake.CheckAnswer(
+            new() { From = from.Value, To = _host.Self.Value, Hello = Handshake.HelloOf(_host, secret) },
+            peer, peer.Address, _host, new(Secret));
+    }
+
+    // Such a call can make a node that is alone refuse all writes.
+    [TestCase(Secret, ExpectedResult = true)]
+    [TestCase("another", ExpectedResult = false)]
+    public bool A_call_of_another_cluster_is_believed_only_with_the_secret(string secret)
+    {
+        var hello = Handshake.HelloOf(_host, secret);
+        (hello.ClusterId, hello.Seat) = (ByteString.CopyFrom(Guid.NewGuid().ToByteArray()), "node1:1");
+
+        return Handshake.ForeignCallOf(hello, _host, new(Secret)) is not null;
+    }
+
     private Hello Hello() => Handshake.HelloOf(_host, Secret);
 
     private void AssertRefused(Hello? hello, NodeId to, string why)

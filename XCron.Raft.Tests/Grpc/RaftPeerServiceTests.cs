@@ -2,11 +2,16 @@ using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Raft.Grpc;
 using XCron.Raft.Grpc.Wire;
+using XCron.Raft.Runtime;
+using XCron.Raft.Tests.Core;
+using XCron.Raft.Tests.Runtime;
 
 namespace XCron.Raft.Tests.Grpc;
 
 internal sealed class RaftPeerServiceTests
 {
+    private const string Secret = "the secret of the tests";
+
     // A peer whose stream has ended comes back at once. Any other exception would be an error in the server's log.
     [Test]
     public void A_stream_that_comes_while_the_node_stops_is_refused_as_unavailable()
@@ -19,6 +24,68 @@ internal sealed class RaftPeerServiceTests
             () => service.Control(new SilentPeer(), null!, new Call()));
 
         Assert.That(refusal!.StatusCode, Is.EqualTo(StatusCode.Unavailable));
+    }
+
+    [Test]
+    public void Every_kind_of_call_needs_the_secret()
+    {
+        var host = new StationCluster(1).Nodes[0].Process!;
+        var service = ServiceOf(host);
+        var hello = Handshake.EnvelopeOf(host, host.Self, "another secret");
+        var snapshot = new FetchSnapshotRequest { Hello = hello.Hello, From = host.Self.Value, To = host.Self.Value };
+        Func<Task>[] calls =
+        [
+            () => service.Control(new Script<Envelope>(hello), new Discarded(), new Call()),
+            () => service.Replicate(new Script<Envelope>(hello), new Discarded(), new Call()),
+            () => service.FetchSnapshot(snapshot, null!, new Call()),
+            () => service.PushSnapshot(new Script<SnapshotChunk>(new SnapshotChunk { Answers = snapshot }), new Call()),
+        ];
+
+        foreach (var call in calls)
+        {
+            var refusal = Assert.ThrowsAsync<RpcException>(() => call());
+            Assert.That(refusal!.StatusCode, Is.EqualTo(StatusCode.PermissionDenied));
+        }
+    }
+
+    // Otherwise, one node could vote or acknowledge for another.
+    [TestCase(2, ExpectedResult = 1)]
+    [TestCase(3, ExpectedResult = 0)]
+    public async Task<int> A_stream_delivers_only_messages_of_the_node_that_has_opened_it(int sender)
+    {
+        var host = new StationCluster(3).Nodes[0].Process!;
+        var hello = new Envelope { From = 2, To = host.Self.Value, Hello = Handshake.HelloOf(host, Secret) };
+        var requests = new Script<Envelope>(hello, WireCodec.Encode(Say.Heartbeat(sender, to: 1, term: 5)));
+
+        await ServiceOf(host).Control(requests, new Discarded(), new Call());
+
+        return host.Loop.Waiting;
+    }
+
+    private static RaftPeerService ServiceOf(IRaftTransportHost host)
+    {
+        var (inbound, options) = (new InboundStreams(), new GrpcTransportOptions { Secrets = new(Secret) });
+        var transfers = new SnapshotTransfers(inbound, options, NullLogger.Instance, default);
+        return new(
+            () => host, inbound, new PeerProcesses(static _ => { }), transfers, options, NullLogger.Instance, default);
+    }
+
+    private sealed class Script<T>(params T[] messages) : IAsyncStreamReader<T>
+    {
+        private int _read;
+
+        public T Current => messages[_read - 1];
+
+        public Task<bool> MoveNext(CancellationToken cancellationToken) => Task.FromResult(++_read <= messages.Length);
+    }
+
+    private sealed class Discarded : IServerStreamWriter<Envelope>
+    {
+        public WriteOptions? WriteOptions { get; set; }
+
+        public Task WriteAsync(Envelope message) => Task.CompletedTask;
+
+        public Task WriteAsync(Envelope message, CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
     private sealed class SilentPeer : IAsyncStreamReader<Envelope>

@@ -54,6 +54,20 @@ internal sealed class LogWriterTests
         Assert.That(Space(), Is.EqualTo(DiskHealth.Well));
     }
 
+    // Without that, damage in the last batch would look like a torn write, and the batch would be cut off silently.
+    [Test]
+    public void An_idle_writer_confirms_its_last_batch()
+    {
+        Write();
+
+        for (var turn = 0; turn < 20; turn++)
+            _writer.RunOnce();
+
+        Assert.That(
+            _disk.AfterPowerFailures().Select(static after => Watermark.Read(after, Sample.Identity).Last),
+            Is.All.EqualTo(new LogIndex(1)));
+    }
+
     private DiskHealth Space() => _told.OfType<NodeInput.DiskSpace>().Last().Health;
 
     private bool Tell(NodeInput input)

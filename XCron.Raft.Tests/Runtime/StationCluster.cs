@@ -48,6 +48,21 @@ internal sealed class StationCluster
 
     public static RaftStatus StatusOf(SimulatedNode node) => node.Process!.Loop.Status.Current;
 
+    /// <summary>Starts a call as the application of this node, so that it continues in the node's turns.</summary>
+    public static Task<T> Call<T>(SimulatedNode node, Func<RaftNode, Task<T>> call)
+    {
+        Task<T> started = null!;
+        node.Context.Do(() => started = call(node.Raft));
+        return started;
+    }
+
+    /// <summary>Runs until a call has ended, and returns it.</summary>
+    public Task<T> Finish<T>(Task<T> call)
+    {
+        Assert.That(RunUntil(() => call.IsCompleted), "the call ends");
+        return call;
+    }
+
     /// <summary>Time passes and every station gets its turns.</summary>
     public void Run(long ms)
     {

@@ -1,5 +1,7 @@
 using XCron.Raft.Grpc;
 using XCron.Raft.Storage;
+using XCron.Raft.Testing;
+using XCron.Raft.Tests.Cluster;
 using XCron.Raft.Tests.Runtime;
 using XCron.Raft.Tests.Simulation;
 
@@ -75,5 +77,35 @@ internal sealed class BackupTests
             Assert.That(recovery.Report.Damage, Is.Empty, $"operation {operation}");
             Assert.That(disk.List(), Is.Empty.Or.SupersetOf(whole.List()), $"operation {operation}");
         }
+    }
+
+    [Test]
+    public async Task A_node_that_may_be_behind_writes_no_backup()
+    {
+        using var directory = RaftDirectory.OpenOn("data", new MemoryDisk());
+        directory.Form(new Membership(Guid.NewGuid(), [new Member(directory.NodeId, "a:1"), Self]));
+        var time = new ManualTime();
+        var options = new RaftOptions { SegmentBytes = 64 << 10, TimeProvider = time };
+        await using var node =
+            await RaftNode.StartAsync(directory, options, new SumMachine(), new DirectTransport("a:1", new()));
+        using var content = new MemoryStream();
+
+        var backup = node.BackUpAsync(content);
+        await time.FireUntilAsync(backup, options.RequestTimeout);
+
+        await Assert.ThatAsync(() => backup, Throws.TypeOf<TimeoutException>());
+        Assert.That(content.Length, Is.Zero);
+    }
+
+    [Test]
+    public void A_restored_directory_notices_the_loss_of_its_log()
+    {
+        var disk = new SimulatedDisk();
+        Backup.Restore(disk, new MemoryStream(_backup), Self);
+
+        Array.ForEach(disk.Segments(), disk.Remove);
+        using var directory = RaftDirectory.OpenOn("data", disk);
+
+        Assert.That(directory.RequireLog, Throws.TypeOf<LogDamagedException>());
     }
 }

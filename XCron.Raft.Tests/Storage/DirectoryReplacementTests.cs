@@ -115,6 +115,35 @@ internal sealed class DirectoryReplacementTests
         }
     }
 
+    [Test]
+    public void A_kill_and_then_a_power_failure_leave_all_old_files_or_all_new_ones()
+    {
+        var old = new SimulatedDisk();
+        old.Put("a", [1]);
+        old.Put("b", [1]);
+
+        var outcomes = old.AfterKills(Replace)
+            .Where(static disk => disk.Exists(DirectoryReplacement.Decision))
+            .SelectMany(static disk => disk.AfterKills(DirectoryReplacement.Finish))
+            .Concat(old.AfterKills(Replace))
+            .SelectMany(static disk => disk.AfterPowerFailures())
+            .Select(FilesAfterStart);
+
+        Assert.That(outcomes.Distinct(), Is.EquivalentTo(["a b", "new"]));
+
+        static void Replace(IDisk disk)
+        {
+            DirectoryReplacement.Stage(disk).Replace("new", "new.tmp", [2]);
+            DirectoryReplacement.CarryOut(disk, keep: []);
+        }
+
+        static string FilesAfterStart(IDisk disk)
+        {
+            DirectoryReplacement.Finish(disk);
+            return string.Join(' ', disk.List().Order(StringComparer.Ordinal));
+        }
+    }
+
     private static bool Crashes(Action action)
     {
         try

@@ -29,4 +29,20 @@ internal sealed class DiskSyncTests
 
         Assert.That(DiskSync.SyncFully(file, _ => results.Dequeue(), _ => plain), Is.EqualTo(expected));
     }
+
+    [Test, Platform("Linux")]
+    public void A_file_of_the_disk_reports_a_sync_that_has_failed()
+    {
+        using var file = PosixFile.Open("/dev/null", "log-1", FileMode.Open);
+
+        Assert.That(file.Sync, Throws.TypeOf<IOException>());
+    }
+
+    [Test, Platform("Linux")]
+    public void A_sync_of_a_directory_that_the_system_refuses_is_an_error()
+    {
+        using var neverOpened = new SafeFileHandle(int.MaxValue, ownsHandle: false);
+
+        Assert.That(() => DiskSync.SyncDirectory(neverOpened, "data"), Throws.TypeOf<IOException>());
+    }
 }

@@ -95,4 +95,17 @@ internal sealed class IdentityFileTests
         Assert.That(() => IdentityFile.LoadOrCreate(disk, static () => 6),
             Throws.TypeOf<UnsupportedFormatException>().With.Message.Contain($"format {IdentityFile.Format + 1};"));
     }
+
+    [Test]
+    public void An_identity_that_a_killed_process_left_unsynced_is_made_durable_before_it_is_used()
+    {
+        foreach (var disk in new SimulatedDisk().AfterKills(static disk => Load(disk, drawn: 1)))
+        {
+            var used = Load(disk, drawn: 2);
+
+            Assert.That(disk.AfterPowerFailures().Select(static after => Load(after, drawn: 3)), Is.All.EqualTo(used));
+        }
+
+        static NodeId Load(IDisk disk, ulong drawn) => IdentityFile.LoadOrCreate(disk, () => drawn).Node;
+    }
 }

@@ -231,6 +231,59 @@ internal sealed class RaftRecoveryTests
         Assert.That(Membership.Decode(Three.Encode()).Epoch, Is.Zero);
     }
 
+    // The node has joined a recovered cluster, and has not yet received the part of the log with the new epoch.
+    [Test]
+    public void A_forced_cluster_has_a_higher_epoch_than_the_one_that_its_node_has_joined()
+    {
+        var disk = StoppedNode.Make(Three);
+        var joined = new Membership(Cluster, Three.Members) { Epoch = 2 };
+        var identity = IdentityFile.Load(disk, IdentityFile.Format);
+        IdentityFile.Save(disk, identity with { InitialMembership = joined.Encode() });
+        using var recovery = new RaftRecovery("data", disk, null);
+
+        var done = (RecoveryOutcome.Done)recovery.ForceNewCluster(address: null, cutDamage: false);
+
+        Assert.That(done.Membership!.Epoch, Is.EqualTo(3));
+    }
+
+    [Test]
+    public void A_move_is_trusted_only_if_the_directory_has_not_lost_its_seat([Values] SeatLoss loss)
+    {
+        var disk = StoppedNode.Make(Three);
+        SeatFile.Save(disk, new() { Loss = loss, Cause = "The cause." });
+        using var recovery = new RaftRecovery("data", disk, null);
+
+        var outcome = recovery.TrustMove();
+
+        Assert.That(outcome is RecoveryOutcome.Done, Is.EqualTo(loss == SeatLoss.None));
+        Assert.That(SeatFile.Load(disk).IsTrusted, Is.EqualTo(loss == SeatLoss.None));
+    }
+
+    [Test]
+    public void A_move_of_a_damaged_directory_is_not_trusted()
+    {
+        var disk = StoppedNode.Make(Three);
+        disk.FlipBit(disk.Segments()[^1], SegmentHeader.Bytes);
+        using var recovery = new RaftRecovery("data", disk, null);
+
+        Assert.That(recovery.TrustMove(), Is.TypeOf<RecoveryOutcome.Refused>());
+    }
+
+    [Test]
+    public void A_recovered_directory_notices_the_loss_of_its_log([Values] bool isForced)
+    {
+        var disk = StoppedNode.Make();
+        disk.FlipBit(disk.Segments()[^1], SegmentHeader.Bytes);
+        using var recovery = new RaftRecovery("data", disk, null);
+        var outcome = isForced ? recovery.ForceNewCluster(address: null, cutDamage: true) : recovery.CutDamage();
+
+        Array.ForEach(disk.Segments(), disk.Remove);
+        using var directory = RaftDirectory.OpenOn("data", disk);
+
+        Assert.That(outcome, Is.TypeOf<RecoveryOutcome.Done>());
+        Assert.That(directory.RequireLog, Throws.TypeOf<LogDamagedException>());
+    }
+
     private static RaftDirectoryReport ReportOf(SimulatedDisk disk)
     {
         using var recovery = new RaftRecovery("data", disk, null);

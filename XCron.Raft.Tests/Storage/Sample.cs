@@ -49,6 +49,36 @@ internal static class Sample
         return disk;
     }
 
+    /// <summary>Copies of the disk after power failures that lose different parts of what was not synced.</summary>
+    public static IEnumerable<SimulatedDisk> AfterPowerFailures(this SimulatedDisk disk)
+    {
+        var random = new Random(1);
+        for (var failure = 0; failure < 100; failure++)
+        {
+            var fork = disk.Fork();
+            fork.Crash(random);
+            yield return fork;
+        }
+    }
+
+    /// <summary>
+    /// Copies of the disk on which a process was killed before each operation of its work. The next process sees what
+    /// was not synced, and a power failure can still take that away.
+    /// </summary>
+    public static IEnumerable<SimulatedDisk> AfterKills(this SimulatedDisk disk, Action<SimulatedDisk> work)
+    {
+        var whole = disk.Fork();
+        work(whole);
+        for (var operation = 1; operation <= whole.Operations; operation++)
+        {
+            var fork = disk.Fork();
+            fork.CrashAtOperation = operation;
+            Assert.Throws<SimulatedDiskCrash>(() => work(fork));
+            fork.Kill();
+            yield return fork;
+        }
+    }
+
     public static void WriteSnapshot(SnapshotStore store, SnapshotMark mark, ReadOnlySpan<byte> content)
     {
         using var writer = store.Create(mark);

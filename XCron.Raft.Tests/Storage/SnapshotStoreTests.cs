@@ -257,6 +257,20 @@ internal sealed class SnapshotStoreTests
         Assert.That(left.ReadAll(Name), Is.EqualTo(right.ReadAll(Name)));
     }
 
+    [Test]
+    public void A_snapshot_that_a_killed_process_left_unsynced_is_made_durable_before_it_is_used()
+    {
+        foreach (var disk in new SimulatedDisk().AfterKills(
+            static disk => Sample.WriteSnapshot(new(disk, Sample.Identity), Mark, [1])))
+        {
+            var used = LatestOf(disk);
+
+            Assert.That(disk.AfterPowerFailures().Select(LatestOf), Is.All.EqualTo(used));
+        }
+
+        static LogIndex? LatestOf(IDisk disk) => new SnapshotStore(disk, Sample.Identity).Latest?.Index;
+    }
+
     private static byte[] ReadAll(SnapshotStore store, SnapshotMark mark)
     {
         using var stream = store.OpenRead(mark);
