@@ -123,7 +123,6 @@ internal sealed class DirectoryReplacementTests
         old.Put("b", [1]);
 
         var outcomes = old.AfterKills(Replace)
-            .Where(static disk => disk.Exists(DirectoryReplacement.Decision))
             .SelectMany(static disk => disk.AfterKills(DirectoryReplacement.Finish))
             .Concat(old.AfterKills(Replace))
             .SelectMany(static disk => disk.AfterPowerFailures())

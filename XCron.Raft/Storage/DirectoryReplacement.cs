@@ -69,12 +69,11 @@ internal static class DirectoryReplacement
     /// <exception cref="LogDamagedException">The decision cannot be read.</exception>
     public static void Finish(IDisk disk)
     {
+        // The last process may have died between a rename of the decision and its sync.
+        if (disk.Exists(Decision) || disk.Exists(Moved))
+            disk.SyncDirectory();
         if (disk.Exists(Decision))
-        {
-            disk.SyncDirectory(); // the last process may have died between the rename and its sync
             MoveAside(disk);
-        }
-
         if (disk.Exists(Moved))
             PutInPlace(disk);
         RemoveStaged(disk);
