@@ -533,6 +533,21 @@ internal sealed class MemberChangesTests
         Assert.That(_raft.Asked, Is.Empty);
     }
 
+    // The change is not committed, so the next leader may undo it.
+    [Test]
+    public async Task A_leader_that_is_deposed_during_a_removal_does_not_say_that_it_is_done(
+        CancellationToken cancellationToken)
+    {
+        var (look, removals) = (TimeSpan.FromMilliseconds(20), new Removals(_raft, _time));
+        _raft.Become(Of(1, "a:1"), Of(2, "b:1"), Of(3, "c:1", Suffrage.Leaving));
+        var reply = removals.RemoveAsync("c:1", cancellationToken);
+
+        _raft.Lead(new NodeId(2));
+        await _time.FireUntilAsync(reply, look);
+
+        Assert.That(await reply, Is.EqualTo(MemberReplies.NotLeader));
+    }
+
     private static Member Of(ulong id, string address, Suffrage suffrage = Suffrage.Voter) =>
         new(new NodeId(id), address, suffrage);
 

@@ -130,6 +130,23 @@ internal sealed class MemberStationTests
         Assert.That(_disk.Exists(AdmissionMark.Name), Is.EqualTo(isCommitted));
     }
 
+    [Test]
+    public async Task A_new_node_asks_to_be_added_only_when_it_has_noted_that([Values] bool hasSpace)
+    {
+        var (others, hasAsked) = (new Membership(Three.ClusterId, Three.Members[1..]), false);
+        var station = NewStation(new(Make.Id(1), Options.Address, []) { Told = others });
+        _dialer.ChangeMembers = (_, _) =>
+        {
+            hasAsked = true;
+            return Task.FromResult(MemberReplies.Done);
+        };
+        _disk.BytesUntilFull = hasSpace ? null : 0;
+
+        await LookOnceAsync(station, new(Make.Id(1), others));
+
+        Assert.That(hasAsked, Is.EqualTo(hasSpace));
+    }
+
     /// <summary>Each loop takes its first look before it waits.</summary>
     private static async Task LookOnceAsync(MemberStation station, InMemoryMembers raft)
     {

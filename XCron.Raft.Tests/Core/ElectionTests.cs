@@ -557,6 +557,17 @@ internal sealed class ElectionTests
         }
     }
 
+    // A new node can have the address of an old one. A vote for the old one must not count for it.
+    [Test]
+    public void A_vote_for_another_node_does_not_count()
+    {
+        var node = InRole(RaftRole.Candidate, 2);
+
+        node.Receive(Say.Voted(2, 3, 2));
+
+        Assert.That(node.Kind, Is.EqualTo(RaftRole.Candidate));
+    }
+
     /// <summary>Node 1 in a role of a term.</summary>
     private static CoreNode InRole(RaftRole role, long term, int voters = 3)
     {

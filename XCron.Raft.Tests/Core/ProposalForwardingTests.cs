@@ -136,6 +136,21 @@ internal sealed class ProposalForwardingTests
         Assert.That(sentMs, Is.EqualTo(Enumerable.Range(0, 11).Select(repeat => 500L * repeat)));
     }
 
+    // The leader of this term may still append the proposal, so its caller must not hear that it is in no log.
+    [TestCase(0, 0, ExpectedResult = true)]
+    [TestCase(1, 0, ExpectedResult = false)]
+    [TestCase(0, 1, ExpectedResult = false)]
+    public bool A_refusal_counts_only_for_the_term_and_the_process_that_it_names(long termsAgo, long processesAgo)
+    {
+        var node = Follower();
+        node.Propose();
+        node.Receive(Say.Append(1, 2, 3, 1, 1, commit: 2, Make.Command(2, 3)));
+
+        node.Receive(Refusal(term: 3 - termsAgo, node.Core.Proposals.Process - processesAgo));
+
+        return node.Refused.ContainsKey(1);
+    }
+
     /// <summary>Node 2 follows node 1 in term 2.</summary>
     private static CoreNode Follower(CoreOptions? options = null)
     {
@@ -147,4 +162,14 @@ internal sealed class ProposalForwardingTests
     /// <summary>The numbers of the proposals in each request, such as "1+2 3".</summary>
     private static string TakeRequests(CoreNode node) => string.Join(' ', node.Take<Message.ProposeRequest>()
         .Select(request => string.Join('+', request.Proposals.Select(proposed => proposed.Number))));
+
+    /// <summary>Node 1 refuses the first proposal of node 2.</summary>
+    private static Message.ProposeRefusal Refusal(long term, long process) => new()
+    {
+        From = Make.Id(1),
+        To = Make.Id(2),
+        Term = new Term(term),
+        Process = process,
+        Refused = [(1, RejectReason.Overloaded)],
+    };
 }

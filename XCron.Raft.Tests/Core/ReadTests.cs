@@ -313,6 +313,25 @@ internal sealed class ReadTests
         Assert.That(node.Reads, Is.Empty);
     }
 
+    // Each process numbers its reads from 1. The old index may lack writes that were committed during the restart.
+    [Test]
+    public void An_answer_to_a_read_of_an_earlier_process_confirms_nothing()
+    {
+        var (leader, node) = (Leader(), new CoreNode(2, Make.State(Three, [1])));
+        node.Receive(Say.Heartbeat(1, 2, 2));
+        node.Read(1);
+        leader.Receive(node.Take<Message.ReadIndexRequest>());
+        leader.Receive(Say.Alive(3, 1, 2, round: 1));
+        var late = leader.Take<Message.ReadIndexResponse>().Single();
+        node.Restart();
+        node.Receive(Say.Heartbeat(1, 2, 2));
+        node.Read(1);
+
+        node.Receive(late);
+
+        Assert.That(node.Reads, Is.Empty);
+    }
+
     private static CoreNode Leader(int voters = 3)
     {
         var node = new CoreNode(1, Make.State(Make.Cluster(voters), [1])).Lead();

@@ -406,6 +406,18 @@ internal sealed class SnapshotTests
         Assert.That(node.Core.Log.Snapshot, Is.SameAs(before));
     }
 
+    // Raft §7: the log is kept only if it has an entry with the same index and term as the snapshot's last entry.
+    [Test]
+    public void An_offer_commits_nothing_in_a_log_that_has_another_term_at_its_index()
+    {
+        var node = new CoreNode(2, Make.State(Three, [1, 1, 1, 1]));
+
+        node.Receive(Say.Offer(1, 2, 2, index: 3, entryTerm: 2));
+
+        Assert.That((node.Commit, node.Installs.Count), Is.EqualTo((1L, 1)));
+        Assert.That(node.Take<Message.AppendResponse>(), Is.Empty);
+    }
+
     /// <summary>Node 1 leads; number 3 has all 12 entries; number 2 needs entry 2, and the log is cut.</summary>
     private static CoreNode LeaderWithSnapshot(long? keepFrom = null)
     {

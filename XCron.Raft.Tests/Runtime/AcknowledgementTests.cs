@@ -74,4 +74,20 @@ internal sealed class AcknowledgementTests
 
         Assert.That(outcome(), Is.TypeOf<ProposeOutcome.Unknown>());
     }
+
+    [Test]
+    public void A_vote_is_dropped_and_not_sent_if_too_many_messages_wait_for_the_disk()
+    {
+        const int MoreThanAreHeld = (1 << 16) + 1;
+        var core = _leader.Process!.Loop.Core;
+        var (term, last) = (core.Term.Value, core.Log.LastIndex.Value);
+        var request = Say.Vote((int)_leader.Id.Value, (int)_follower.Id.Value, term + 1, last, term);
+
+        for (var i = 0; i < MoreThanAreHeld; i++)
+            _follower.Process!.Deliver(request with { Transfer = true });
+        _cluster.Run(20);
+
+        Assert.That(_follower.Process!.Loop.Core.Vote, Is.EqualTo(_leader.Id));
+        Assert.That(core.Term.Value, Is.EqualTo(term), "a vote would have told the leader of the new term");
+    }
 }

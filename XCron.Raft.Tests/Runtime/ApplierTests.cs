@@ -98,6 +98,21 @@ internal sealed class ApplierTests
         Assert.That(machine.Commands, Is.EqualTo([1, 2, 3]));
     }
 
+    // Peers compare their logs with the index and the term of a snapshot.
+    [Test]
+    public void A_snapshot_directly_after_a_restore_has_the_index_and_term_of_the_restored_one()
+    {
+        SnapshotMark next = null!;
+        var trigger = new SnapshotTrigger(long.MaxValue, (Make.Cluster(1), Make.At(1)), null, (mark, _) => next = mark);
+        var applier = new Applier(_machine, new AwaitedOutcomes(Make.Id(1)), trigger, static _ => default, Tell, null);
+
+        applier.TryPost(new ApplierJob.Restore(Sample.Mark(5, 3)));
+        applier.TryRequestSnapshot(new());
+        applier.RunOnce();
+
+        Assert.That((next.Index.Value, next.Term.Value), Is.EqualTo((5L, 3L)));
+    }
+
     private static LogEntry Command(long index) =>
         new(Make.At(index), new(1), new KeyValueCommand(index, 0, 0, null).Encode(0));
 

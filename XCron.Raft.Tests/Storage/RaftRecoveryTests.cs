@@ -284,6 +284,21 @@ internal sealed class RaftRecoveryTests
         Assert.That(directory.RequireLog, Throws.TypeOf<LogDamagedException>());
     }
 
+    // The process ended between installing the snapshot and dropping the log. A recovery must not keep those entries.
+    [Test]
+    public void A_report_leaves_out_a_log_that_has_another_term_at_the_index_of_the_snapshot()
+    {
+        var disk = StoppedNode.Make(Three);
+        var (store, last) = (new SnapshotStore(disk, Sample.Identity), ReportOf(disk).LastIndex.Value);
+        using (var log = Sample.Open(disk, snapshot: store.Latest))
+            log.Write(Sample.Entries(last + 1, 3));
+        Sample.WriteSnapshot(store, Sample.Mark(last + 2, 2), []);
+
+        var report = ReportOf(disk);
+
+        Assert.That((report.LastIndex.Value, report.LastTerm.Value), Is.EqualTo((last + 2, 2L)));
+    }
+
     private static RaftDirectoryReport ReportOf(SimulatedDisk disk)
     {
         using var recovery = new RaftRecovery("data", disk, null);

@@ -106,14 +106,15 @@ internal sealed class SnapshotReceiverTests
         Assert.That(store.Latest, Is.Null);
     }
 
-    [Test]
-    public void Another_snapshot_than_offered_is_refused()
+    [TestCase(11, 2)]
+    [TestCase(10, 3)]
+    public void Another_snapshot_than_offered_is_refused(long index, long term)
     {
         var store = new SnapshotStore(new SimulatedDisk(), Sample.Identity);
-        using var receiver = store.Receive(new(11), Mark.Term);
+        using var receiver = store.Receive(new(index), new(term));
         receiver.Append(_sent);
 
-        Assert.That(receiver.Complete, Throws.TypeOf<LogDamagedException>().With.Message.Contain("not at 11"));
+        Assert.That(receiver.Complete, Throws.TypeOf<LogDamagedException>().With.Message.Contain($"not at {index}"));
     }
 
     [Test]

@@ -199,5 +199,23 @@ internal sealed class WatermarkTests
         Assert.That(disk.Exists(Watermark.Name), Is.False);
     }
 
+    // A disk that reports an I/O error cannot be trusted with the next batch either.
+    [Test]
+    public void A_failed_write_of_the_mark_is_final()
+    {
+        var disk = new SimulatedDisk();
+        using var log = Sample.Open(disk);
+        var syncs = disk.Syncs;
+        disk.Meanwhile = () =>
+        {
+            // The mark is written after the sync of the batch.
+            if (disk.Syncs > syncs)
+                disk.FailNextWrite();
+        };
+
+        Assert.That(() => log.Write(Sample.Entry(1)), Throws.TypeOf<LogWriteFailedException>());
+        Assert.That(log.Flush, Throws.TypeOf<LogWriteFailedException>());
+    }
+
     private static long SampleBytes(SimulatedDisk disk, string segment) => disk.ReadAll(segment).Length;
 }
