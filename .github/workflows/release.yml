@@ -1,4 +1,5 @@
-# Builds all files for a tag such as v0.8.0, and puts them into a draft of a release. It publishes to no registry.
+# Builds all files for a tag such as v0.8.0, and publishes them as a release. It also uploads them to each registry for
+# which the repository has credentials. CONTRIBUTING.md lists these.
 # This workflow has never run on GitHub. It has only been checked with actionlint.
 name: release
 
@@ -44,9 +45,10 @@ jobs:
           path: artifacts/release
           if-no-files-found: error
 
-  draft:
+  release:
     needs: [tests, build]
     runs-on: ubuntu-24.04
+    environment: release
     permissions:
       contents: write
     steps:
@@ -56,6 +58,36 @@ jobs:
           path: artifacts/release
           merge-multiple: true
       - run: bash .ci/package checksums
-      - run: gh release create "$RELEASE_TAG" --draft --verify-tag --notes "See CHANGELOG.md." artifacts/release/*
+      - run: gh release create "$RELEASE_TAG" --verify-tag --notes "See CHANGELOG.md." artifacts/release/*
         env:
           GH_TOKEN: ${{ github.token }}
+
+  # One job for each registry, so that a failed upload can be repeated alone.
+  publish:
+    needs: release
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [nuget, image, jars]
+    runs-on: ubuntu-24.04
+    environment: release
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-dotnet@v5
+        with:
+          dotnet-version: 10.0.x
+      - uses: actions/download-artifact@v8
+        with:
+          path: artifacts/release
+          merge-multiple: true
+      - run: bash .ci/publish ${{ matrix.part }}
+        env:
+          NUGET_API_KEY: ${{ matrix.part == 'nuget' && secrets.NUGET_API_KEY || '' }}
+          IMAGE_NAME: ${{ vars.IMAGE_NAME }}
+          REGISTRY_USER: ${{ secrets.REGISTRY_USER }}
+          REGISTRY_TOKEN: ${{ matrix.part == 'image' && secrets.REGISTRY_TOKEN || '' }}
+          CENTRAL_USER: ${{ secrets.CENTRAL_USER }}
+          CENTRAL_TOKEN: ${{ matrix.part == 'jars' && secrets.CENTRAL_TOKEN || '' }}
+          MAVEN_GPG_KEY: ${{ matrix.part == 'jars' && secrets.MAVEN_GPG_KEY || '' }}
+          MAVEN_GPG_PASSPHRASE: ${{ matrix.part == 'jars' && secrets.MAVEN_GPG_PASSPHRASE || '' }}
