@@ -134,6 +134,26 @@ internal sealed class BacklogStatusTests
         Assert.That((Alerts(Shop), Alerts(Other)), Is.EqualTo(("runs_waiting", "")));
     }
 
+    // People pause a task, upgrade the nodes, and resume it.
+    [Test]
+    public void After_a_restart_a_run_is_late_only_if_it_was_not_paused([Values] bool isPaused)
+    {
+        Create(1, isPaused ? """ "paused":true, """ : "");
+        _cluster.GoOn(1000);
+        foreach (var machine in _cluster.World.Machines)
+            _cluster.Kill(machine);
+        GoOnTo(100);
+        foreach (var machine in _cluster.World.Machines)
+            machine.TryStart();
+        GoOnTo(115);
+
+        _cluster.Ask("resumeTask", 0, $$"""{"name":"{{Shop}}1"}""");
+        GoOnTo(150);
+
+        Assert.That(_cluster.History.Calls, Has.Count.EqualTo(1));
+        Assert.That(Alerts(), isPaused ? Does.Not.Contain("runs_late") : Does.Contain("runs_late"));
+    }
+
     [Test]
     public void A_queue_without_limits_that_waits_for_its_host_is_a_problem()
     {

@@ -14,6 +14,13 @@ internal sealed class OutageDoubt(TimeSpan patience, ITaskReader tasks, TimeProv
 
     private readonly long _start = time.GetTimestamp();
     private bool _hasSeenOutage;
+    private long _firstMissedMs = long.MaxValue;
+
+    /// <summary>
+    /// The earliest time of a run that was overdue when its task was read, although nothing held it back. The maximum
+    /// if there was none. The applier reads this too.
+    /// </summary>
+    public long FirstMissedMs => Volatile.Read(ref _firstMissedMs);
 
     /// <summary>Whether due tasks must wait.</summary>
     public bool Lasts => _hasSeenOutage && time.GetElapsedTime(_start) < patience;
@@ -21,7 +28,13 @@ internal sealed class OutageDoubt(TimeSpan patience, ITaskReader tasks, TimeProv
     /// <summary>Call this for each task that is read from the store.</summary>
     public void Look(in TaskFrame task, TaskQueue? queue, long nowMs)
     {
-        if (_hasSeenOutage || task.NextDueMs == 0 || nowMs - Math.Max(task.NextRunMs, task.CreateTimeMs) < LongOutageMs)
+        if (task.NextDueMs == 0)
+            return;
+
+        var dueMs = Math.Max(task.NextRunMs, task.CreateTimeMs);
+        var isFirstMissed = dueMs < Math.Min(nowMs, _firstMissedMs);
+        var showsOutage = !_hasSeenOutage && nowMs - dueMs >= LongOutageMs;
+        if (!isFirstMissed && !showsOutage)
             return;
 
         // These can be overdue without an outage.
@@ -30,8 +43,10 @@ internal sealed class OutageDoubt(TimeSpan patience, ITaskReader tasks, TimeProv
                 && tasks.Order.HoldOf(task.ToRecord(queue), task.NextDueMs) is not null))
             return;
 
-        _hasSeenOutage = true;
-        if (Lasts)
+        if (isFirstMissed)
+            Volatile.Write(ref _firstMissedMs, dueMs);
+        _hasSeenOutage |= showsOutage;
+        if (showsOutage && Lasts)
             logger.OutageInDoubt((nowMs - task.NextRunMs) / 1000, patience.TotalSeconds);
     }
 }

@@ -84,6 +84,9 @@ internal sealed class TimingLoop(
 
     public long OldestOverdueMs => Volatile.Read(ref _oldestOverdueMs);
 
+    /// <inheritdoc cref="OutageDoubt.FirstMissedMs"/>
+    public long FirstMissedMs => _doubt.FirstMissedMs;
+
     /// <summary>How many replaced states have been read completely.</summary>
     public int ReplacedDone => Volatile.Read(ref _replacedDone);
 

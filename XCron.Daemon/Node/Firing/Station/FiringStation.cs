@@ -294,7 +294,9 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
             return;
 
         _attempts.Offer(record, run);
-        var lateMs = _startMs - Math.Max(run.NotBeforeMs, record.CreateTimeMs);
+
+        // A run that has waited for a pause or for another run is not late because of the outage.
+        var lateMs = _startMs - Math.Max(Math.Max(run.NotBeforeMs, record.CreateTimeMs), Timing.FirstMissedMs);
         if (lateMs > Volatile.Read(ref _lateAtStartMs) && run is { Attempt: 1, IsFromSchedule: true }
             && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false })
             Volatile.Write(ref _lateAtStartMs, lateMs);
