@@ -51,6 +51,14 @@ internal sealed class ReverseProxy : IAsyncDisposable
         }
     }
 
+    public static async Task<bool> IsListeningAsync(int port)
+    {
+        using var client = new TcpClient();
+        var connecting = client.ConnectAsync(IPAddress.Loopback, port);
+        await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return connecting.IsCompletedSuccessfully;
+    }
+
     public async ValueTask DisposeAsync()
     {
         if (_process is not null)
@@ -85,14 +93,7 @@ internal sealed class ReverseProxy : IAsyncDisposable
         _process = Process.Start(
             File.Exists($"/usr/sbin/{program}") ? $"/usr/sbin/{program}" : program,
             program == "nginx" ? ["-p", _folder, "-c", file, "-e", log] : ["-q", "-f", file]);
-        await Eventually.HoldsAsync(IsListeningAsync, () => $"{program} does not listen: {File.ReadAllText(log)}");
-    }
-
-    private async Task<bool> IsListeningAsync()
-    {
-        using var client = new TcpClient();
-        var connecting = client.ConnectAsync(IPAddress.Loopback, Port);
-        await connecting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        return connecting.IsCompletedSuccessfully;
+        await Eventually.HoldsAsync(
+            () => IsListeningAsync(Port), () => $"{program} does not listen: {File.ReadAllText(log)}");
     }
 }
