@@ -1,6 +1,10 @@
+using System.Text;
 using System.Text.RegularExpressions;
+using XCron.Daemon.Api.Http;
 using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Tests.EndToEnd;
 using XCron.Daemon.Tests.Manual;
 using XCron.Proto.Tasks;
 
@@ -43,8 +47,13 @@ internal sealed partial class DocumentsTests
     }
 
     [Test]
-    public void The_reference_is_current([ValueSource(typeof(Reference), nameof(Reference.Names))] string name) =>
-        Assert.That(Read(Reference.PathOf(name)), Is.EqualTo(Reference.TextOf(name)), Reference.HowToWrite);
+    public void The_reference_is_current([ValueSource(typeof(Reference), nameof(Reference.Pages))] string page) =>
+        Assert.That(Read(page), Is.EqualTo(Reference.TextOf(page)), Reference.HowToWrite);
+
+    [Test]
+    public void The_reference_has_each_call_once() => Assert.That(
+        Subject.All.SelectMany(static subject => subject.Calls),
+        Is.EquivalentTo(ApiCalls.All.Select(static call => Path.GetFileName(call.Path))));
 
     [TestCase("docs/README.md")]
     [TestCase("docs/zh/README.md")]
@@ -55,9 +64,10 @@ internal sealed partial class DocumentsTests
             .Select(entry => Path.GetRelativePath(Root, Path.Combine(folder, entry.Groups[1].Value)).Replace('\\', '/'))
             .Where(static page => page.StartsWith("docs/", StringComparison.Ordinal));
 
-        var written = WrittenPages().Select(page => menu.Contains("/zh/") ? InChinese(page) : page);
+        var pages = WrittenPages().Concat(Reference.Pages.Where(static page => !page.Contains("/zh/")))
+            .Select(page => menu.Contains("/zh/") && Documents.Contains(InChinese(page)) ? InChinese(page) : page);
 
-        Assert.That(listed, Is.EquivalentTo(written.Concat(Reference.Names.Select(name => $"docs/reference/{name}"))));
+        Assert.That(listed, Is.EquivalentTo(pages));
     }
 
     [TestCaseSource(nameof(WrittenPages))]
@@ -83,6 +93,25 @@ internal sealed partial class DocumentsTests
     [TestCase("docs/reference/errors.md", "")]
     public void What_released_programs_name_is_still_there(string page, string section) =>
         Assert.That(Anchors(Path.Combine(Root, page)), Has.Some.StartsWith(section));
+
+    [Test]
+    public void The_callback_of_the_guide_has_true_signatures()
+    {
+        var request = DocumentedCodeTests.Blocks("docs/guides/callbacks.md", "http").Single().TrimEnd().Split("\n\n");
+        var shown = request[0].Split('\n').Skip(1).Select(static line => line.Split(": "))
+            .ToDictionary(static header => header[0], static header => header[1]);
+        using var signed = new HttpRequestMessage(HttpMethod.Post, $"http://{shown["Host"]}/settle");
+        foreach (var (name, value) in shown.Where(static header => !header.Value.Contains("v1,")))
+            signed.Headers.TryAddWithoutValidation(name, value);
+        Assert.That(SigningSecret.TryParse(DocumentedCodeTests.Secret, out var secret));
+
+        Signatures.Add(
+            signed, shown["webhook-id"], shown["webhook-timestamp"], Encoding.UTF8.GetBytes(request[1]), [secret!]);
+
+        Assert.That(Read("docs/guides/callbacks.md"), Does.Contain(DocumentedCodeTests.Secret));
+        foreach (var name in (string[])["webhook-signature", Signatures.FullHeader])
+            Assert.That(signed.Headers.GetValues(name).Single(), Is.EqualTo(shown[name]));
+    }
 
     [Test]
     public void Every_type_that_the_internals_name_is_in_the_code()

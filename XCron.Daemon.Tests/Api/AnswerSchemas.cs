@@ -28,10 +28,25 @@ internal static class AnswerSchemas
                     ApiCalls.All.FirstOrDefault(call => call.Path == path) ?? ApiCalls.CreateTask).Schema!);
         Assert.That(Differences(answer.Envelope, schema, "answer"), Is.Empty, $"{path}: {answer.Text}");
         if (answer.Status == 200)
+        {
             Assert.That(ReadAndWritten(path, answer.Text), Is.EqualTo(answer.Text));
+            var data = answer.Envelope.GetProperty("data");
+            Assert.That(
+                UnusedFields.Of(Path.GetFileName(path)).Where(field => Has(data, field.Split('.'))), Is.Empty,
+                $"the reference of {path} leaves this out");
+        }
         else if (path != ApiCalls.Import.Path || answer.Reason != ApiReason.LinesRejected)
+        {
             Assert.That(ApiReason.ByCode[answer.Code], Does.Contain(answer.Reason), $"{path}: {answer.Text}");
+        }
     }
+
+    private static bool Has(JsonElement value, string[] path) => path is [] || value.ValueKind switch
+    {
+        JsonValueKind.Object => value.TryGetProperty(path[0], out var inner) && Has(inner, path[1..]),
+        JsonValueKind.Array => value.EnumerateArray().Any(element => Has(element, path)),
+        _ => false,
+    };
 
     /// <summary>Reads the answer into the record of its call, as a client does, and writes that record.</summary>
     private static string ReadAndWritten(string path, string text)

@@ -23,7 +23,9 @@ internal sealed partial class ExactOpenApiTests
         var invalid = requests.Where(static one => !IsValid(one.Groups["call"].Value, one.Groups["body"].Value));
 
         Assert.That(requests, Has.Length.AtLeast(50));
-        Assert.That(invalid.Select(static one => one.Value), Is.Empty);
+
+        // The everyday calls show this misspelt field with its error, once in each language.
+        Assert.That(invalid.Select(static one => one.Value), Has.Exactly(2).Items.And.All.Contain("fromat"));
     }
 
     [Test]

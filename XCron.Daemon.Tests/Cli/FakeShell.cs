@@ -16,6 +16,9 @@ internal sealed record FakeShell(string Url)
 
     public bool AllowsColor { get; init; }
 
+    /// <summary>Whether errors and questions stand among the output, as a person sees them.</summary>
+    public bool HasOneScreen { get; init; }
+
     /// <summary>What the user types, or the content of the pipe.</summary>
     public string Input { get; init; } = "";
 
@@ -45,7 +48,7 @@ internal sealed class RunningCommand : IDisposable
     {
         _meanwhile = shell.Meanwhile;
         _input = new Keyboard(shell.Input, waits: _meanwhile is not null);
-        var terminal = new Terminal(_input, _output, _errors, shell.Time)
+        var terminal = new Terminal(_input, _output, shell.HasOneScreen ? _output : _errors, shell.Time)
         {
             Width = shell.Width,
             ErrorWidth = shell.Width,

@@ -28,7 +28,6 @@ internal sealed partial class DocumentedCodeTests : DaemonFixture
     [TestCase("README.md")]
     [TestCase("README_CN.md", Category = "Release")]
     [TestCase("docs/start/quick-start.md", Category = "Slow")]
-    [TestCase("docs/guides/api.md", Category = "Slow")]
     [TestCase("docs/guides/chains.md", Category = "Slow")]
     [TestCase("docs/guides/orders.md", Category = "Slow")]
     [TestCase("docs/guides/prices.md", Category = "Slow")]

@@ -1,118 +1,160 @@
-using System.Text.Json.Nodes;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Tests.Api;
 
 namespace XCron.Daemon.Tests.Manual;
 
-/// <summary>The OpenAPI document as a page. A field that several calls share is described at the first one.</summary>
-internal sealed class CallsPage(MarkdownPage page)
+/// <summary>
+/// The calls of one subject. Each call lists all its fields, with two exceptions: only createTask describes the fields
+/// that define a task, and the page describes a large object only once.
+/// </summary>
+internal sealed class CallsPage(MarkdownPage page, Subject subject, Language language)
 {
-    private const string Json = "application/json";
+    /// <summary>An object with more fields is quicker to look up than to read twice.</summary>
+    private const int MaxRepeatedFields = 6;
 
-    private readonly JsonNode _document = JsonNode.Parse(OpenApiDocument.Write(""))!;
+    private static readonly FieldRow[] OfCreate = FieldRow.Of(ApiCalls.CreateTask.Body, []);
+
+    // Both are by the key of an object's fields. A home is the heading under which the page describes an object.
+    private readonly Dictionary<string, int> _uses = [];
     private readonly Dictionary<string, string> _homes = [];
+    private readonly Queue<(string Heading, FieldRow[] Fields)> _sections = [];
+
+    public static void WriteIndex(MarkdownPage page)
+    {
+        page.Block("# All calls");
+        page.Block("[Everyday calls](../guides/calls.md) has examples, and [Using the API](../guides/api.md) has the "
+            + "rules that all calls share. Each node has this reference as OpenAPI 3.1 at `/openapi/v2.json`.");
+        foreach (var subject in Subject.All)
+        {
+            page.Block($"## {subject.Title}");
+            page.Table(
+                ["call", "what it does"],
+                subject.Calls.Select(name =>
+                    (string[])[LinkTo(name, subject.Page), MarkdownPage.Plain(CallOf(name).Summary)]));
+        }
+    }
 
     public void Write()
     {
-        var calls = _document["paths"]!.AsObject()
-            .Select(static path => (Path: path.Key, Verb: path.Value!.AsObject().Single())).ToArray();
-        page.Block("# Calls and fields");
-        page.Block("[Using the API](../guides/api.md) has the rules that all calls share. Each node has this reference "
-            + "as OpenAPI 3.1 at `/openapi/v2.json`.");
-        page.Table(
-            ["call", "what it does"],
-            calls.Select(static call => (string[])
-                [LinkTo(NameOf(call.Verb.Value!)), MarkdownPage.Plain($"{call.Verb.Value!["summary"]}")]));
-        foreach (var (path, (method, call)) in calls)
-            WriteCall($"{method.ToUpperInvariant()} {path}", call!);
-
-        foreach (var (name, schema) in _document["components"]!["schemas"]!.AsObject())
+        foreach (var name in subject.Calls)
         {
-            page.Block($"## {ObjectName(name)}");
-            WriteFields(ObjectName(name), "field", FieldsOf(schema));
+            _homes.TryAdd(FieldRow.KeyOf(ResponseOf(name)), name);
+            CountUses(ResponseOf(name));
+        }
+
+        page.Block($"# {language.Markdown(subject.Title)}");
+        page.Block(string.Join(" · ", subject.Calls.Select(static name => LinkTo(name))));
+        foreach (var name in subject.Calls)
+            WriteCall(name);
+        while (_sections.TryDequeue(out var section))
+        {
+            page.Block($"## {section.Heading}");
+            WriteTable("field", LinesOf(section.Fields));
         }
     }
 
-    private static string NameOf(JsonNode call) => $"{call["operationId"]}";
+    private static ApiCall CallOf(string name) => ApiCalls.All.Single(call => Path.GetFileName(call.Path) == name);
 
-    private static string ObjectName(string schema) => $"{Path.GetFileName(schema)} object";
+    private static string LinkTo(string heading, string page = "") =>
+        $"[{heading}]({page}#{heading.ToLowerInvariant().Replace(' ', '-').Replace(".", "")})";
 
-    private static string LinkTo(string heading) =>
-        $"[{heading}](#{heading.ToLowerInvariant().Replace(' ', '-').Replace(".", "")})";
+    private static FieldRow[] ResponseOf(string name) => CallOf(name).Data is { } record
+        ? FieldRow.Of(
+            ResponseFields.Success(record).Fields.Single(static field => field.Name == "data").Fields!(),
+            UnusedFields.Of(name))
+        : [];
 
-    private static string MeaningOf(JsonNode field, bool isRequired)
+    private static bool IsLarge(FieldRow[] fields) => FieldRow.CountOf(fields) > MaxRepeatedFields;
+
+    private static bool DefinesTask(FieldRow[] fields) => fields != OfCreate
+        && fields.Any(static row => row.Field is { Name: "format", Expected.English.Length: > 0 })
+        && fields.Any(static row => row.Field.Name == "callback");
+
+    private static FieldRow[] Without(FieldRow[] fields, FieldRow[] others) =>
+        [.. fields.ExceptBy(others.Select(static row => row.Field.Name), static row => row.Field.Name)];
+
+    private static string ListOf(IEnumerable<FieldRow> fields) =>
+        string.Join(", ", fields.Select(static row => $"`{row.Field.Name}`"));
+
+    private void CountUses(FieldRow[] fields)
     {
-        const string Time = "a [time](../guides/api.md#times)";
-
-        // The remarks of a call say once what null does.
-        var parts = $"{field["description"]}".Replace(", or null for its default", "")
-            .Split(Field.OfTime("", "").Expected.English);
-        var shared = (field["items"] ?? field)["$ref"];
-        return (isRequired ? "**Required.** " : "") + string.Join(Time, parts.Select(MarkdownPage.Plain))
-            + (shared is null ? "" : $" See {LinkTo(ObjectName($"{shared}"))}.");
+        var key = FieldRow.KeyOf(fields);
+        _uses[key] = _uses.GetValueOrDefault(key) + 1;
+        if (_uses[key] > 1)
+            return;
+        foreach (var row in fields)
+            CountUses(row.Inner);
     }
 
-    private static Row[] FieldsOf(JsonNode? schema, bool isRequest = false)
+    private void WriteCall(string name)
     {
-        var required = schema?["required"]?.AsArray().GetValues<string>().ToArray() ?? [];
-        return
-        [
-            .. from field in schema?["properties"]?.AsObject() ?? []
-               let meaning = MeaningOf(field.Value!, isRequest && required.Contains(field.Key))
-               select new Row(field.Key, meaning, FieldsOf(field.Value!["items"] ?? field.Value, isRequest)),
-        ];
-    }
-
-    private void WriteCall(string request, JsonNode call)
-    {
-        var (name, role) = (NameOf(call), call["x-xcron-role"]);
+        var call = CallOf(name);
+        var access = call.Role == ApiRole.None ? "`{0}`, without a key" : "`{0}`, with the role `{1}`";
         page.Block($"## {name}");
-        page.Block($"`{request}`" + (role is null ? "" : $", with the role `{role}`"));
-        page.Block(MarkdownPage.Plain($"{call["summary"]} {call["description"]}".Trim()));
-        WriteFields(
-            name, "parameter",
-            from parameter in call["parameters"]?.AsArray() ?? []
-            let isRequired = parameter!["required"]?.GetValue<bool>() is true
-            select new Row($"{parameter!["name"]}", MeaningOf(parameter, isRequired), []));
-        var body = call["requestBody"]?["content"]?[Json]?["schema"];
-        WriteFields(name, "request", FieldsOf(body, isRequest: true));
-        var data = call["responses"]!["200"]!["content"]?[Json]?["schema"]?["properties"]?["data"];
-        if (data?["$ref"] is { } shared)
-            page.Block($"The response has the {LinkTo(ObjectName($"{shared}"))}.");
-        WriteFields(name, "response", FieldsOf(data));
+        page.Block(language.Format(access, $"{call.Method} {call.Path}", call.Role.Name()));
+        page.Block(language.Text($"{call.Summary} {CallRemarks.Of(call)}"));
+        WriteTable("parameter", LinesOf(FieldRow.Of(call.Query, [])));
+        if (!call.TakesLines)
+            WriteTable("request", LinesOf(name == "createTask" ? OfCreate : FieldRow.Of(call.Body, [])));
+        WriteTable("response", LinesOf(ResponseOf(name)));
     }
 
-    private void WriteFields(string heading, string head, IEnumerable<Row> fields) =>
-        page.Table([head, "meaning"], LinesOf(heading, "", [.. fields]));
+    private void WriteTable(string head, List<string[]> lines) =>
+        page.Table([language.Markdown(head), language.Markdown("meaning")], lines);
 
-    private List<string[]> LinesOf(string heading, string parent, Row[] fields)
+    private List<string[]> LinesOf(FieldRow[] fields, string parent = "")
     {
         List<string[]> lines = [];
-        var byHome = fields.ToLookup(field =>
-            field.IsShort || _homes.TryAdd(field.Key, heading) ? heading : _homes[field.Key]);
-        foreach (var field in byHome[heading])
+        if (DefinesTask(fields))
         {
-            var path = parent + field.Name;
-            var isNew = field.Inner.Length == 0 || _homes.TryAdd(field.InnerKey, $"`{path}` in {LinkTo(heading)}");
-            lines.Add([$"`{path}`", isNew ? field.Meaning : $"{field.Meaning} Like {_homes[field.InnerKey]}."]);
-            lines.AddRange(isNew ? LinesOf(heading, $"{path}.", field.Inner) : []);
+            lines.Add([$"`{parent}…`", DifferencesFromCreate(fields)]);
+            fields = Without(fields, OfCreate);
         }
 
-        lines.AddRange(
-            from same in byHome
-            where same.Key != heading
-            let names = string.Join(", ", same.Select(field => $"`{parent}{field.Name}`"))
-            select (string[])["also", $"{names}, as in {LinkTo(same.Key)}."]);
+        foreach (var row in fields)
+        {
+            var home = HomeOf(row);
+            var link = home is null ? "" : language.Format("For its fields, see {0}.", LinkTo(home));
+            lines.Add([$"`{parent}{row.Field.Name}`", language.Join([MeaningOf(row), link])]);
+            if (home is null)
+                lines.AddRange(LinesOf(row.Inner, $"{parent}{row.Field.Name}."));
+        }
+
         return lines;
     }
 
-    private sealed record Row(string Name, string Meaning, Row[] Inner)
+    private string DifferencesFromCreate(FieldRow[] fields)
     {
-        /// <summary>Such a meaning is quicker to read again than to look up.</summary>
-        public bool IsShort => Inner.Length == 0 && Meaning.Length < 50;
+        var lacks = ListOf(Without(OfCreate, fields));
+        var required = ListOf(fields.Where(static row => row.Field.IsRequired));
+        return language.Join(
+        [
+            language.Format("The fields of {0}, without {1}.", LinkTo("createTask", "tasks.md"), lacks),
+            required == "" ? language.Markdown("None is required.") : language.Format("**Required:** {0}.", required),
+        ]);
+    }
 
-        public string InnerKey => $"({string.Concat(Inner.Select(static inner => inner.Key))})";
+    /// <summary>The heading that has the fields inside this one, or null if they follow its row.</summary>
+    private string? HomeOf(FieldRow row)
+    {
+        var key = FieldRow.KeyOf(row.Inner);
+        if (!IsLarge(row.Inner) || _uses.GetValueOrDefault(key) < 2)
+            return null;
+        if (_homes.TryAdd(key, language.Format("{0} object", row.Schema ?? row.Field.Name)))
+            _sections.Enqueue((_homes[key], row.Inner));
+        return _homes[key];
+    }
 
-        public string Key => Name + Meaning + InnerKey;
+    private string MeaningOf(FieldRow row)
+    {
+        var values = language.ValuesOf(row.Field);
+        var isRequired = row.Field.IsRequired && values != "";
+
+        // The page has such a field only under its own call.
+        var doc = row.Field.Doc.Split(": ", 2) is ["For retryRun" or "For a resume", [var first, .. var rest]]
+            ? char.ToUpperInvariant(first) + rest
+            : row.Field.Doc;
+        return language.Join([isRequired ? language.Markdown("**Required.**") : "", language.Text(doc), values]);
     }
 }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
+using XCron.Daemon.Api.Http;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Cli.Commands;
@@ -13,31 +14,39 @@ internal static partial class Reference
     public const string Usage = "usage: reference";
     public const string HowToWrite = "dotnet run --project XCron.Daemon.Tests -- reference";
 
-    private static readonly Dictionary<string, Action<MarkdownPage>> Writers = new()
+    private static readonly Dictionary<string, Action<MarkdownPage, Language>> Writers = new(
+        Subject.All.Select(static subject => KeyValuePair.Create<string, Action<MarkdownPage, Language>>(
+            subject.Page, (page, language) => new CallsPage(page, subject, language).Write())))
     {
-        ["api.md"] = static page => new CallsPage(page).Write(),
+        ["api.md"] = static (page, _) => CallsPage.WriteIndex(page),
         ["errors.md"] = WriteErrors,
-        ["cli.md"] = WriteCommands,
-        ["configuration.md"] = WriteSettings,
-        ["metrics.md"] = WriteMetrics,
+        ["cli.md"] = static (page, _) => WriteCommands(page),
+        ["configuration.md"] = static (page, _) => WriteSettings(page),
+        ["metrics.md"] = static (page, _) => WriteMetrics(page),
     };
 
-    public static IEnumerable<string> Names => Writers.Keys;
+    /// <summary>The pages that are also written in Chinese.</summary>
+    private static readonly string[] Translated = ["tasks.md", "queries.md", "errors.md"];
 
-    public static string PathOf(string name) => Path.Combine(DocumentsTests.Root, "docs", "reference", name);
+    /// <summary>By their paths in the repository.</summary>
+    public static IEnumerable<string> Pages => Writers.Keys.Select(static name => $"docs/reference/{name}")
+        .Concat(Translated.Select(static name => $"docs/zh/reference/{name}"));
 
-    public static string TextOf(string name)
+    public static string TextOf(string path)
     {
-        var page = new MarkdownPage();
+        var (page, language) = (new MarkdownPage(), new Language(isChinese: path.Contains("/zh/")));
         page.Block($"<!-- Do not edit this page. Change the code, and run: {HowToWrite} -->");
-        Writers[name](page);
-        return page.ToString();
+        Writers[Path.GetFileName(path)](page, language);
+        return language.Missing.Count == 0
+            ? page.ToString()
+            : throw new InvalidOperationException(
+                $"Translate these in Manual/chinese.txt:\n{string.Join('\n', language.Missing)}");
     }
 
     public static void WriteAll()
     {
-        foreach (var name in Names)
-            File.WriteAllText(PathOf(name), TextOf(name));
+        foreach (var path in Pages)
+            File.WriteAllText(Path.Combine(DocumentsTests.Root, path), TextOf(path));
     }
 
     /// <summary>
@@ -60,23 +69,37 @@ internal static partial class Reference
         let label = metric.Groups["label"] is { Success: true } found ? $" Label: {found}." : ""
         select (name, metric.Groups["meaning"] + label);
 
-    private static void WriteErrors(MarkdownPage page)
+    private static void WriteErrors(MarkdownPage page, Language language)
     {
-        page.Block("# Errors");
-        page.Block("A `code` other than 0 comes with a `reason` for programs and a `message` for people. "
-            + "[Using the API](../guides/api.md#errors) says how to handle them.");
-        page.Block("## Codes");
-        page.Table(
-            ["code", "HTTP", "meaning"],
-            ApiReason.ByCode.Keys.Select(static code =>
-                Row($"{code}", $"{ApiCode.HttpStatus(code)}", MarkdownPage.Plain(ApiCode.Meaning(code)))));
-        page.Block("## Reasons");
-        page.Table(
-            ["reason", "code", "meaning"],
+        var fields = ResponseFields.RefusalOf(ApiCalls.CreateTask).Fields.Select(field => Row(
+            $"`{field.Name}`",
+            language.Text(field.Name switch
+            {
+                "reason" => ResponseTexts.Reason,
+                "data" => "Only from import, changeTasks, apply and previewSchedule. It has the fields of their "
+                    + "response, and says what was done or what is wrong.",
+                _ => field.Doc,
+            })));
+        var codes = ApiReason.ByCode.Keys.Select(code =>
+            Row($"{code}", $"{ApiCode.HttpStatus(code)}", language.Text(ApiCode.Meaning(code))));
+        var reasons =
             from code in ApiReason.ByCode.Select(static one => ($"{one.Key}", Reasons: one.Value))
-                .Append(("any", [ApiReason.LinesRejected]))
+                .Append((language.Markdown("any"), [ApiReason.LinesRejected]))
             from reason in code.Reasons
-            select Row($"`{reason}`", code.Item1, MarkdownPage.Plain(ApiReason.Meaning(reason))));
+            select Row($"`{reason}`", code.Item1, language.Text(ApiReason.Meaning(reason)));
+
+        page.Block(language.Markdown("# Errors"));
+        page.Block(language.Markdown("[Using the API](../guides/api.md#errors) says how to handle them, and "
+            + "[Everyday calls](../guides/calls.md) has examples."));
+        Section("## Fields", ["field", "meaning"], fields);
+        Section("## Codes", ["code", "HTTP", "meaning"], codes);
+        Section("## Reasons", ["reason", "code", "meaning"], reasons);
+
+        void Section(string heading, string[] heads, IEnumerable<string[]> rows)
+        {
+            page.Block(language.Markdown(heading));
+            page.Table([.. heads.Select(language.Markdown)], rows);
+        }
     }
 
     private static void WriteCommands(MarkdownPage page)

@@ -146,7 +146,7 @@ internal static class ApiCalls
         });
 
     public static readonly ApiCall RetryRun = Declare(
-        new("/xcron/retryRun", ApiRole.Operate, "Retries a run or makes up for a time, with its own run id.")
+        new("/xcron/retryRun", ApiRole.Operate, "Retries a run or sends a missed one, with its own run id.")
         {
             Binding = Pipeline.Post(
                 RetryRunOperation.Fields, static scope => new RetryRunOperation(scope.State, scope.Budget)),

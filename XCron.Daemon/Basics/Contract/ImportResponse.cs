@@ -110,6 +110,6 @@ internal sealed record RejectedLine
     [Description("Whether its name belongs to a periodic task, which replace=true would replace.")]
     public bool Replaceable { get; init; }
 
-    [Description("How many times its task has not settled. The cluster does not learn of them.")]
+    [Description("How many runs of its task still need a success. The cluster does not learn of them.")]
     public long Unsettled { get; init; }
 }

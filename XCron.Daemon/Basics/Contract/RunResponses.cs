@@ -104,7 +104,7 @@ internal record RunResponse
     [Description("The progress that the worker last reported, from 0 to 1.")]
     public double? Progress { get; init; }
 
-    [Description("The last message of the worker. Older runs keep it only if the task is watched.")]
+    [Description("The last message of the worker. Older runs keep it only if the task has done_within.")]
     public string? Message { get; init; }
 
     [Description("The instance that has or had the long job, as its reports name it.")]
@@ -325,7 +325,7 @@ internal sealed record RunFailedResponse : ResponseWithWarnings
     [Description("The number of runs that had already been repeated.")]
     public required int Existing { get; init; }
 
-    [Description("The number of runs that were left out, because their time is dismissed or no longer owed.")]
+    [Description("The number of runs that were left out, because they were dismissed or need no success.")]
     public int Settled { get; init; }
 
     [Description("The number of runs that cannot be repeated.")]

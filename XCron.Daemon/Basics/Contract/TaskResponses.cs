@@ -176,7 +176,7 @@ internal sealed record TaskResponse
         + "succeeded.")]
     public RunResponse? OpenFailure { get; init; }
 
-    [Description("The latest failed time that is not settled. With in_order: the time that holds back all others.")]
+    [Description("The latest failed run that needs a repair. With in_order: the run that holds back all others.")]
     public TaskTime? NextRepair { get; init; }
 
     [Description("With in_order or needs: what holds back its oldest waiting time.")]

@@ -190,17 +190,17 @@ internal static class TaskFields
 
     public static readonly FlagField OnlyLatest = new("only_latest", OnlyLatestFieldNumber, byDefault: false)
     {
-        Doc = "With done_within: a success makes up for all earlier times, and a failure alone sends no alert.",
+        Doc = "With done_within: a success counts for all earlier runs too, and a failure alone sends no alert.",
     };
 
     public static readonly FlagField InOrder = new("in_order", InOrderFieldNumber, byDefault: false)
     {
-        Doc = "Each due time is retried until it succeeds, and starts only when all earlier ones are settled.",
+        Doc = "Each run is retried until it succeeds. It starts when all earlier ones are ok or dismissed.",
     };
 
     public static readonly NeedsField Needs = new("needs", NeedsFieldNumber)
     {
-        Doc = "With in_order: a run starts only when these tasks have settled all their due times up to its own.",
+        Doc = "With in_order: a run starts when all runs of these tasks up to its time are ok or dismissed.",
     };
 
     public static readonly TextField Queue = new("queue", QueueFieldNumber, FieldRefusals.QueueName)

@@ -60,11 +60,11 @@ export const chinese = {
     running: '执行中',
     retrying: '重试中',
     late: '迟到',
-    due: '待执行',
+    due: '未发送',
   },
 
   state: {
-    scheduled: '等待执行',
+    scheduled: '已启用',
     waiting: '等待中',
     running: '执行中',
     paused: '已暂停',
@@ -214,7 +214,7 @@ export const chinese = {
     states: {
       '': '全部状态',
       last_run_failed: '上次执行失败',
-      scheduled: '等待执行',
+      scheduled: '已启用',
       waiting: '等待中',
       running: '执行中',
       retrying: '重试中',

@@ -32,11 +32,11 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         .Text(TaskKey.IdField, static (request, id) => request.Id = id)
         .Text(TaskKey.NameField, static (request, name) => request.Name = name)
         .Add(
-            Field.OfTime("scheduled_time", "With task_id or name, in place of run_id: the time to retry or make up."),
+            Field.OfTime("scheduled_time", "With task_id or name, in place of run_id: the time whose run is sent."),
             static (ref json, table, field, request) => json.Time(table, field, request.NowMs, out request.TimeMs)
                 && (request.TimeMs != 0 || json.Refuse(table, field)))
         .Flag(
-            "unless_settled", "Refuses a time that has succeeded, was dismissed, is no longer owed or is forgotten.",
+            "unless_settled", "Refuses a run that has succeeded, was dismissed, needs no success or is forgotten.",
             static (request, value) => request.UnlessSettled = value)
         .Flag(
             "all", "With task_id or name: retries all runs that are not done, oldest first, from scheduled_time on.",

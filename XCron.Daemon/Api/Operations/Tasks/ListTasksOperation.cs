@@ -53,7 +53,7 @@ internal sealed class ListTasksOperation(
             new(Needs, FieldType.Text, "\"broken\"")
             {
                 Choices = ["broken"],
-                Doc = "Only tasks that an import has left with a need that is missing, not watched, or in a cycle.",
+                Doc = "Only tasks whose need is missing, lacks done_within or is in a cycle, as after an import.",
             },
         ]);
 

@@ -1,0 +1,41 @@
+namespace XCron.Daemon.Tests.Api;
+
+/// <summary>
+/// Several calls share the record of their response, and each fills only a part of it. The reference leaves out the
+/// other fields, and <see cref="AnswerSchemas"/> fails a test whose response has one.
+/// </summary>
+internal static class UnusedFields
+{
+    private static readonly string[] OfRetry =
+        ["scheduled_time", "repair", "owed", "settled", "forgotten", "dismissed", "started", "remaining", "left_out"];
+
+    private static readonly string[] OfResume = ["missed", "runs_now"];
+    private static readonly string[] OfDryRun = ["dry_run", "changes"];
+    private static readonly string[] OfListedRuns = ["repair", "caution", "outstanding_since", "cause"];
+
+    private static readonly string[] OfTask =
+    [
+        .. from run in (string[])["last_run", "open_failure", "current_run"]
+           from name in OfListedRuns
+           select $"{run}.{name}",
+    ];
+
+    /// <summary>The paths within data, such as "changes.effect", that this call never returns.</summary>
+    public static string[] Of(string call) => call switch
+    {
+        "createTask" => ["changes.effect"],
+        "updateTask" or "deleteTask" => [.. OfRetry, .. OfResume, "existing", "changes.effect"],
+        "pauseTask" => [.. OfRetry, .. OfResume, .. OfDryRun, "existing"],
+        "resumeTask" => [.. OfRetry, .. OfDryRun, "existing"],
+        "runTask" => [.. OfRetry, .. OfResume, .. OfDryRun],
+        "retryRun" => [.. OfResume, .. OfDryRun],
+        "cancelRun" => [.. OfRetry, .. OfResume, .. OfDryRun, "warnings"],
+        "queryTask" => OfTask,
+        "listTasks" => [.. OfTask.Select(static path => $"tasks.{path}")],
+        "listRuns" => [.. OfListedRuns.Select(static name => $"runs.earlier_attempts.{name}")],
+        "setQueue" => ["expected_end"],
+        "listQueues" => ["queues.warnings"],
+        "listCalendars" => ["calendars.effect", "calendars.warnings"],
+        _ => [],
+    };
+}
