@@ -10,16 +10,20 @@ namespace XCron.Daemon.Api.Http;
 /// <param name="mayRefuse">Whether to throw <see cref="InsufficientMemoryException"/> at the limit.</param>
 internal sealed class ResponseBuffer(bool mayRefuse) : IBufferWriter<byte>, IDisposable
 {
-    private const int FirstPartBytes = 512;
+    private const int FirstPartBytes = 4096;
     private const int LargestStepBytes = 512 * 1024;
 
     private readonly List<ReadOnlyMemory<byte>> _full = [];
-    private byte[] _bytes = new byte[FirstPartBytes];
+    private readonly byte[] _first = ArrayPool<byte>.Shared.Rent(FirstPartBytes);
+    private byte[]? _latest;
     private int _size = FirstPartBytes;
     private int _written;
     private int _held;
 
-    public ReadOnlyMemory<byte>[] ToParts() => [.. _full, _bytes.AsMemory(0, _written)];
+    private byte[] Bytes => _latest ?? _first;
+
+    /// <summary>They are valid until this buffer is disposed.</summary>
+    public ReadOnlyMemory<byte>[] ToParts() => [.. _full, Bytes.AsMemory(0, _written)];
 
     public void Advance(int count) => _written += count;
 
@@ -27,12 +31,16 @@ internal sealed class ResponseBuffer(bool mayRefuse) : IBufferWriter<byte>, IDis
 
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
-        if (_written + Math.Max(1, sizeHint) > _bytes.Length)
+        if (_written + Math.Max(1, sizeHint) > Bytes.Length)
             AddPart(sizeHint + Math.Min(_size, LargestStepBytes));
-        return _bytes.AsMemory(_written);
+        return Bytes.AsMemory(_written);
     }
 
-    public void Dispose() => ClientMemory.Release(_held);
+    public void Dispose()
+    {
+        ClientMemory.Release(_held);
+        ArrayPool<byte>.Shared.Return(_first);
+    }
 
     private void AddPart(int bytes)
     {
@@ -42,7 +50,7 @@ internal sealed class ResponseBuffer(bool mayRefuse) : IBufferWriter<byte>, IDis
         else if (more > 0 && !ClientMemory.TryHold(more))
             throw new InsufficientMemoryException(ClientMemory.Refusal.Message);
         _held += more;
-        _full.Add(_bytes.AsMemory(0, _written));
-        (_bytes, _written, _size) = (new byte[bytes], 0, _size + bytes);
+        _full.Add(Bytes.AsMemory(0, _written));
+        (_latest, _written, _size) = (new byte[bytes], 0, _size + bytes);
     }
 }

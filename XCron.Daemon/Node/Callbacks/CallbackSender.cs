@@ -16,6 +16,8 @@ internal sealed class CallbackSender(
     HttpMessageHandler handler, SenderOptions options, TimeProvider time, ILogger logger)
     : IDisposable
 {
+    private static readonly CallbackAnswer Ok = new() { IsOk = true, HttpStatus = (int)HttpStatusCode.OK };
+
     private static readonly CallbackAnswer Refused =
         new() { IsOk = false, Error = RunErrors.ConnectionRefused.English, ErrorType = "connection_error" };
 
@@ -262,7 +264,7 @@ internal sealed class CallbackSender(
         var status = (int)response.StatusCode;
         if (response.IsSuccessStatusCode
             || (definition is not null && OkStatuses.Contain(definition.OkStatus.Span, status)))
-            return new CallbackAnswer { IsOk = true, HttpStatus = status };
+            return status == Ok.HttpStatus ? Ok : Ok with { HttpStatus = status };
         var mayAskToWait = response.StatusCode
             is HttpStatusCode.TooManyRequests or HttpStatusCode.ServiceUnavailable;
         return new CallbackAnswer

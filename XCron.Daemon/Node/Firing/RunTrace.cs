@@ -22,6 +22,7 @@ namespace XCron.Daemon.Node.Firing;
 internal static class RunTrace
 {
     private const int TraceIdBytes = 16;
+    private const int ParentLength = 55;
 
     private static readonly ActivitySource Source = new(TelemetryExport.SourceName, DaemonVersion.Number);
 
@@ -84,7 +85,7 @@ internal static class RunTrace
         Span<char> digits = stackalloc char[2 * TraceIdBytes];
         WriteTraceId(task, runSequence, trace);
         HexText.Write(trace, digits);
-        return $"00-{digits}-{digits[TraceIdBytes..]}-01";
+        return string.Create(provider: null, stackalloc char[ParentLength], $"00-{digits}-{digits[TraceIdBytes..]}-01");
     }
 
     /// <param name="before">The task while the run was open.</param>

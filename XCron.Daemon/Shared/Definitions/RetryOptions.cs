@@ -29,16 +29,19 @@ internal static class RetryOptions
             return ApiError.BadRequest(TaskRefusals.RetryForPeriodic);
         }
 
-        var takesDefault = task.IsUpdate ? task.IsReset(TaskFields.Retry) : !AreGiven(in task);
         if (counting is not null)
             task.Set(TaskFields.RetryFor, 0);
-        else if (takesDefault && task.IsOneShot && defaultForMs != 0)
+        else if (defaultForMs != 0 && task.IsOneShot && TakesDefault(in task))
             task.Set(TaskFields.RetryFor, defaultForMs);
 
+        var hasRetryFor = task.IsSet(TaskFields.RetryFor);
         foreach (var field in Counting)
-            task.Set(field, task.IsSet(TaskFields.RetryFor) ? 0 : field.Of(in task));
+            task.Set(field, hasRetryFor ? 0 : field.Of(in task));
         return CompleteBackoff(ref task);
     }
+
+    private static bool TakesDefault(in TaskDraft task) =>
+        task.IsUpdate ? task.IsReset(TaskFields.Retry) : !AreGiven(in task);
 
     private static NumberField? FindCounting(in TaskDraft task)
     {

@@ -5,6 +5,8 @@ namespace XCron.Daemon.State.Runs;
 /// <summary>The public id of a run. It is unique and the same for all attempts.</summary>
 internal static class RunId
 {
+    private const int MaxLength = 39;
+
     /// <summary>Whether a text has the format of a run id.</summary>
     public static bool IsOne(string text) => Parse(text) is not null;
 
@@ -15,7 +17,7 @@ internal static class RunId
             : null;
 
     public static string Format(TaskId task, long runSequence) =>
-        string.Create(CultureInfo.InvariantCulture, $"{task.Value}-{runSequence}");
+        string.Create(CultureInfo.InvariantCulture, stackalloc char[MaxLength], $"{task.Value}-{runSequence}");
 
     private static bool IsNumber(string text, out long number) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out number) && number > 0;

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -38,7 +39,10 @@ internal sealed class Wording(string english, string chinese, params object?[] v
     }
 
     /// <summary>The <see cref="Field"/> of a text that was written for a form.</summary>
-    public static string? FieldIn(string forForm) => forForm.Split(['«', '»'], 3) is [_, var path, ..] ? path : null;
+    public static string? FieldIn(string forForm) =>
+        forForm.IndexOf('«') is >= 0 and var start && forForm.IndexOf('»', start) is >= 0 and var end
+            ? forForm[(start + 1)..end]
+            : null;
 
     /// <summary>For a form, paths keep their marks, so that the form can put its labels there.</summary>
     public string Write(bool isChinese, bool isForForm = false)
@@ -68,8 +72,25 @@ internal sealed class Wording(string english, string chinese, params object?[] v
 
     public override string ToString() => English;
 
-    private static string Unmarked(string template) =>
-        template.AsSpan().ContainsAny("«»⟦⟧") ? string.Concat(template.Split(['«', '»', '⟦', '⟧'])) : template;
+    private static string Unmarked(string template)
+    {
+        const string Marks = "«»⟦⟧";
+        const int UsualLength = 128;
+        var rest = template.AsSpan();
+        var mark = rest.IndexOfAny(Marks);
+        if (mark < 0)
+            return template;
+
+        var text = new DefaultInterpolatedStringHandler(0, 0, provider: null, stackalloc char[UsualLength]);
+        for (; mark >= 0; mark = rest.IndexOfAny(Marks))
+        {
+            text.AppendFormatted(rest[..mark]);
+            rest = rest[(mark + 1)..];
+        }
+
+        text.AppendFormatted(rest);
+        return text.ToStringAndClear();
+    }
 
     private static string ForForm(string template)
     {
