@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Tests.EndToEnd;
@@ -35,25 +36,41 @@ internal sealed partial class Chat(CallbackReceiver slack)
         foreach (var trouble in troubles)
         {
             var messages = About(trouble).DistinctBy(static line => (line.AtMs, line.IsAllClear))
-                .ToLookup(static line => line.IsAllClear, static line => line.AtMs);
+                .ToLookup(static line => line.IsAllClear);
+            var (alerts, allClears) = (WithoutGrowth(messages[false]), messages[true]);
             Assert.That(
-                messages[false], Has.One.Items.And.All.InRange(trouble.BeganMs, trouble.MendedMs),
+                alerts.Select(static line => line.AtMs),
+                Has.One.Items.And.All.InRange(trouble.BeganMs, trouble.MendedMs),
                 $"alerts about {trouble.Subject}");
             Assert.That(
-                messages[true], Has.One.Items.And.All.AtLeast(trouble.MendedMs), $"all-clears about {trouble.Subject}");
+                allClears.Select(static line => line.AtMs),
+                Has.One.Items.And.All.AtLeast(trouble.MendedMs),
+                $"all-clears about {trouble.Subject}");
         }
 
         var others = Lines.Except(troubles.SelectMany(About)).Select(static line => line.Text);
         Assert.That(others, Has.One.Items.And.All.Contain(Outage), "other alerts");
     }
 
+    /// <summary>docs/operate/alerts.md: an alert speaks again when its count has grown tenfold.</summary>
+    private static IEnumerable<Line> WithoutGrowth(IEnumerable<Line> alerts) =>
+        alerts.Take(1).Concat(
+            from pair in alerts.Zip(alerts.Skip(1)) where pair.Second.Count < 10 * pair.First.Count select pair.Second);
+
     private IEnumerable<Line> About(Trouble trouble) => Lines.Where(line => line.Text.Contains(trouble.Subject));
 
     [GeneratedRegex("succeeds? again|caught up|no longer")]
     private static partial Regex AllClear();
 
+    [GeneratedRegex(@"(?<=^• \*)[0-9,]+(?= )")]
+    private static partial Regex LeadingNumber();
+
     private sealed record Line(long AtMs, string Text)
     {
+        public int Count => LeadingNumber().Match(Text) is { Success: true } number
+            ? int.Parse(number.Value, NumberStyles.AllowThousands, CultureInfo.InvariantCulture)
+            : 1;
+
         public bool IsAllClear => AllClear().IsMatch(Text);
     }
 }
