@@ -98,6 +98,39 @@ internal sealed class NotifierTests
     }
 
     [Test]
+    public async Task Earlier_news_does_not_split_orders_that_fail_together([Range(1, 9, 4)] int secondsLater)
+    {
+        var node = Node(First, "wecom+https://ops.test/robot");
+        await TurnAsync(node, 1);
+        End(100, ok: false);
+        await TurnAsync(node, secondsLater);
+
+        for (var order = 1; order <= 10; order++)
+        {
+            FailOrder(order);
+            await TurnAsync(node, 1);
+        }
+
+        Assert.That(_offered.Select(static message => message.Count), Is.EqualTo([11]));
+    }
+
+    [Test]
+    public async Task Ever_new_causes_delay_other_news_by_ten_seconds_at_most()
+    {
+        var node = Node(First, "wecom+https://ops.test/robot");
+        await TurnAsync(node, 1);
+        End(100, ok: false);
+
+        for (var order = 1; order <= 21; order++)
+        {
+            FailOrder(order, new string('x', order));
+            await TurnAsync(node, 1);
+        }
+
+        Assert.That(_offered.Single().Lines[0].Subject, Does.StartWith("task-100 failed"));
+    }
+
+    [Test]
     public async Task A_robot_that_is_listed_five_times_gets_no_more_messages_than_if_it_were_listed_once()
     {
         AlertAddress[] all =

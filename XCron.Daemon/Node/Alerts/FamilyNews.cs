@@ -48,7 +48,7 @@ internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
 
 /// <summary>
 /// Delays messages to a chat that would only repeat the news of a family, each time for longer. Any other news is sent
-/// at once, and takes the waiting counts along. Nothing is dropped: the log still says what the address is owed. The
+/// as usual, and takes the waiting counts along. Nothing is dropped: the log still says what the address is owed. The
 /// pauses are only in memory, so a node that takes over sends one message early. Not thread-safe.
 /// </summary>
 internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
@@ -61,6 +61,20 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     private const int MaxWaiting = IncidentTable.MostTasks / 2;
 
     private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause, long Told)> _sent = [];
+    private long? _gathersSince;
+
+    /// <summary>
+    /// Whether a message that is due should wait, because the news of a family in it has only just begun. Otherwise
+    /// the first orders would go with it, and their siblings would follow after a pause. It waits only once.
+    /// </summary>
+    public bool Gathers(AlertMessage message)
+    {
+        var freshFromMs = (time.GetUtcNow() - Notifier.Together).ToUnixTimeMilliseconds();
+        var hasFreshNews = message.Count < MaxWaiting && NewsOf(message).Any(same =>
+            same.Key is { } news && same.Min(one => news.IsOver ? one.EndedMs : one.BeganMs) > freshFromMs);
+        _gathersSince = hasFreshNews ? _gathersSince ?? time.GetTimestamp() : null;
+        return _gathersSince is { } since && time.GetElapsedTime(since) < Notifier.Together;
+    }
 
     public bool Delays(AlertMessage message) => message.Count < MaxWaiting && NewsOf(message).All(same =>
         same.Key is { } news && _sent.TryGetValue(news, out var last) && time.GetElapsedTime(last.SentAt) < last.Pause
@@ -68,6 +82,7 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 
     public void NoteSent(AlertMessage message)
     {
+        _gathersSince = null;
         foreach (var (news, _) in _sent.Where(one => time.GetElapsedTime(one.Value.SentAt) > 2 * Longest).ToArray())
             _sent.Remove(news);
         foreach (var same in NewsOf(message).Where(static same => same.Key is not null))

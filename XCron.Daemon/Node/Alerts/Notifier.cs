@@ -103,7 +103,9 @@ internal sealed class Notifier(
             ? TimeSpan.FromMilliseconds(failure.WaitMs)
             : Together;
         var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, told ?? 0) > pause;
-        if (!isTime || IsWaiting() || IsFeishuBusy() || IsRobotBusy() || _families.Delays(waiting))
+        if (!isTime || IsWaiting() || IsFeishuBusy() || IsRobotBusy())
+            return;
+        if (to.Product != AlertProduct.Webhook && (_families.Delays(waiting) || _families.Gathers(waiting)))
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
