@@ -49,7 +49,19 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 
     public bool HasOwnBody => Array.Exists(All, static run => run.HasOwnBody);
 
-    public bool HasFailure => !IsEmpty && Array.Exists(All, static run => run.Marks.HasFlag(RunMarks.HadFailed));
+    public bool HasFailure
+    {
+        get
+        {
+            foreach (var run in All)
+            {
+                if (run.Marks.HasFlag(RunMarks.HadFailed))
+                    return true;
+            }
+
+            return false;
+        }
+    }
 
     public OpenRun? OfBackfill => Array.Find(All, static run => run.IsOfBackfill);
 

@@ -18,12 +18,17 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
     public async ValueTask<CreateOutcome[]> FindAsync(
         IReadOnlyList<RefusedCreate> refused, CancellationToken cancellationToken)
     {
-        var names = refused.Select(static create => create.Json is null ? null : NameIn(create.Json)).ToArray();
+        var names = new string?[refused.Count];
+        for (var i = 0; i < names.Length; i++)
+            names[i] = refused[i].Json is { } json ? NameIn(json) : null;
 
         // Another node may have acknowledged the first create, and this node may not have applied it yet.
         var hasBarrier = Array.TrueForAll(names, static name => name is null)
             || await state.Replica.ReadBarrierAsync(cancellationToken);
-        return [.. refused.Zip(names, (create, name) => Find(create, name, hasBarrier))];
+        var outcomes = new CreateOutcome[names.Length];
+        for (var i = 0; i < names.Length; i++)
+            outcomes[i] = Find(refused[i], names[i], hasBarrier);
+        return outcomes;
     }
 
     /// <summary>
