@@ -52,6 +52,8 @@ internal sealed class Notifier(
     // The result of the last message, until it is in the log. No other message is sent before that.
     private RecordAlert? _unrecorded;
 
+    private bool IsForPeople => to.Product != AlertProduct.Webhook;
+
     /// <summary>The session that has the turn for an address.</summary>
     public static OwnerSession SenderOf(ulong address, ITaskReader tasks) => tasks.Version.Has(Rule.AlertsTakeTurns)
         ? AlertTurns.SenderOf(address, tasks.Alerts, tasks.Ownership)
@@ -105,7 +107,7 @@ internal sealed class Notifier(
         var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, told ?? 0) > pause;
         if (!isTime || IsWaiting() || IsFeishuBusy() || IsRobotBusy())
             return;
-        if (to.Product != AlertProduct.Webhook && (_families.Delays(waiting) || _families.Gathers(waiting)))
+        if (IsForPeople && (_families.Delays(waiting) || _families.Gathers(waiting)))
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
@@ -203,7 +205,7 @@ internal sealed class Notifier(
         if (answer.IsOk)
         {
             (_newsSince, _waitsSince, _refused, _wait) = (null, null, null, TimeSpan.Zero);
-            if (to.Product != AlertProduct.Webhook)
+            if (IsForPeople)
                 _families.NoteSent(message);
         }
         else
@@ -259,7 +261,7 @@ internal sealed class Notifier(
         ulong[] sharing =
             [.. options.To.Where(other => other.Url == to.Url).Select(static other => other.Hash).Order()];
         var turn = time.GetUtcNow().ToUnixTimeSeconds() / (long)Together.TotalSeconds;
-        return to.Product != AlertProduct.Webhook && sharing.Length > 1 && sharing[turn % sharing.Length] != to.Hash;
+        return IsForPeople && sharing.Length > 1 && sharing[turn % sharing.Length] != to.Hash;
     }
 
     private long? ToldOf(AlertState state) => state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;

@@ -53,7 +53,8 @@ internal sealed class ListTasksOperation(
             new(Needs, FieldType.Text, "\"broken\"")
             {
                 Choices = ["broken"],
-                Doc = "Only tasks whose need is missing, lacks done_within or is in a cycle, as after an import.",
+                Doc = "Only tasks that need a task which is missing, has no done_within, or needs them in turn. An "
+                    + "import can leave such tasks.",
             },
         ]);
 
