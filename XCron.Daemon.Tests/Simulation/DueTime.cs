@@ -59,6 +59,10 @@ internal sealed class DueTime(long ms)
                 if (since < first || (since > first && (schedule.Moves || fromMs + MarginMs > next?.EarliestMs
                     || byCalendar[first..since].Any(all => all.Exists(one => IsIn(one.DueMs, timeMs, fromMs))))))
                     continue;
+
+                // A finished task stays until its last possible time. After that, no calendar brings a day back.
+                if (fromMs > task.GoneMs && (timeMs <= task.GoneMs + MarginMs || history.IsWrongTime(timeMs)))
+                    continue;
                 var other = Enumerable.Range(since, calendars.Count - since).Except(numbers).FirstOrDefault(-1);
                 var untilMs = other < 0 ? long.MaxValue : task.Calendars[other].AtMs;
                 time.Sure = (fromMs, Math.Max(time.Sure.UntilMs, untilMs));

@@ -16,7 +16,8 @@ internal sealed class WatchedTask
     {
         var views = (from step in steps from task in step.Tasks where task.Id == id select (step, task)).ToList();
         (View, Predecessor, CreatedMs) = (views[^1].task, before, views[0].step.AtMs);
-        DeletedMs = View.IsGone && views[^1].step.Command.Claim is null ? views[^1].step.AtMs : long.MaxValue;
+        GoneMs = View.IsGone ? views[^1].step.AtMs : long.MaxValue;
+        DeletedMs = views[^1].step.Command.Claim is null ? GoneMs : long.MaxValue;
         RestoredMs = views.Find(static one => one.step.Command.Restore is not null).step?.AtMs ?? long.MaxValue;
         BackedUpMs = history.BackupOf(View.Name)?.TakenMs ?? long.MaxValue;
         Edits = before?.Edits ??
@@ -43,6 +44,9 @@ internal sealed class WatchedTask
     public WatchedTask? Predecessor { get; }
 
     public long CreatedMs { get; }
+
+    /// <summary>The maximum unless it was deleted for good, or removed after it had finished.</summary>
+    public long GoneMs { get; }
 
     /// <summary>The maximum unless somebody has deleted it for good.</summary>
     public long DeletedMs { get; }

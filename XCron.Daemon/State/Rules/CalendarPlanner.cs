@@ -77,6 +77,14 @@ internal sealed class CalendarPlanner
 
     public bool IsDue(long timeMs) => Schedule.NextAfter(timeMs - 1) == timeMs;
 
+    /// <summary>
+    /// Whether a new working day could still give a finished task a run. It must not be removed then, because somebody
+    /// may be late in extending or correcting its calendar.
+    /// </summary>
+    public bool MayBringBack(TaskRecord task, long nowMs) =>
+        task.Definition.Terms is var terms && !HasAllRuns(task, terms)
+        && DuePlanner.DueTimesOf(task, terms, _parsed.Schedule).NextAfter(nowMs) != 0;
+
     /// <summary>The plan of a schedule that starts at the given time.</summary>
     public CalendarPlan Begin(long startMs, long firstDueMs) =>
         new() { CalendarHash = Hash, StartMs = startMs, FirstMark = Schedule.MarkOf(firstDueMs) };
@@ -133,7 +141,7 @@ internal sealed class CalendarPlanner
                 (plan.UsedMark, plan.UsedMs) = (plan.QueuedMark - 1, usedMs);
         }
 
-        if (terms.MaxRuns != 0 && task.CountedRuns + (task.QueuedDueMs != 0 ? 1 : 0) >= terms.MaxRuns)
+        if (HasAllRuns(task, terms))
             return claim;
 
         var due = DuePlanner.DueTimesOf(task, terms, Schedule);
@@ -149,6 +157,9 @@ internal sealed class CalendarPlanner
             plan.FirstMark = Earlier(plan.FirstMark, Schedule.MarkOf(claim.NextDueMs));
         return claim;
     }
+
+    private static bool HasAllRuns(TaskRecord task, in ScheduleTerms terms) =>
+        terms.MaxRuns != 0 && task.CountedRuns + (task.QueuedDueMs != 0 ? 1 : 0) >= terms.MaxRuns;
 
     /// <summary>The earlier of two times or marks, where 0 means none.</summary>
     private static long Earlier(long one, long other) =>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Machine;
@@ -218,6 +219,39 @@ internal sealed class CalendarStoryTests : IDisposable
         await SetAsync(off: "01-15", on: "01-16");
 
         Assert.That((without, await NextAsync()), Is.EqualTo(("expired", "01-16 09")));
+    }
+
+    [Test]
+    public async Task A_task_outlasts_a_calendar_that_is_extended_too_late([Values] bool isMemoryShort)
+    {
+        await _world.DoAsync("setCalendar", """{"name": "cn", "weekdays": [], "on": ["2027-01-15"]}""");
+        await CreateAsync("0 9 * * *");
+        await GoToAsync("01-18 12");
+        if (isMemoryShort)
+        {
+            await new EarlySweep(_world.Tasks, _world.Proposer, _world.Self, new FiringOptions(), _world.Clock)
+                .RunAsync(long.MaxValue, CancellationToken.None);
+        }
+
+        await _world.DoAsync("setCalendar", """{"name": "cn", "weekdays": [], "on": ["2027-01-15", "2027-01-19"]}""");
+        await GoToAsync("01-19 10");
+
+        Assert.That(Runs(), Is.EqualTo("01-15 09, 01-19 09"));
+    }
+
+    [TestCase("0 9 * * *", "\"end_at\": \"2027-01-17T10:00:00Z\"", "01-17")]
+    [TestCase("0 0 9 15-17 1 ? 2027", "", "01-17")]
+    [TestCase("0 9 * * *", "\"max_runs\": 1", "01-16")]
+    public async Task A_finished_task_is_removed_when_no_working_day_can_bring_it_back(
+        string format, string more, string day)
+    {
+        await CreateAsync(format, more);
+        await GoToAsync($"{day} 08");
+        var before = await _world.StateAsync("pay");
+
+        await GoToAsync($"{day} 11");
+
+        Assert.That((before, _world.State.FindByName("pay")), Is.EqualTo(("completed", default(TaskRecord))));
     }
 
     [Test]

@@ -194,6 +194,8 @@ internal sealed class ClaimBatcher(
         if (claim is { Reason: SkipReason.Deadline } && record is { Runs.IsEmpty: true, RetriesForTime: true }
             && (turn.IsTooLate || _busy.HeldSinceMs(record, nowMs) != 0))
             claim = _planner.PlanTooLate(record, nowMs);
+        if (claim is { Action: ClaimAction.Sweep } && calendar?.MayBringBack(record, nowMs) == true)
+            return null;
         claim?.Plan ??= calendar?.After(record.Plan!, claim, nowMs);
         return DebtPlanner.Complete(claim, record, terms, schedule, nowMs);
     }

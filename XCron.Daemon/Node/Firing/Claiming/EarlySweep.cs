@@ -53,7 +53,8 @@ internal sealed class EarlySweep(
     private Finished[] Oldest(long bytes)
     {
         var newestFirst = new PriorityQueue<Finished, (int, long)>();
-        var namesExpireMs = options.ExpireAtMs(time.GetUtcNow().ToUnixTimeMilliseconds() - NameKeptMs);
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var namesExpireMs = options.ExpireAtMs(nowMs - NameKeptMs);
         using var scan = new TaskScan(tasks);
         while (scan.MoveNext())
         {
@@ -67,7 +68,7 @@ internal sealed class EarlySweep(
                 : Worth.Named;
             var rank = (-(int)worth, -frame.ExpireAtMs);
             if ((bytes <= 0 && newestFirst.TryPeek(out _, out var last) && rank.CompareTo(last) <= 0)
-                || (!frame.IsKeptFailure && NeedsRepair(frame)))
+                || (!frame.IsKeptFailure && NeedsRepair(frame)) || MayComeBack(frame, nowMs))
                 continue;
 
             var task = new Finished(
@@ -87,6 +88,10 @@ internal sealed class EarlySweep(
 
     private bool NeedsRepair(TaskFrame frame) =>
         frame.MayHaveFailed && tasks.AccountOf(frame.ToRecord(queue: null)).NextRepair is not null;
+
+    private bool MayComeBack(TaskFrame frame, long nowMs) =>
+        frame.Definition.Calendar is not null && frame.ToRecord(queue: null) is var task
+        && CalendarPlanner.Of(task, tasks.Calendars)?.MayBringBack(task, nowMs) == true;
 
     /// <summary>What is lost with a finished task. The least comes first.</summary>
     private enum Worth
