@@ -66,11 +66,12 @@ internal sealed class FalseDebtChecks(WatchedTask task, History history, QuietTi
             || !Array.Exists(step.Tasks, one => one.Id == task.View.Id))
             return false;
 
-        // A later until takes back the future.
+        // A later until takes back the future. That begins with its request, which can reach the log much later.
         if (dismissal.UntilMs != 0)
         {
             return timeMs <= dismissal.UntilMs && !task.Dismissals.SkipWhile(other => other != step).Skip(1)
-                .Any(later => later.Command.Dismiss.UntilMs != 0 && later.AtMs < timeMs + MarginMs);
+                .Any(later => later.Command.Dismiss.UntilMs != 0
+                    && Math.Min(later.AtMs, later.Command.Dismiss.NowMs) < timeMs + MarginMs);
         }
 
         // The dismissal of a follower's extra run does not cover the run that its predecessor starts later.

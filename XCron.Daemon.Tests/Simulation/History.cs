@@ -89,7 +89,7 @@ internal sealed class History(VirtualTime time)
     public IEnumerable<string> Lines() => Log.Select(static happened => (happened.AtMs, Text: happened.ToString()))
         .Concat(Steps.Select(static step => (step.AtMs, Text: step.ToString())))
         .Concat(Calls.Select(static call => (AtMs: call.StartMs, Text: call.ToString())))
-        .Concat(Operations.Select(static operation => (AtMs: operation.InvokedMs, Text: operation.ToString())))
+        .Concat(Operations.Select(static operation => (AtMs: operation.InvokedMs, Text: operation.InFull())))
         .Concat(Troubles.Select(static trouble => (AtMs: trouble.FromMs, Text: trouble.ToString())))
         .OrderBy(static line => line.AtMs)
         .Select(static line => $"{DateTimeOffset.FromUnixTimeMilliseconds(line.AtMs):MM-dd HH:mm:ss.fff} {line.Text}");
@@ -256,6 +256,9 @@ internal sealed record ClientOperation
     public bool IsInDoubt => Code is null || (Code == 1050 && !Text.Contains("nothing was written"));
 
     public bool Has(string field) => Body.Contains($"\"{field}\":", StringComparison.Ordinal);
+
+    /// <summary>With its request and its response, on one line.</summary>
+    public string InFull() => $"{this} {Body} => {Data}".ReplaceLineEndings(" ");
 
     public override string ToString() => $"{Via ?? Call} of {Story} on {Node.Value}: "
         + (Code is null ? "no answer" : $"{Code} after {EndedMs - InvokedMs}, {Text}");
