@@ -104,6 +104,27 @@ internal sealed class VerdictOnRepairTests : IDisposable
     }
 
     [Test]
+    public async Task A_dismissed_month_and_its_backfill_on_an_earlier_day_name_each_other()
+    {
+        await _world.CreateAsync("job", "0 9 5 * *", Daily);
+        await _world.BackfillAsync(-14, -1);
+        await _world.PassAsync(30);
+        await _world.OnJobAsync("dismissRun", $"\"scheduled_time\": {_world.Calls[0].Time}");
+        Mend();
+        await _world.OnJobAsync("updateTask", """ "format": "0 9 2 * *" """);
+
+        var backfill = await _world.OnJobAsync("backfill", Days(-14, -1));
+        await _world.PassAsync(5);
+        var retry = await _world.DoAsync("retryRun", $$"""{"run_id": "{{_world.Calls[0].RunId}}"}""");
+
+        using (Assert.EnterMultipleScope())
+        {
+            Assert.That(WarningsOf(backfill), Does.Contain("for the same period: 2027-01-05 09:00"));
+            Assert.That(WarningsOf(retry), Does.Contain("for the same period: 2027-01-02 09:00"));
+        }
+    }
+
+    [Test]
     public async Task A_payout_that_was_done_by_hand_starts_its_receipt_and_no_refund()
     {
         await _world.CreateAsync("job", "+1s", """ "retry": {"for": "1h"} """);

@@ -78,7 +78,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
             return [];
 
         var wasScheduled = time is not { Latest: null, Debt: null, Skip: null };
-        return Between(time.ScheduledMs - (2 * gapMs), nextMs)
+        return Between(time.ScheduledMs - (2 * gapMs), nextMs, withDismissed: !wasScheduled)
             .Where(other => AreNeighbours(time.ScheduledMs, other.ScheduledMs))
             .Where(other => wasScheduled ? MayReplace(other, time, gapMs) : HasNoMatch(other, time))
             .Concat(wasScheduled ? MayShareFormerDay(time) : [])
@@ -135,12 +135,15 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         ? change.After.Span.IndexOf("\"timezone\""u8) >= 0
         : TaskDefinition.Parser.ParseFrom(change.After).Timezone.Length > 0);
 
-    /// <summary>The times of a span that have succeeded, or still need to.</summary>
-    private IEnumerable<TimeAccount> Between(long firstMs, long lastMs) =>
+    /// <summary>The times of a span that have succeeded, or still need to. A dismissed one may be done by hand.
+    /// </summary>
+    private IEnumerable<TimeAccount> Between(long firstMs, long lastMs, bool withDismissed = false) =>
         (account.Task.Settled?.Between(firstMs, lastMs) ?? [])
             .Concat(Named.Where(timeMs => timeMs != 0 && firstMs <= timeMs && timeMs <= lastMs)).Distinct()
             .Select(account.At)
-            .Where(static time => IsOfSomeSchedule(time) && (time.IsUnsettled || time.Standing == Standing.Succeeded));
+            .Where(IsOfSomeSchedule)
+            .Where(time => time.IsUnsettled || time.Standing == Standing.Succeeded
+                || (withDismissed && time.Standing == Standing.Dismissed));
 
     /// <summary>A follower can owe a time for which it has had no run, while a later one is on its way to it.</summary>
     private IEnumerable<TimeAccount> ComingFromEarlierSteps(TimeAccount time, long lastMs) =>
@@ -159,14 +162,18 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     private bool AreNeighbours(long oneMs, long otherMs) =>
         oneMs != otherMs && NextAfter(Math.Min(oneMs, otherMs)) >= Math.Max(oneMs, otherMs);
 
-    /// <summary>Whether a later run may be for the period of a time that an earlier schedule has had.</summary>
-    private bool MayReplace(TimeAccount later, TimeAccount time, long gapMs)
+    /// <summary>Whether another run may be for the period of a time that an earlier schedule has had.</summary>
+    private bool MayReplace(TimeAccount other, TimeAccount time, long gapMs)
     {
-        if (later.ScheduledMs < time.ScheduledMs || IsOfSchedule(time.ScheduledMs))
+        if (IsOfSchedule(time.ScheduledMs))
             return false;
 
-        var isSameDay = Zone.DateOf(later.ScheduledMs) == Zone.DateOf(time.ScheduledMs);
-        return isSameDay || gapMs >= WeeklyMs || HasNewZoneSince(time, later);
+        // A backfill can have given today's schedule a run before that time.
+        if (other.ScheduledMs < time.ScheduledMs)
+            return gapMs >= WeeklyMs && IsOfSchedule(other.ScheduledMs);
+
+        var isSameDay = Zone.DateOf(other.ScheduledMs) == Zone.DateOf(time.ScheduledMs);
+        return isSameDay || gapMs >= WeeklyMs || HasNewZoneSince(time, other);
     }
 
     /// <summary>Whether today's schedule has no time that is known to stand for a stored run.</summary>
