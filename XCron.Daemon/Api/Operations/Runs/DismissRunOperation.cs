@@ -3,7 +3,6 @@ using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -179,7 +178,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         var result = request.IsDryRun ? plan.Predict() : null;
         if (result is null)
         {
-            var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(plan.Command));
+            var outcome = await DismissalWriter.ProposeAsync(state, plan.Command);
             if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
                 return null;
             if (state.ErrorOf(outcome, request.Key) is { } error)

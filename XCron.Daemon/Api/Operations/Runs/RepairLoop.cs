@@ -68,8 +68,7 @@ internal sealed class RepairLoop(
                 continue;
             }
 
-            var outcomes = await Task.WhenAll(
-                some.Select(async one => await state.Replica.ProposeAsync(one.Verdict.Command.ToByteArray())));
+            var outcomes = await Task.WhenAll(some.Select(one => ProposeAsync(one.Verdict.Command!)));
             ProposeOutcome? failed = null;
             foreach (var ((item, verdict), outcome) in some.Zip(outcomes))
             {
@@ -85,6 +84,10 @@ internal sealed class RepairLoop(
 
         return null;
     }
+
+    private async Task<ProposeOutcome> ProposeAsync(TaskCommand command) => command.Dismiss is { } dismissal
+        ? await DismissalWriter.ProposeAsync(state, dismissal)
+        : await state.Replica.ProposeAsync(command.ToByteArray());
 
     /// <summary>Returns the times that have a command, for as many runs of each task as it has room for.</summary>
     private IEnumerable<(RepairItem Item, RepairVerdict Verdict)> Judge(IEnumerable<RepairItem> items)
