@@ -248,6 +248,26 @@ internal sealed class RetryForTests : IDisposable
     }
 
     [Test]
+    public async Task A_job_whose_worker_has_died_is_a_problem_only_if_its_retry_fails_too([Values] bool retryWorks)
+    {
+        _world.Respond = JobWorld.Always(HttpStatusCode.Accepted);
+        await _world.CreateAsync(Name, "+1s", """ "retry": {"for": 600}, "async": {"timeout": 600, "heartbeat": 60}""");
+        await _world.PassAsync(30);
+        _world.Respond = JobWorld.Always(retryWorks ? HttpStatusCode.OK : HttpStatusCode.InternalServerError);
+
+        var wasProblem = false;
+        for (var step = 0; step < 200; step++)
+        {
+            await _world.PassAsync(0.25);
+            var problems = (await _world.GetAsync("status")).GetProperty("problems").EnumerateArray();
+            wasProblem |= problems.Any(static found => Text(found, "kind") == "runs_retrying");
+        }
+
+        Assert.That(_world.Calls, Has.Count.AtLeast(2));
+        Assert.That(wasProblem, Is.EqualTo(!retryWorks));
+    }
+
+    [Test]
     public async Task A_dismissal_ends_the_retries([Values("waiting", "paused", "sending")] string when)
     {
         await _world.CreateAsync(Name, "+1s", ForAMinute);

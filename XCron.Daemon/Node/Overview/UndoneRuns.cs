@@ -160,7 +160,10 @@ internal sealed class UndoneRuns
 
         var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetryForMs != 0;
         var retryDueMs = usesBudget ? run.NextAttemptMs : long.MaxValue;
-        return new(sinceMs, isLate) { Last = run.LastAttempt, RetryDueMs = retryDueMs };
+
+        // The first attempt alone can take that long, as when a worker dies. Its retry must get a chance.
+        var hasJustFailed = run.LastAttempt is { } first && first.StartMs == sinceMs && first.EndMs > lateByMs;
+        return new(sinceMs, isLate && !hasJustFailed) { Last = run.LastAttempt, RetryDueMs = retryDueMs };
     }
 
     /// <summary>A paused queue is a problem by itself, for whoever sees it.</summary>
