@@ -33,7 +33,7 @@ internal static class DismissalWriter
     /// <summary>Null unless the task is failing because of a run that has ended and is dismissed.</summary>
     private static DismissRun? PlanSecond(StateAccess state, DismissRun first)
     {
-        if (state.Tasks.Find(new TaskId(first.TaskId)) is not { KeptFailure: { } failure } task
+        if (state.Tasks.Find(new TaskId(first.TaskId)) is not { ScheduledFailure: { } failure } task
             || state.AccountOf(task).At(failure.ScheduledMs)
                 is not { Standing: Standing.Dismissed, Latest: not { IsOpen: true } })
             return null;
