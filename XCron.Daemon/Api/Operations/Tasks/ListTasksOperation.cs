@@ -53,8 +53,8 @@ internal sealed class ListTasksOperation(
             new(Needs, FieldType.Text, "\"broken\"")
             {
                 Choices = ["broken"],
-                Doc = "Only tasks that need a task which is missing, has no done_within, or needs them in turn. An "
-                    + "import can leave such tasks.",
+                Doc = "Only tasks whose needs cannot be met. A needed task is missing or has no done_within, or the "
+                    + "tasks need each other in a circle. An import can leave such tasks.",
             },
         ]);
 
