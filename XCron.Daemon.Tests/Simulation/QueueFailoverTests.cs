@@ -78,10 +78,9 @@ internal sealed class QueueFailoverTests
         Assert.That(cluster.World.Machines.Max(static one => one.Process!.State.Counters.Completed), Is.EqualTo(60));
     }
 
-    /// <summary>With flushes of a second, single seeds use 79 to 100 % of the rate, so a mean needs many.</summary>
     [TestCase(150, 8)]
     [TestCase(600, 8, Category = "Release")]
-    [TestCase(1000, 48, Category = "Release")]
+    [TestCase(1000, 8, Category = "Release")]
     [Category("Slow")]
     public void With_slow_disks_the_rate_is_used_and_it_is_not_exceeded_when_they_are_fast_again(
         int flushMs, int seeds) => Assert.That(

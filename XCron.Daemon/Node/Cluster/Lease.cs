@@ -292,12 +292,15 @@ internal sealed class Lease(
     /// <summary>Four round trips of a renewal, and at least the owner timeout.</summary>
     private TimeSpan NextHold(bool isFinishing)
     {
+        // On slow disks, a renewal takes one flush or two. One that took much longer than the last was an exception.
+        var tripTicks = Math.Min(_slowestMs * TimeSpan.TicksPerMillisecond, 2 * _lastTrip.Ticks);
+
         // A process that is finishing does not see its renewals. So the next one follows after the request timeout, and
         // its last results need another one. For all others, the renewals in progress show first that disks are slow.
         var needed = isFinishing ? ownerTimeout + (2 * RequestTimeout)
             : _underWay is [var oldest, ..] ? 4 * time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
         return TimeSpan.FromTicks(Math.Clamp(
-            Math.Max(needed.Ticks, 4 * _lastTrip.Ticks),
+            Math.Max(needed.Ticks, 4 * tripTicks),
             ownerTimeout.Ticks,
             Math.Max(LongestHold.Ticks, ownerTimeout.Ticks)));
     }
