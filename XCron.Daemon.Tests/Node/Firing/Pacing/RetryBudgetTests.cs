@@ -42,10 +42,36 @@ internal sealed class RetryBudgetTests
     {
         Earn(successes: 4);
 
-        int[] taken = [.. ((int[])[0, 19, 20]).Select(nowMs => _budget.Take(Many, nowMs))];
+        int[] whileBusy = [.. ((int[])[0, 99, 100]).Select(nowMs => _budget.Take(Many, nowMs))];
+        for (var retry = 0; retry < whileBusy.Sum(); retry++)
+            _budget.Settle(wasTaken: false);
+        var waitMs = _budget.WaitMs(105);
+        int[] afterwards = [.. ((int[])[119, 120]).Select(nowMs => _budget.Take(Many, nowMs))];
 
-        Assert.That(taken, Is.EqualTo([1 + 2, 0, 1]));
-        Assert.That(_budget.WaitMs(25), Is.EqualTo(15));
+        Assert.That(whileBusy, Is.EqualTo([1 + 2, 0, 1]));
+        Assert.That(waitMs, Is.EqualTo(15));
+        Assert.That(afterwards, Is.EqualTo([0, 1]));
+    }
+
+    [TestCase(1, 3, ExpectedResult = 1 + 3 + 2)]
+    [TestCase(1, Many, ExpectedResult = 1 + 8 + 2)]
+    [TestCase(0, Many, ExpectedResult = 1, Description = "Failures earn nothing")]
+    public int Each_of_the_last_failures_excuses_one_refusal(int successes, int failures)
+    {
+        _budget.Take(1, 0);
+        _budget.Settle(wasTaken: false);
+        Earn(successes);
+        for (var failure = 0; failure < failures; failure++)
+            _budget.NoteFailure();
+
+        var retries = 1;
+        for (var nowMs = 0; nowMs < 1000; nowMs++)
+        {
+            for (; _budget.Take(1, nowMs) == 1; retries++)
+                _budget.Settle(wasTaken: false);
+        }
+
+        return retries;
     }
 
     [Test]

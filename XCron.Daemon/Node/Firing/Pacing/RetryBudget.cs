@@ -24,10 +24,15 @@ internal sealed class RetryBudget
 
     private const int ReserveGapMs = 20;
 
+    /// <summary>The next retry of the reserve waits this long for those before it to end.</summary>
+    private const int ReserveGapIfBusyMs = 100;
+
+    private const int MaxExcuses = 8;
+
     // When the free last attempts of the last second were allowed.
     private readonly Queue<double> _extraMs = new();
     private int _balance;
-    private double _reserveFromMs;
+    private double _lastPaidMs = double.MinValue;
 
     // The latest second whose free retry was taken.
     private long _second = -1;
@@ -36,9 +41,14 @@ internal sealed class RetryBudget
     private int _paid;
     private int _free;
 
+    // How many of the next retries that are not taken have only the usual cost.
+    private int _excuses;
+
+    private double ReserveFromMs => _lastPaidMs + (_paid > 0 ? ReserveGapIfBusyMs : ReserveGapMs);
+
     /// <summary>How long it is until it allows another retry, if it earns nothing.</summary>
-    public int WaitMs(double nowMs) => _balance >= CostIfNotTaken && nowMs < _reserveFromMs
-        ? (int)Math.Ceiling(_reserveFromMs - nowMs)
+    public int WaitMs(double nowMs) => _balance >= CostIfNotTaken && nowMs < ReserveFromMs
+        ? (int)Math.Ceiling(ReserveFromMs - nowMs)
         : SecondMs - (int)(nowMs % SecondMs);
 
     /// <summary>A run has succeeded, or has got a final answer.</summary>
@@ -54,10 +64,10 @@ internal sealed class RetryBudget
         var free = wanted > 0 && second > _second ? 1 : 0;
         if (free > 0)
             _second = second;
-        var fromReserve = nowMs >= _reserveFromMs && _balance >= CostIfNotTaken ? 1 : 0;
+        var fromReserve = nowMs >= ReserveFromMs && _balance >= CostIfNotTaken ? 1 : 0;
         var paid = Math.Min(wanted - free, Math.Max(fromReserve, (_balance - Reserve) / CostIfNotTaken));
         if (paid > 0)
-            _reserveFromMs = nowMs + ReserveGapMs;
+            _lastPaidMs = nowMs;
         _balance -= paid * CostIfNotTaken;
         _paid += paid;
         _free += free;
@@ -78,7 +88,18 @@ internal sealed class RetryBudget
 
     /// <summary>The request of a retry has ended.</summary>
     /// <param name="wasTaken">False if the service was full or out of reach, or has not answered.</param>
-    public void Settle(bool wasTaken) => End(wasTaken ? UsualCost : CostIfNotTaken);
+    public void Settle(bool wasTaken)
+    {
+        var isExcused = !wasTaken && _excuses > 0;
+        _excuses -= isExcused ? 1 : 0;
+        End(wasTaken || isExcused ? UsualCost : CostIfNotTaken);
+    }
+
+    /// <summary>
+    /// The service had room for a retry, which has failed and so earns nothing. That excuses one that it cannot take.
+    /// Otherwise, bad items and a bad instance together would use up what the good items earn.
+    /// </summary>
+    public void NoteFailure() => _excuses = Math.Min(_excuses + 1, MaxExcuses);
 
     /// <summary>Refunds the retries that have ended without a request, as when their claims were refused.</summary>
     /// <param name="underWay">How many are being claimed, wait for a place, or are in flight.</param>

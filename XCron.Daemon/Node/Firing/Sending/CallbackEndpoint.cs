@@ -86,6 +86,8 @@ internal sealed class CallbackEndpoint
         CountInFlight(lane, -1);
         if (reply.Kind != ReplyKind.NotSent)
             lane.Retries?.Budget.Settle(reply.WasTaken);
+        if (reply.Kind == ReplyKind.Failure)
+            lane.Retries?.Budget.NoteFailure();
         if (reply.Kind is ReplyKind.Success or ReplyKind.JobTaken)
         {
             Brake.Succeeded(request, reply.TimeoutMs, InFlight, nowMs);
