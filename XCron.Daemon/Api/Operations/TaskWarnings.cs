@@ -1,3 +1,4 @@
+using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Shared.Definitions;
@@ -18,6 +19,8 @@ internal static class TaskWarnings
         LongBackoff,
     ];
 
+    private static readonly LastText Formats = new();
+
     /// <summary>A warning about an encoded definition, in whole sentences and without secrets, or null.</summary>
     private delegate Wording? Check(EncodedDefinition definition);
 
@@ -37,7 +40,7 @@ internal static class TaskWarnings
     {
         if (definition.Type != TaskType.Periodic)
             return null;
-        var format = definition.Format;
+        var format = Formats.Of(definition.Utf8Format);
         return ScheduleParser.FindAmbiguity(format)?.Warning ?? LongStep.FindWarning(format);
     }
 

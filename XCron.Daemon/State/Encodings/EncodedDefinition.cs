@@ -38,7 +38,9 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <inheritdoc cref="Name"/>
     public ReadOnlySpan<byte> Utf8Name => BytesAt(DefinitionTag.Name);
 
-    public string Format => Encoding.UTF8.GetString(BytesAt(DefinitionTag.Format));
+    public string Format => Encoding.UTF8.GetString(Utf8Format);
+
+    public ReadOnlySpan<byte> Utf8Format => BytesAt(DefinitionTag.Format);
 
     /// <summary>Empty if the task has none.</summary>
     public string Title => Encoding.UTF8.GetString(BytesAt(DefinitionTag.Title));
