@@ -49,4 +49,33 @@ internal sealed class FailedRepetitionTests
                 .Select(static run => $"{run.GetProperty("status")} {run.GetProperty("repair")}"),
             Does.Contain("failed retry"));
     }
+
+    [Test]
+    public async Task A_follower_ends_the_runs_of_one_time_in_order_so_that_the_last_one_decides(
+        [Values("queue", "allow")] string overlap, [Values] bool restarts)
+    {
+        const string Retry = """ "retry": {"max_attempts": 2, "min_backoff": 60, "max_backoff": 60} """;
+        using var world = new JobWorld();
+        world.Respond = call => Task.FromResult<HttpStatusCode?>(
+            call.Task == "report" && call.RunId == world.CallsOf("report")[0].RunId
+                ? HttpStatusCode.InternalServerError
+                : HttpStatusCode.OK);
+        await world.CreateAsync("job", "0 0 1 1 *");
+        await world.CreateAsync("report", "@after job ends", $"{Retry}, \"overlap\": \"{overlap}\"");
+        var started = await world.OnJobAsync("runTask", $"\"scheduled_time\": {DebtWorld.At(-3600)}");
+        await world.PassAsync(1);
+
+        await world.OnJobAsync("runTask", $"\"again\": \"{started.GetProperty("run_id")}\"");
+        await world.PassAsync(1);
+        await world.OnJobAsync("runTask", $"\"scheduled_time\": {DebtWorld.At(-7200)}");
+        await world.PassAsync(1);
+        if (restarts)
+            await world.RestartAsync(downSeconds: 1);
+        await world.PassAsync(90);
+
+        var (time, otherTime) = ($"{DebtWorld.At(-3600)}", $"{DebtWorld.At(-7200)}");
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(world.CallsOf("report").Select(static one => one.Time), Is.EqualTo([time, otherTime, time, time]));
+        Assert.That(world.Tasks.FindByName("report")!.OpenFailure, Is.Null);
+    }
 }

@@ -110,6 +110,18 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         return null;
     }
 
+    /// <summary>Like <see cref="FindNotBegun"/>, without the runs that wait for another one of their time.</summary>
+    public OpenRun? FindNextToBegin(bool isPaused)
+    {
+        for (var index = Count - 1; index >= 0; index--)
+        {
+            if (All[index] is { State: RunState.NotBegun } run && !run.IsHeldBy(isPaused) && !WaitsForSameTime(run))
+                return run;
+        }
+
+        return null;
+    }
+
     /// <summary>The run whose retry has been due for the longest time, or null.</summary>
     public OpenRun? FindDueRetry(long nowMs, bool isPaused)
     {
@@ -206,7 +218,8 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         var firstMs = 0L;
         foreach (var run in All)
         {
-            if (run.RetryAtMs != 0 && !run.IsHeldBy(isPaused) && (firstMs == 0 || run.RetryAtMs < firstMs))
+            var mayGo = run.RetryAtMs != 0 && !run.IsHeldBy(isPaused) && !WaitsForSameTime(run);
+            if (mayGo && (firstMs == 0 || run.RetryAtMs < firstMs))
                 firstMs = run.RetryAtMs;
         }
 
@@ -230,6 +243,24 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     public override bool Equals(object? obj) => obj is OpenRuns other && Equals(other);
 
     public override int GetHashCode() => First?.GetHashCode() ?? 0;
+
+    /// <summary>
+    /// A follower with fails or ends can have several open runs for one time. The one with the highest number says
+    /// whether the time is done, so it must end last. The owner sees to that; the log does not check it.
+    /// </summary>
+    private bool WaitsForSameTime(OpenRun run)
+    {
+        if (run is not { State: RunState.NotBegun, IsByHand: false })
+            return false;
+
+        foreach (var other in All)
+        {
+            if (other.ScheduledMs == run.ScheduledMs && other.Sequence < run.Sequence)
+                return true;
+        }
+
+        return false;
+    }
 
     private bool AreAll(Predicate<OpenRun> isSo) => !IsEmpty && Array.TrueForAll(All, isSo);
 

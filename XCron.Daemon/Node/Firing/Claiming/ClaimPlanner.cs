@@ -83,7 +83,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 
         // A manual run is not dropped for the next due time, so it starts before that.
         var hasSlot = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.Most : 1);
-        if (hasSlot && runs.FindNotBegun(isPaused) is { } asked)
+        if (hasSlot && runs.FindNextToBegin(isPaused) is { } asked)
         {
             // A busy follower always has a new run, so a retry that was due before it must go first.
             var retry = asked.IsByHand ? null : runs.FindDueRetry(Math.Min(nowMs, asked.RetryAtMs - 1), isPaused);
