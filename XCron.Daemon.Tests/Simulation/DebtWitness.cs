@@ -1,9 +1,11 @@
 using System.Collections.Immutable;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -44,6 +46,14 @@ internal sealed class DebtWitness(SimulationWorld world)
     [
         .. state.Journal.Entries.Where(entry => entry.Call == author?.Call).Select(static entry => entry.Decode())
             .SelectMany(static entry => entry.Tasks.Append(entry.TaskId)),
+    ];
+
+    private static long[] FindShownWithWork(TaskAccount account) =>
+    [
+        .. from debt in account.Debts
+           where debt is { Status: not null, Work: <= Work.NotStarted }
+               && account.At(debt.ScheduledMs).Work > Work.NotStarted
+           select debt.ScheduledMs,
     ];
 
     private static long ClockOf(TaskCommand command) => command.Claim?.NowMs ?? command.Watch?.NowMs
@@ -90,6 +100,7 @@ internal sealed class DebtWitness(SimulationWorld world)
             {
                 Incident = incident, EditedMs = isKnown ? EditedMsOf(command, record.Id) : record.CreateTimeMs,
                 IsAlerted = alerted.Contains(record.Id),
+                ShownWithWork = record.IsFollower ? FindShownWithWork(state.AccountOf(record)) : [],
             });
             _known[record.Id] = changed[^1];
         }
@@ -158,6 +169,9 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
     public FinishedRun[] Rows { get; init; } = [];
 
     public ImmutableArray<Debt> Debts { get; init; } = [];
+
+    /// <summary>The debts that store no work, while lists and alerts say that some may be done.</summary>
+    public long[] ShownWithWork { get; init; } = [];
 
     /// <summary>The first debt stands for so many times up to this one. Both are 0 if it stands for itself.</summary>
     public (long Count, long UntilMs) Older { get; init; }

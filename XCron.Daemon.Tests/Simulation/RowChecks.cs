@@ -191,6 +191,7 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
         {
             // After a clock is corrected, a time is new again if the task has forgotten its early run.
             if (debt.State != DebtState.Dismissed && !history.IsWrongTime(debt.ScheduledMs)
+                && !task.ShownWithWork.Contains(debt.ScheduledMs)
                 && CallsOf(task, debt.ScheduledMs).FirstOrDefault(call => call.StartMs < step.AtMs) is { } seen
                 && !Array.Exists(task.Open, run => run.ScheduledMs == debt.ScheduledMs)
                 && !(before.Debts.Contains(debt) && before.Open.Length == 0))

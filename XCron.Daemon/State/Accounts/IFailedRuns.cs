@@ -15,6 +15,9 @@ internal interface IFailedRuns
     /// <summary>Whether it is certain that no run for the same time has succeeded or failed since this one.</summary>
     bool IsUnrepeated(long task, long scheduledMs, long sequence);
 
+    /// <summary>When a time that had failed last succeeded, if that is remembered, or 0.</summary>
+    long RepairedMs(TaskId task, long scheduledMs);
+
     private sealed class Empty : IFailedRuns
     {
         public FinishedRun? Find(TaskId task, long sequence) => null;
@@ -22,5 +25,7 @@ internal interface IFailedRuns
         public List<(long ScheduledMs, long Sequence)> Between(TaskId task, long firstMs, long lastMs) => [];
 
         public bool IsUnrepeated(long task, long scheduledMs, long sequence) => false;
+
+        public long RepairedMs(TaskId task, long scheduledMs) => 0;
     }
 }

@@ -95,6 +95,8 @@ internal sealed class TaskAccount(
             Work = runs.Select(static run => run.Work).Append(entry?.Work ?? skip?.Work ?? Work.None).Max(),
             HasFailed = entry?.Status == RunStatus.Failed || runs.Exists(static run => run.HasFailed),
         };
+        if (time.Work <= Work.NotStarted && MayHaveFollowed(time))
+            time = time with { Work = Work.Unknown };
 
         // The log of failures can know of a repetition that came after the backup of the task.
         var isDone = HasSucceeded(latest, runs) || (Task.Settled?.IsDone(timeMs) == true && !hasOwnBody
@@ -155,6 +157,21 @@ internal sealed class TaskAccount(
             _ => Standing.Skipped,
         },
     };
+
+    /// <summary>
+    /// Whether a follower owes a time for which it may have had a run: one that it has forgotten, or one that followed
+    /// a repair after its backup. The log stores such a debt as skipped, without any work.
+    /// </summary>
+    private bool MayHaveFollowed(TimeAccount time)
+    {
+        if (time.Debt is not { } debt || !Task.IsFollower)
+            return false;
+
+        var hasNoRun = debt.Status == RunStatus.Skipped && time is { Latest: null, Skip: null or { Sequence: 0 } };
+        var isMadeUp = time.Latest is { AfterRun: "" };
+        var followsRepair = listed.RepairedMs(Task.Predecessor, time.ScheduledMs) != 0;
+        return (hasNoRun || isMadeUp) && (MayHaveForgotten(time) || followsRepair);
+    }
 
     private bool MayHaveForgotten(TimeAccount time) => Task.Settled is { } settled
         ? settled.HasForgotten(time.ScheduledMs, time.ScheduledMs) && !settled.IsDismissed(time.ScheduledMs)

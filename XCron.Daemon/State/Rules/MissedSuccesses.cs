@@ -47,12 +47,13 @@ internal static class MissedSuccesses
         var skip = RunEnding.Skipped(owed.Older?.FirstMs ?? missed.Min(), default, count, nowMs, 0) with
         {
             Error = Why,
+            Work = Work.Unknown,
             Missed = count,
             MissedUntilMs = count > 1 ? missed.Max() : 0,
         };
         var ledger = DebtRules.Name(follower, owed).Ledger!;
         var debts = ledger.Debts.Select(debt => follower.Ledger!.Find(debt.ScheduledMs) is null
-            ? debt with { Status = RunStatus.Skipped }
+            ? debt with { Status = RunStatus.Skipped, Work = Work.Unknown }
             : debt);
         var after = FailureRules.Carry(follower, follower.WithEnded(skip));
         return after with

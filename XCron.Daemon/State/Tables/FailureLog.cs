@@ -72,7 +72,6 @@ internal sealed class FailureLog : IFailedRuns
             return _unrepeated.GetValueOrDefault((task, scheduledMs)) == sequence;
     }
 
-    /// <summary>When a time that had failed last succeeded, if that is remembered, or 0.</summary>
     public long RepairedMs(TaskId task, long scheduledMs)
     {
         lock (_lock)
