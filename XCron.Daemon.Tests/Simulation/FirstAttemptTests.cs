@@ -1,3 +1,4 @@
+using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -60,6 +61,30 @@ internal sealed class FirstAttemptTests : IDisposable
         _shop.GoOnTo(EndMs + 1000);
 
         Assert.That(bursts.Select(_shop.LatenessOf), Is.All.Zero);
+    }
+
+    [Test]
+    public void A_timeout_that_ends_its_run_does_not_pass_for_a_slow_answer([Values] bool isRetriedByHand)
+    {
+        const int TimeoutMs = 2000;
+        _shop.Respond = static call => (call.AtMs < 10_000 ? 500 : Hangs, 1);
+        var ending = _shop.Create(1, _ => isRetriedByHand ? 0 : 10_000, task =>
+        {
+            task.TimeoutMs = TimeoutMs;
+            (task.DeadlineMs, task.RetryForMs) = isRetriedByHand ? (1000, DayMs) : (0, TimeoutMs / 2);
+        })[0];
+        var orders = _shop.Create(100, static i => 12_000 + (i * 200), static task => task.TimeoutMs = TimeoutMs);
+        _shop.GoOnTo(10_000);
+        if (isRetriedByHand)
+        {
+            var retry = new RetryRun { TaskId = ending, RunSequence = 1, NowMs = _shop.Firing.NowMs };
+            _shop.Firing.Log.Apply(TaskCommands.EncodeRetry(retry));
+        }
+
+        _shop.GoOnTo(33_000);
+
+        Assert.That(_shop.Find(ending).LastRun!.Error, Does.StartWith("timed out"));
+        Assert.That(orders.Select(_shop.LatenessOf), Is.All.Zero);
     }
 
     [Test]

@@ -34,7 +34,14 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Attem
 
     /// <summary>Only the service or its worker can make an attempt the last one while retry.for has time left.
     /// </summary>
-    private bool HasFinalAnswer(TaskRecord task, OpenRun open, FinishedRun run) =>
-        run.Status == RunStatus.Failed && open.State is RunState.Claimed or RunState.Accepted && task.RetriesForTime
-        && RetryWindow.LastStartMs(task, open, tasks.Version) - run.EndMs > RoomForRetryMs;
+    private static bool HasFinalAnswer(TaskRecord task, OpenRun open, FinishedRun run)
+    {
+        var endsWithAttempt = open.State is RunState.Claimed or RunState.Accepted;
+        if (run.Status != RunStatus.Failed || !endsWithAttempt || !task.RetriesForTime)
+            return false;
+
+        // What counts is the limit for the next attempt. This one may have been the first, or asked for by a person.
+        var sinceMs = open.RetrySinceMs != 0 ? open.RetrySinceMs : run.StartMs;
+        return RetryWindow.LastStartMs(task, open, sinceMs) - run.EndMs > RoomForRetryMs;
+    }
 }
