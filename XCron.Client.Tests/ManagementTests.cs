@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -389,6 +390,21 @@ internal sealed class ManagementTests
             .AddXCron(static options => options.Servers = ["http://proxy.test", "http://node.test"])
             .ConfigurePrimaryHttpMessageHandler(static () => new PlayedServer(static (request, _) => Task.FromResult(
                 request.RequestUri!.Host == "proxy.test" ? "not found" : """{"code":0,"data":{"task_id":"7"}}"""))));
+
+        var id = await provider.GetRequiredService<IXCronClient>().ScheduleAfterAsync("a", Hour, "/a");
+
+        Assert.That(id, Is.EqualTo("7"));
+    }
+
+    [Test]
+    public async Task A_server_that_dies_right_after_the_connect_leads_to_the_next_one()
+    {
+        await using var provider = ServicesFor(_server, static services => services
+            .AddXCron(static options => options.Servers = ["http://dying.test", "http://node.test"])
+            .ConfigurePrimaryHttpMessageHandler(static () => new PlayedServer(static (request, _) =>
+                request.RequestUri!.Host == "dying.test"
+                    ? throw new SocketException((int)SocketError.NotConnected)
+                    : Task.FromResult("""{"code":0,"data":{"task_id":"7"}}"""))));
 
         var id = await provider.GetRequiredService<IXCronClient>().ScheduleAfterAsync("a", Hour, "/a");
 

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using System.Net.Sockets;
 using XCron.Raft.Tests.EndToEnd;
 
 namespace XCron.Client.Tests;
@@ -79,7 +80,7 @@ internal sealed class OutboxChainTests
                     using var response = await http.PostAsync(new Uri(urls[(shop + attempt) % 2] + path), null);
                     return await response.EnsureSuccessStatusCode().Content.ReadAsStringAsync();
                 }
-                catch (HttpRequestException)
+                catch (Exception failure) when (failure is HttpRequestException or SocketException)
                 {
                     await (attempt % 2 == 0 ? Task.CompletedTask : PauseAsync());
                 }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Headers;
+using System.Net.Sockets;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
@@ -120,6 +121,7 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
 
     private static bool HadNoEffect(XCronException failure) =>
         failure.Code == Overloaded || failure.Reason is "not_written" or "disk_full"
+        || failure.InnerException is SocketException { SocketErrorCode: SocketError.NotConnected }
         || failure.InnerException is HttpRequestException
         {
             HttpRequestError: HttpRequestError.NameResolutionError or HttpRequestError.ConnectionError
@@ -202,8 +204,9 @@ internal sealed class Servers(IHttpClientFactory clients, XCronOptions options, 
             var answer = await response.Content.ReadAsByteArrayAsync(either.Token);
             return DataIn(answer, url, response.StatusCode);
         }
-        catch (HttpRequestException failure)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException)
         {
+            // HttpClient does not wrap the error of a connection that is reset just after it was made.
             throw new XCronException($"{url}: {failure.GetBaseException().Message}", failure) { IsPassing = true };
         }
         catch (OperationCanceledException late) when (!cancellationToken.IsCancellationRequested)

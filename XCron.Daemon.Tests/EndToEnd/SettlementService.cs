@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using System.Threading.Channels;
 using Microsoft.AspNetCore.Builder;
@@ -147,7 +148,7 @@ internal sealed class SettlementService : IAsyncDisposable
             using var response = await _http.SendAsync(request);
             return response.StatusCode;
         }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
         {
             return HttpStatusCode.BadGateway;
         }

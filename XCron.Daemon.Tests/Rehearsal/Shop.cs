@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Net.Sockets;
 using XCron.Daemon.Tests.EndToEnd;
 using XCron.Raft.Tests.EndToEnd;
 
@@ -79,7 +80,7 @@ internal sealed class Shop(string recipe, Stage stage) : IAsyncDisposable
             using var response = await stage.Browser.PostAsync(new Uri(Url + path), content);
             return response.IsSuccessStatusCode ? await response.Content.ReadAsStringAsync() : null;
         }
-        catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException or TaskCanceledException)
         {
             return null;
         }

@@ -43,7 +43,7 @@ internal sealed class SoakApi : IDisposable
             using var answer = await _http.GetAsync(new Uri($"http://127.0.0.1:{monitorPort}/readyz"), stop);
             return answer.IsSuccessStatusCode ? null : await answer.Content.ReadAsStringAsync(stop);
         }
-        catch (HttpRequestException failure)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException)
         {
             return failure.Message;
         }
@@ -71,7 +71,8 @@ internal sealed class SoakApi : IDisposable
         {
             return new SoakAnswer(Ending.Refused, NoAnswer, default, failure.Message);
         }
-        catch (Exception failure) when (failure is HttpRequestException or IOException or JsonException)
+        catch (Exception failure) when (
+            failure is HttpRequestException or SocketException or IOException or JsonException)
         {
             return new SoakAnswer(Ending.Unknown, NoAnswer, default, failure.Message);
         }

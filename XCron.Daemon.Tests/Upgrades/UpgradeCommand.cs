@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Text.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.EndToEnd;
@@ -154,7 +155,8 @@ internal static class UpgradeCommand
             var answer = await daemon.PostAsync("/xcron/createTask", create);
             return answer.TryGetProperty("data", out var data) ? data.GetProperty("task_id").GetString() : null;
         }
-        catch (Exception gone) when (gone is HttpRequestException or TaskCanceledException or JsonException)
+        catch (Exception gone) when (
+            gone is HttpRequestException or SocketException or TaskCanceledException or JsonException)
         {
             return null; // this node is being upgraded
         }

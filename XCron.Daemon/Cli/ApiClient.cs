@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
@@ -117,8 +118,8 @@ internal sealed class ApiClient(
                 terminal.Warn($"another node may have made the change before it failed. {request.HowToCheck}");
                 throw;
             }
-            catch (Exception error) when (
-                error is HttpRequestException or IOException or JsonException or OperationCanceledException)
+            catch (Exception error) when (error is HttpRequestException or SocketException or IOException
+                or JsonException or OperationCanceledException)
             {
                 isInDoubt |= body is { HasBegun: true } && !request.IsDryRun;
                 if (interrupt.IsCancellationRequested && isInDoubt)
@@ -149,7 +150,7 @@ internal sealed class ApiClient(
             using var response = await _clients[index].GetAsync(
                 new Uri($"{settings.Nodes[index]}/xcron/whoami"), cancellationToken);
         }
-        catch (HttpRequestException)
+        catch (Exception error) when (error is HttpRequestException or SocketException)
         {
             // If the node is gone, the call that is waiting gets an error of its own.
         }

@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Text.Json;
 using XCron.Daemon.Basics.Contract;
 
@@ -71,8 +72,8 @@ internal sealed class NodeChoice(IReadOnlyList<string> nodes, HttpClient[] clien
                 _clusters[index] = envelope?.DataAs<WhoAmIResponse>()?.ClusterId;
             return true;
         }
-        catch (Exception error) when (
-            error is HttpRequestException or IOException or JsonException or OperationCanceledException)
+        catch (Exception error) when (error is HttpRequestException or SocketException or IOException
+            or JsonException or OperationCanceledException)
         {
             // If the call gets to this node, it finds out what is wrong.
             return false;

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Hosting.Configuration;
 
@@ -27,7 +28,8 @@ internal static class ProbeCommand
             await output.WriteAsync($"{PlainText.Of((await answer.Content.ReadAsStringAsync()).TrimEnd())}\n");
             return answer.IsSuccessStatusCode ? 0 : Daemon.Failed;
         }
-        catch (Exception failure) when (failure is HttpRequestException or OperationCanceledException)
+        catch (Exception failure) when (
+            failure is HttpRequestException or SocketException or OperationCanceledException)
         {
             await output.WriteAsync($"{url} does not answer: {failure.Message}\n");
             return Daemon.Failed;

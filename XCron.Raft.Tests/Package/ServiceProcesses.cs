@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
+using System.Net.Sockets;
 using System.Text.RegularExpressions;
 using XCron.Raft.Tests.EndToEnd;
 
@@ -94,7 +95,7 @@ internal sealed partial class ServiceProcesses(string project, CancellationToken
         {
             return await _client.GetStringAsync(new Uri($"http://{_http[node]}/ready"), cancellation) == "ready";
         }
-        catch (HttpRequestException)
+        catch (Exception failure) when (failure is HttpRequestException or SocketException)
         {
             return false;
         }

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Diagnostics;
@@ -165,7 +166,7 @@ internal sealed class CallbackSender(
                 logger.CallbacksLackSomething(shortage.Message);
             return new CallbackAnswer { IsOk = false, IsShortage = true, Error = shortage.Message };
         }
-        catch (Exception exception) when (exception is HttpRequestException or IOException
+        catch (Exception exception) when (exception is HttpRequestException or SocketException or IOException
             or OperationCanceledException or UriFormatException or FormatException or NotSupportedException)
         {
             var error = FailureText.Of(exception, options.ConnectTimeout);

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Net.Sockets;
 using System.Security.Cryptography;
 using Amazon.Runtime;
 using Amazon.S3;
@@ -80,8 +81,8 @@ internal sealed class S3Store : IBackupStore
                 : "";
             throw new IOException($"cannot {action}: HTTP {(int)error.StatusCode}{code}");
         }
-        catch (Exception error) when (
-            error is AmazonServiceException or AmazonClientException or HttpRequestException or TimeoutException)
+        catch (Exception error) when (error is AmazonServiceException or AmazonClientException
+            or HttpRequestException or SocketException or TimeoutException)
         {
             throw new IOException($"cannot {action}: {error.GetBaseException().Message}");
         }
