@@ -5,7 +5,7 @@ using static XCron.Daemon.Tests.Jobs.DayWorld;
 
 namespace XCron.Daemon.Tests.Jobs;
 
-/// <summary>A follower can owe a day that it has done. Its work must then be unknown, and not not_started.</summary>
+/// <summary>A follower can owe a day that it has done. xcron must then say that the work is unknown.</summary>
 [Parallelizable(ParallelScope.All)]
 internal sealed class FollowerWorkTests
 {

@@ -170,7 +170,7 @@ internal sealed record DebtView(TaskId Id, TaskDefinition Definition)
 
     public ImmutableArray<Debt> Debts { get; init; } = [];
 
-    /// <summary>The debts that store no work, while lists and alerts say that some may be done.</summary>
+    /// <summary>The debts for which xcron says that work may be done, although the ledger stores none.</summary>
     public long[] ShownWithWork { get; init; } = [];
 
     /// <summary>The first debt stands for so many times up to this one. Both are 0 if it stands for itself.</summary>

@@ -159,8 +159,8 @@ internal sealed class TaskAccount(
     };
 
     /// <summary>
-    /// Whether a follower owes a time for which it may have had a run: one that it has forgotten, or one that followed
-    /// a repair after its backup. The log stores such a debt as skipped, without any work.
+    /// Whether a follower may already have run for a time that it owes. It may have forgotten that run, or its backup
+    /// may be older than the run. The log stores such a debt as skipped, without any work.
     /// </summary>
     private bool MayHaveFollowed(TimeAccount time)
     {

@@ -40,7 +40,7 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Attem
         if (run.Status != RunStatus.Failed || !endsWithAttempt || !task.RetriesForTime)
             return false;
 
-        // What counts is the limit for the next attempt. This one may have been the first, or asked for by a person.
+        // Use the time limit of the next attempt. A first attempt or a retry by hand may have no limit of its own.
         var sinceMs = open.RetrySinceMs != 0 ? open.RetrySinceMs : run.StartMs;
         return RetryWindow.LastStartMs(task, open, sinceMs) - run.EndMs > RoomForRetryMs;
     }
