@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using XCron.Daemon.Api.Http;
@@ -34,7 +35,8 @@ internal static class Warmup
                 await CreateAsync(new ApiEndpoints(refusing), limit.Token);
             await CallAsync(health, limit.Token);
         }
-        catch (Exception failure) when (failure is OperationCanceledException or HttpRequestException)
+        catch (Exception failure) when (
+            failure is OperationCanceledException or HttpRequestException or SocketException)
         {
             // This is only an optimization. Without it, the first requests are slow.
         }

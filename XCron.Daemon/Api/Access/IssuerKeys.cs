@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using System.Text.Json.Nodes;
 using Microsoft.IdentityModel.Protocols.OpenIdConnect;
 using Microsoft.IdentityModel.Tokens;
@@ -86,7 +87,7 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
             failure = error switch
             {
                 OperationCanceledException => $"no response within {http.Timeout.TotalSeconds} s",
-                HttpRequestException or InvalidDataException => error.GetBaseException().Message,
+                HttpRequestException or SocketException or InvalidDataException => error.GetBaseException().Message,
                 _ => "its response is not a document of OpenID Connect",
             };
             _published ??= Saved?.Load(Parse);
