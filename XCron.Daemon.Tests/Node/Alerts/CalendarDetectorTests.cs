@@ -37,6 +37,18 @@ internal sealed class CalendarDetectorTests : IDisposable
         Assert.That(await NewsAsync(options, told: 1), Does.StartWith(ends));
     }
 
+    [TestCase(""" "weekdays": [] """, "calendar cn has dates only through 2027-02-01")]
+    [TestCase(""" "weekdays": [], "through": "2027-12-31" """, null)]
+    [TestCase(""" "weekdays": ["mon"] """, null)]
+    public async Task A_calendar_without_weekdays_and_through_ends_with_its_last_working_day(string more, string? news)
+    {
+        await _world.Replica.ProposeAsync(TaskCommands.EncodeAlert(new() { Address = 1, Configured = { 1 } }));
+        await _world.DoAsync("setCalendar", $$"""{"name": "cn", "on": ["2027-02-01", "2027-01-20"], {{more}}}""");
+        await _world.CreateAsync("pay", "0 9 * * *", "\"calendar\": \"cn\"");
+
+        Assert.That(await NewsAsync(new AlertOptions(), told: 0), Is.EqualTo(news));
+    }
+
     private async Task<string?> NewsAsync(AlertOptions options, long told)
     {
         var self = _world.Tasks.Ownership.Of(Notifier.Shard);

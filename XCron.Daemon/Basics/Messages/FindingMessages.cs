@@ -233,7 +233,9 @@ internal static class FindingMessages
                 new("They are shown when the others have ended.", "其他同类问题结束后才会显示。")),
             FindingKinds.CalendarEnding => Say(
                     $"Calendar {name} has dates only through {found.Detail}", $"日历 {name} 的日期只到 {found.Detail}",
-                    new("After that, its tasks also run on holidays.", "此后使用它的任务在节假日也会执行。"))
+                    new(
+                        "After that, its tasks also run on holidays. If it has no weekdays, they stop.",
+                        "此后使用它的任务在节假日也会执行。如果它的 weekdays 为空，这些任务会停止。"))
                 .Advise(NextActions.Configure, "Add the next dates.", "请补充之后的日期。"),
             FindingKinds.QueuePaused => Say(
                     $"Queue {name} is paused", $"队列 {name} 已暂停",

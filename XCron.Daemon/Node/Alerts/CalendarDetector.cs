@@ -23,16 +23,16 @@ internal sealed class CalendarDetector(ITaskReader tasks, OwnerSession self, Ale
 
         var soon = options.Zone.DateOf(time.GetUtcNow().ToUnixTimeMilliseconds()).AddDays(DaysAhead);
         var ending = tasks.Calendars.All
-            .Where(calendar => calendar.Through <= soon && tasks.Calendars.CountTasks(calendar.Name) > 0)
+            .Where(calendar => calendar.LastDate <= soon && tasks.Calendars.CountTasks(calendar.Name) > 0)
             .ToDictionary(static calendar => (ulong)StoredCalendar.HashOf(Encoding.UTF8.GetBytes(calendar.Name)));
         var reported = from key in open.Keys where key.Kind == Kind select key.Subject;
         foreach (var subject in ending.Keys.Union(reported).Order())
         {
-            // If through has changed but is still near, the incident ends, and the next turn begins another one.
-            var through = ending.GetValueOrDefault(subject)?.Through?.ToString("O", CultureInfo.InvariantCulture);
+            // If the last date has changed but is still near, the incident ends, and the next turn begins another one.
+            var last = ending.GetValueOrDefault(subject)?.LastDate?.ToString("O", CultureInfo.InvariantCulture);
             yield return open.TryGetValue((Kind, subject), out var incident)
-                ? new(Kind, subject, Begins: false, Ends: incident.Detail != through)
-                : new(Kind, subject, Begins: true, Ends: false) { Name = ending[subject].Name, Detail = through! };
+                ? new(Kind, subject, Begins: false, Ends: incident.Detail != last)
+                : new(Kind, subject, Begins: true, Ends: false) { Name = ending[subject].Name, Detail = last! };
         }
     }
 }

@@ -31,6 +31,9 @@ internal sealed class StoredCalendar
 
     public DateOnly? Through => ThroughOf(Message);
 
+    /// <summary>Until when its dates reach, or null. Without weekdays, it ends with its last working day.</summary>
+    public DateOnly? LastDate => Through ?? (Message.Weekdays == 0 ? DateOnly.FromDayNumber(Message.On.Max()) : null);
+
     /// <summary>Never 0, and small enough for the numbers of JSON.</summary>
     public static long HashOf(ReadOnlySpan<byte> bytes) =>
         1 + (long)(BinaryPrimitives.ReadUInt64LittleEndian(ManagedSha256.Of(bytes)) >> 12);
