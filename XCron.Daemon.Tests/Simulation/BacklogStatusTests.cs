@@ -154,6 +154,57 @@ internal sealed class BacklogStatusTests
         Assert.That(Alerts(), isPaused ? Does.Not.Contain("runs_late") : Does.Contain("runs_late"));
     }
 
+    // Three nodes send 192 at once, so most of the runs wait for some seconds after the resume.
+    [Test]
+    public void A_wait_for_a_pause_makes_no_run_late([Values("", InQueue)] string queue)
+    {
+        SetQueue(""" "max_concurrent":null """);
+        Create(1000, $""" {queue} "paused":true, """);
+        GoOnTo(300);
+
+        ResumeAll();
+        GoOnTo(450);
+
+        Assert.That(_cluster.History.Calls, Has.Count.EqualTo(1000));
+        Assert.That(Alerts(), Is.Empty);
+    }
+
+    [Test]
+    public void A_run_is_late_a_minute_after_its_resume()
+    {
+        _cluster.World.Target.Shop = static _ => (200, 110_000);
+        Create(300, """ "paused":true, """);
+        GoOnTo(300);
+
+        ResumeAll();
+        GoOnTo(355);
+        var soonAfter = Problems();
+        GoOnTo(365);
+
+        Assert.That(soonAfter, Is.Empty);
+        Assert.That(Problems().Select(static one => one.Kind), Does.Contain("runs_late"));
+    }
+
+    // Each task's first run fails for minutes. The later ones then catch up, and wait for their host.
+    [Test]
+    public void A_wait_for_an_earlier_run_makes_no_run_late()
+    {
+        _cluster.World.Target.Shop = static _ => (500, 10);
+        var tasks = Enumerable.Range(1, 250).Select(static number => $$$"""
+            {"type":1,"format":"*/3 * * * *","name":"{{{Shop}}}{{{number}}}","in_order":true,"done_within":"1h",
+             "callback":{"url":"http://shop1.test/{{{number}}}"}}
+            """);
+        _cluster.Ask("createTasks", 0, $$"""{"tasks":[{{string.Join(',', tasks)}}]}""");
+        GoOnTo(420);
+
+        _cluster.World.Target.Shop = static _ => (200, 10_000);
+        var failed = _cluster.History.Calls.Count;
+        GoOnTo(780);
+
+        Assert.That(_cluster.History.Calls, Has.Count.AtLeast(failed + (3 * 250)));
+        Assert.That(Alerts(), Does.Not.Contain("runs_late"));
+    }
+
     [Test]
     public void A_queue_without_limits_that_waits_for_its_host_is_a_problem()
     {
@@ -188,6 +239,8 @@ internal sealed class BacklogStatusTests
     }
 
     private void GoOnTo(int seconds) => _cluster.GoOnTo(_dueMs + (seconds * 1000L));
+
+    private void ResumeAll() => _cluster.Ask("changeTasks", 0, $$"""{"action":"resume","name_prefix":"{{Shop}}"}""");
 
     private void SetQueue(string fields)
     {

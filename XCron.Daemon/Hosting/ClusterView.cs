@@ -65,7 +65,8 @@ internal sealed class ClusterView(
     /// <summary>Returns the values that alerts watch.</summary>
     public NodeFigures ForAlerts(FiringStation firing) => new()
     {
-        OldestOverdueMs = () => Math.Max(firing.OldestOverdueMs, firing.TakeLateAtStartMs()),
+        OldestOverdueMs = () => firing.OldestOverdueMs,
+        TakeLateAtStartMs = firing.TakeLateAtStartMs,
         FreeDiskShare = () => (double?)machine().DiskFreeBytes / machine().DiskTotalBytes,
         IsUpToDate = () => readiness.IsUpToDate,
         OddSettings = () => raft.IsAlone ? [] : poll.FindOddSettings(),

@@ -57,6 +57,19 @@ internal sealed class NodeDetectorTests
         Assert.That(_log.Tasks.Alerts.News, Is.EqualTo(2));
     }
 
+    [Test]
+    public async Task A_run_that_is_suddenly_an_hour_overdue_is_late_only_after_its_own_wait()
+    {
+        await TurnAsync();
+        await TurnAsync();
+
+        Assert.That(await TurnAsync(3_600_000), Is.Empty);
+        _clock.Advance(60_000);
+        Assert.That(await TurnAsync(3_660_000), Is.Empty);
+        _clock.Advance(1000);
+        Assert.That(await TurnAsync(3_661_000), Is.EqualTo(["runs_late a:1: the oldest is 3661 s late"]));
+    }
+
     [TestCase(true)]
     [TestCase(false)]
     public async Task Two_failed_backups_are_an_incident_that_a_restart_does_not_end(bool areSwitchedOff)

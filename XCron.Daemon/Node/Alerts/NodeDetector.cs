@@ -36,6 +36,7 @@ internal sealed class NodeDetector(
     private const int OnTimeShare = 2;
 
     private readonly long _origin = time.GetTimestamp();
+    private readonly LongestWait _longestWait = new();
     private Dictionary<NodeId, Silence> _silences = [];
 
     // Since when this node has followed the log without a break, counted from the origin. Null while it does not.
@@ -95,10 +96,7 @@ internal sealed class NodeDetector(
     {
         // A stale node waits for runs that others have long sent.
         if (figures.IsUpToDate())
-        {
-            var (late, limit) = (TimeSpan.FromMilliseconds(figures.OldestOverdueMs()), options.LateAfter);
-            yield return Of(own, IncidentKind.RunsLate, late > limit, late <= limit / OnTimeShare, LateDetail(late));
-        }
+            yield return ReadLateness(own);
 
         if (figures.FreeDiskShare() is { } free)
             yield return Of(own, IncidentKind.DiskNearlyFull, free < NearlyFull, free >= SpaceAgain, DiskDetail(free));
@@ -117,6 +115,15 @@ internal sealed class NodeDetector(
             var hasLasted = _oddSince is { } since && time.GetElapsedTime(since) >= DifferAfter;
             yield return Of(own, IncidentKind.SettingsDiffer, hasLasted, odd.Count == 0, string.Join(", ", odd));
         }
+    }
+
+    private Reading ReadLateness(MemberHealth own)
+    {
+        var (overdueMs, atStartMs) = (figures.OldestOverdueMs(), figures.TakeLateAtStartMs());
+        var waitMs = _longestWait.Look(overdueMs, time.GetUtcNow().ToUnixTimeMilliseconds());
+        var late = TimeSpan.FromMilliseconds(Math.Max(overdueMs, atStartMs));
+        var begins = TimeSpan.FromMilliseconds(Math.Max(waitMs, atStartMs)) > options.LateAfter;
+        return Of(own, IncidentKind.RunsLate, begins, ends: late <= options.LateAfter / OnTimeShare, LateDetail(late));
     }
 
     /// <summary>Every node measures the silence, so that it does not start again when another gets the turn.</summary>
@@ -165,6 +172,9 @@ internal sealed record NodeFigures
 {
     /// <summary>How long the oldest unsent run of this node has been due.</summary>
     public required Func<long> OldestOverdueMs { get; init; }
+
+    /// <summary>How late an outage has made the runs that were claimed since the last call, after a start.</summary>
+    public Func<long> TakeLateAtStartMs { get; init; } = static () => 0;
 
     /// <summary>The free share of the disk with the data, 0 to 1. Null if it is unknown.</summary>
     public required Func<double?> FreeDiskShare { get; init; }

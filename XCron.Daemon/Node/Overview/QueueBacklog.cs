@@ -57,6 +57,12 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// <summary>Whether the forecast has said for long enough that runs will miss their deadline.</summary>
     public bool IsRunningOut { get; set; }
 
+    /// <summary>
+    /// Whether the queue has had a backlog for late_after. <see cref="IsLate"/> does not show that, because it includes
+    /// the time for which a task was paused.
+    /// </summary>
+    public bool HasLasted { get; set; }
+
     public void Add(in TaskFrame task, in WaitingRun run, bool isWanted)
     {
         _waiting++;

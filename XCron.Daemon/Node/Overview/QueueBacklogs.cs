@@ -104,25 +104,32 @@ internal sealed class QueueBacklogs
     /// <summary>The verdict follows the forecast when that has differed from it for late_after.</summary>
     private Verdict Judge(QueueBacklog backlog, TimeSpan lateAfter)
     {
-        var verdict = _verdicts.GetValueOrDefault(backlog.Name) ?? new(IsReported(backlog.Name));
+        var verdict = _verdicts.GetValueOrDefault(backlog.Name) ?? FirstVerdictOn(backlog.Name);
         var atRisk = backlog.CountAtRisk();
         var isAtRisk = atRisk is null ? verdict.IsRunningOut : atRisk.Value.All > 0;
         var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
         verdict = isAtRisk == verdict.IsRunningOut || _time.GetElapsedTime(differsSince) >= lateAfter
-            ? new(isAtRisk)
+            ? verdict with { IsRunningOut = isAtRisk, DiffersSince = null }
             : verdict with { DiffersSince = differsSince };
 
         var concernsOnlyOthers = !backlog.HasDeadlines || atRisk is { All: > 0, Wanted: 0 };
         backlog.IsRunningOut = verdict.IsRunningOut && !concernsOnlyOthers;
+        backlog.HasLasted = verdict.WasReported || _time.GetElapsedTime(verdict.FirstSeen) >= lateAfter;
         return verdict;
     }
 
-    private bool IsReported(string queue) => _tasks.OpenIncidents.FindingsOf(FindingKinds.QueueBacklog)
-        .Any(found => found.Name == queue && found.RunningOut);
+    private Verdict FirstVerdictOn(string queue)
+    {
+        var alerts = _tasks.OpenIncidents.FindingsOf(FindingKinds.QueueBacklog).Where(found => found.Name == queue)
+            .ToList();
+        return new(_time.GetTimestamp(), alerts.Count > 0, alerts.Exists(static found => found.RunningOut));
+    }
 
+    /// <param name="FirstSeen">The timestamp at which this node found the backlog.</param>
+    /// <param name="WasReported">Whether it had an alert then.</param>
     /// <param name="IsRunningOut">Whether runs will miss their deadline.</param>
     /// <param name="DiffersSince">The timestamp since which the forecast says otherwise, or null.</param>
-    private sealed record Verdict(bool IsRunningOut, long? DiffersSince = null);
+    private sealed record Verdict(long FirstSeen, bool WasReported, bool IsRunningOut, long? DiffersSince = null);
 }
 
 /// <param name="LateAfter">For how long a run must have waited to be late, and a forecast must have held.</param>

@@ -14,7 +14,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         from backlog in recentRuns.FindBacklogs(new(settings.LateAfter) { OnlyAlerting = onlyAlerting })
         where !backlog.Limits.IsPaused && (backlog.IsLate || backlog.IsRunningOut)
         let found = FindingOf(backlog)
-        select (backlog.IsRunningOut || found.Detail == Findings.OfHost, found);
+        select (backlog.IsRunningOut || (found.Detail == Findings.OfHost && backlog.HasLasted), found);
 
     /// <summary>One with a cause needs no alert, because that has one.</summary>
     public IEnumerable<Finding> FindForAlerts() =>
