@@ -235,7 +235,7 @@ internal static class FindingMessages
                     $"Calendar {name} has dates only through {found.Detail}", $"日历 {name} 的日期只到 {found.Detail}",
                     new(
                         "After that, its tasks also run on holidays. If it has no weekdays, they stop.",
-                        "此后使用它的任务在节假日也会执行。如果它的 weekdays 为空，这些任务会停止。"))
+                        "此后使用它的任务在节假日也会执行。如果它没有每周固定的工作日，这些任务会停止。"))
                 .Advise(NextActions.Configure, "Add the next dates.", "请补充之后的日期。"),
             FindingKinds.QueuePaused => Say(
                     $"Queue {name} is paused", $"队列 {name} 已暂停",
