@@ -99,12 +99,12 @@ internal sealed class FollowerWorkTests
         var atFirst = (await OutstandingWorkAsync(world), await IsInDoubtAsync(world));
         world.IsReachable = false;
         await world.DoAsync("retryRun", $$"""{"name": "next", "scheduled_time": {{On(1, 4)}} }""");
-        var afterRetry = await OutstandingWorkAsync(world);
+        var afterRetry = (await OutstandingWorkAsync(world), await IsInDoubtAsync(world));
 
         using var _ = Assert.EnterMultipleScope();
         Assert.That(world.CallsOf("next").Count(static call => call.DayOf() == 1), Is.EqualTo(1));
         Assert.That(atFirst, Is.EqualTo(("unknown", true)));
-        Assert.That(afterRetry, Is.EqualTo("unknown"));
+        Assert.That(afterRetry, Is.EqualTo(("unknown", true)));
     }
 
     private static async Task<bool> IsInDoubtAsync(JobWorld world) => Array.Exists(

@@ -33,8 +33,11 @@ internal abstract record Repair
         var work = time.Latest?.Ended is not { } run ? time.Work
             : run.Work == Work.None && ErrorsOf03.IsInDoubt(run.Error) ? Work.InDoubt
             : run.Work;
+
+        // A follower's run does not store the work of an earlier one that was forgotten, or lost in a restore.
+        var mayHaveFollowed = task.IsFollower && time.Work >= Work.Unknown;
         return task.Definition.IsSentAtMostOnce
-            ? work >= Work.Unknown
+            ? work >= Work.Unknown || mayHaveFollowed
             : work == Work.InDoubt && !keepsId;
     }
 
