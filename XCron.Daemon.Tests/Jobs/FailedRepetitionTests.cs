@@ -1,5 +1,8 @@
 using System.Net;
+using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Tests.Jobs;
 
@@ -67,6 +70,7 @@ internal sealed class FailedRepetitionTests
 
         await world.OnJobAsync("runTask", $"\"again\": \"{started.GetProperty("run_id")}\"");
         await world.PassAsync(1);
+        var waiting = FindWaitingRun(world, "report");
         await world.OnJobAsync("runTask", $"\"scheduled_time\": {DebtWorld.At(-7200)}");
         await world.PassAsync(1);
         if (restarts)
@@ -77,5 +81,14 @@ internal sealed class FailedRepetitionTests
         using var _ = Assert.EnterMultipleScope();
         Assert.That(world.CallsOf("report").Select(static one => one.Time), Is.EqualTo([time, otherTime, time, time]));
         Assert.That(world.Tasks.FindByName("report")!.OpenFailure, Is.Null);
+        Assert.That(waiting, Is.Null, "status must not count the later run as free to go");
+    }
+
+    private static WaitingRun? FindWaitingRun(JobWorld world, string name)
+    {
+        using var scan = new TaskScan(world.Tasks, [world.Tasks.FindByName(name)!.Id]);
+        Assert.That(scan.MoveNext());
+        var nowMs = world.Clock.GetUtcNow().ToUnixTimeMilliseconds();
+        return WaitingRun.Find(new TaskFrame(scan.Frame), world.Tasks, nowMs);
     }
 }

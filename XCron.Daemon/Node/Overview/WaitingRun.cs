@@ -32,7 +32,7 @@ internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.
         foreach (var run in task.Runs)
         {
             var hasOtherUnderWay = task.Runs.CountUnderWay() > (run.IsUnderWay ? 1 : 0);
-            if (!run.HasAttemptToCome || run.IsHeldBy(isPaused) || hasOtherUnderWay
+            if (!run.HasAttemptToCome || run.IsHeldBy(isPaused) || hasOtherUnderWay || task.Runs.WaitsForSameTime(run)
                 || order.HoldOf(task, run.ScheduledMs) is not null)
                 continue;
             var sinceMs = run.RetryAtMs != 0 ? run.RetryAtMs : run.ClaimedMs;

@@ -122,6 +122,24 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         return null;
     }
 
+    /// <summary>
+    /// A follower with fails or ends can have several open runs for one time. The one with the highest number says
+    /// whether the time is done, so it must end last. The owner sees to that; the log does not check it.
+    /// </summary>
+    public bool WaitsForSameTime(OpenRun run)
+    {
+        if (run is not { State: RunState.NotBegun, IsByHand: false })
+            return false;
+
+        foreach (var other in All)
+        {
+            if (other.ScheduledMs == run.ScheduledMs && other.Sequence < run.Sequence)
+                return true;
+        }
+
+        return false;
+    }
+
     /// <summary>The run whose retry has been due for the longest time, or null.</summary>
     public OpenRun? FindDueRetry(long nowMs, bool isPaused)
     {
@@ -243,24 +261,6 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     public override bool Equals(object? obj) => obj is OpenRuns other && Equals(other);
 
     public override int GetHashCode() => First?.GetHashCode() ?? 0;
-
-    /// <summary>
-    /// A follower with fails or ends can have several open runs for one time. The one with the highest number says
-    /// whether the time is done, so it must end last. The owner sees to that; the log does not check it.
-    /// </summary>
-    private bool WaitsForSameTime(OpenRun run)
-    {
-        if (run is not { State: RunState.NotBegun, IsByHand: false })
-            return false;
-
-        foreach (var other in All)
-        {
-            if (other.ScheduledMs == run.ScheduledMs && other.Sequence < run.Sequence)
-                return true;
-        }
-
-        return false;
-    }
 
     private bool AreAll(Predicate<OpenRun> isSo) => !IsEmpty && Array.TrueForAll(All, isSo);
 
