@@ -185,23 +185,23 @@ internal sealed class BacklogStatusTests
         Assert.That(Problems().Select(static one => one.Kind), Does.Contain("runs_late"));
     }
 
-    // Each task's first run fails for minutes. The later ones then catch up, and wait for their host.
+    // Each task's first run fails for minutes. The later ones then catch up for minutes, and wait for their host.
     [Test]
     public void A_wait_for_an_earlier_run_makes_no_run_late()
     {
         _cluster.World.Target.Shop = static _ => (500, 10);
         var tasks = Enumerable.Range(1, 250).Select(static number => $$$"""
-            {"type":1,"format":"*/3 * * * *","name":"{{{Shop}}}{{{number}}}","in_order":true,"done_within":"1h",
+            {"type":1,"format":"* * * * *","name":"{{{Shop}}}{{{number}}}","in_order":true,"done_within":"1h",
              "callback":{"url":"http://shop1.test/{{{number}}}"}}
             """);
         _cluster.Ask("createTasks", 0, $$"""{"tasks":[{{string.Join(',', tasks)}}]}""");
         GoOnTo(420);
 
-        _cluster.World.Target.Shop = static _ => (200, 10_000);
+        _cluster.World.Target.Shop = static _ => (200, 20_000);
         var failed = _cluster.History.Calls.Count;
         GoOnTo(780);
 
-        Assert.That(_cluster.History.Calls, Has.Count.AtLeast(failed + (3 * 250)));
+        Assert.That(_cluster.History.Calls, Has.Count.AtLeast(failed + (8 * 250)));
         Assert.That(Alerts(), Does.Not.Contain("runs_late"));
     }
 

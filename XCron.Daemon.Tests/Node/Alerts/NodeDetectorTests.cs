@@ -60,14 +60,27 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task A_run_that_is_suddenly_an_hour_overdue_is_late_only_after_its_own_wait()
     {
-        await TurnAsync();
-        await TurnAsync();
+        await BeOnTimeAsync();
 
         Assert.That(await TurnAsync(3_600_000), Is.Empty);
-        _clock.Advance(60_000);
-        Assert.That(await TurnAsync(3_660_000), Is.Empty);
-        _clock.Advance(1000);
+        _clock.Advance(58_000);
+        Assert.That(await TurnAsync(3_658_000), Is.Empty);
+        _clock.Advance(3000);
         Assert.That(await TurnAsync(3_661_000), Is.EqualTo(["runs_late a:1: the oldest is 3661 s late"]));
+    }
+
+    [Test]
+    public async Task Runs_that_were_late_on_another_node_are_late_as_soon_as_they_are_read()
+    {
+        _log.AssignAll(new OwnerSession(new NodeId(2), 12));
+        await BeOnTimeAsync();
+
+        _log.AssignAll(Self);
+        await TurnAsync();
+        _clock.Advance(5000);
+        await TurnAsync();
+
+        Assert.That(await TurnAsync(75_000), Is.EqualTo(["runs_late a:1: the oldest is 75 s late"]));
     }
 
     [TestCase(true)]
@@ -271,6 +284,15 @@ internal sealed class NodeDetectorTests
         _clock.Advance(60_000);
         Assert.That(await TurnAsync(), Is.EqualTo(expected));
         Assert.That(_log.Tasks.Alerts.News - newsBefore, Is.EqualTo(1));
+    }
+
+    private async Task BeOnTimeAsync()
+    {
+        for (var second = 0; second < 20; second++)
+        {
+            _clock.Advance(1000);
+            await TurnAsync();
+        }
     }
 
     /// <summary>What goes on after a look.</summary>

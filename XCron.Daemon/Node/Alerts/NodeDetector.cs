@@ -37,6 +37,7 @@ internal sealed class NodeDetector(
 
     private readonly long _origin = time.GetTimestamp();
     private readonly LongestWait _longestWait = new();
+    private Ownership _ownership = Ownership.Nobody;
     private Dictionary<NodeId, Silence> _silences = [];
 
     // Since when this node has followed the log without a break, counted from the origin. Null while it does not.
@@ -119,8 +120,13 @@ internal sealed class NodeDetector(
 
     private Reading ReadLateness(MemberHealth own)
     {
+        var (nowMs, ownership) = (time.GetUtcNow().ToUnixTimeMilliseconds(), tasks.Ownership);
+        if (!ownership.Owners.SequenceEqual(_ownership.Owners))
+            _longestWait.NoteTakeover(nowMs);
+        _ownership = ownership;
+
         var (overdueMs, atStartMs) = (figures.OldestOverdueMs(), figures.TakeLateAtStartMs());
-        var waitMs = _longestWait.Look(overdueMs, time.GetUtcNow().ToUnixTimeMilliseconds());
+        var waitMs = _longestWait.Look(overdueMs, nowMs);
         var late = TimeSpan.FromMilliseconds(Math.Max(overdueMs, atStartMs));
         var begins = TimeSpan.FromMilliseconds(Math.Max(waitMs, atStartMs)) > options.LateAfter;
         return Of(own, IncidentKind.RunsLate, begins, ends: late <= options.LateAfter / OnTimeShare, LateDetail(late));

@@ -60,8 +60,7 @@ internal sealed class LateNodes
             return null;
         if (!_withoutPlace.Contains(task.Id) && _nowMs - run.ClaimedMs <= task.Definition.TimeoutMs)
             return null;
-        var isFromDue = run is { Attempt: 1, IsFromSchedule: true };
-        return Math.Max(run.NotBeforeMs, isFromDue ? task.CreateTimeMs : run.ClaimedMs);
+        return task.ToRecord(queue: null).FreeSinceMs(run);
     }
 
     private OpenRun? FindClaimed(in TaskFrame task) =>

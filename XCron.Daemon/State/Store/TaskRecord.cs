@@ -222,6 +222,18 @@ internal sealed record TaskRecord
         : run.Body is { } kept ? kept
         : default(ReadOnlyMemory<byte>?);
 
+    /// <summary>Since when a claimed attempt could have gone. The record does not show when a pause ended.</summary>
+    public long FreeSinceMs(OpenRun run)
+    {
+        if (run is not { Attempt: 1, IsFromSchedule: true })
+            return Math.Max(run.NotBeforeMs, run.ClaimedMs);
+
+        var sinceMs = Math.Max(run.NotBeforeMs, CreateTimeMs);
+        if (Definition.Overlap == Overlap.Allow || LastRun is not { Status: not RunStatus.Skipped } previous)
+            return sinceMs;
+        return Math.Max(sinceMs, Math.Min(previous.EndMs, run.ClaimedMs));
+    }
+
     /// <summary>Its own watch or that of its chain. The default if it is not watched.</summary>
     public WatchTerms Watch => Ledger?.Terms ?? default;
 

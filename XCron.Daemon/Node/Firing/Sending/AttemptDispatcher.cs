@@ -88,8 +88,7 @@ internal sealed class AttemptDispatcher(
                 continue;
 
             // If its queue held it back, the time counts from its turn.
-            var isFromDue = run is { Attempt: 1, IsFromSchedule: true } && record.Queue is null;
-            var dueMs = Math.Max(run.NotBeforeMs, isFromDue ? record.CreateTimeMs : run.ClaimedMs);
+            var dueMs = record.Queue is null ? record.FreeSinceMs(run) : Math.Max(run.NotBeforeMs, run.ClaimedMs);
             oldestMs = Math.Max(oldestMs, nowMs - dueMs);
         }
 
