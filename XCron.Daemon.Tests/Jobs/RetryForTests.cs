@@ -268,6 +268,28 @@ internal sealed class RetryForTests : IDisposable
     }
 
     [Test]
+    public async Task A_dismissal_during_an_attempt_ends_a_paused_run([Values] bool nodeDies, [Values] bool hasUntil)
+    {
+        await _world.CreateAsync(Name, "+1s", ForAMinute);
+        _world.Clock.Advance(1000);
+        await _world.SendAndHangAsync();
+        await _world.PostAsync("pauseTask", hasUntil ? $$"""{"name": "{{Name}}", "until": "+30s"}""" : Key);
+
+        await _world.PostAsync(
+            "dismissRun", $$"""{"name": "{{Name}}", "scheduled_time": "{{_world.Calls[0].Time}}"}""");
+        await (nodeDies ? _world.RestartAsync(downSeconds: 1) : _world.StepAsync());
+        await _world.PassAsync(10);
+        var (run, entries) = ((await _world.RunsAsync(Name)).Single(), _world.LogLength);
+        await _world.PassAsync(70);
+
+        var status = nodeDies ? "cancelled" : "failed";
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That((Text(run, "status"), Text(run, "dismissed")), Is.EqualTo((status, "True")));
+        Assert.That((_world.Calls.Count, _world.LogLength), Is.EqualTo((1, entries)));
+        Assert.That(await _world.FindingsAsync(), Is.Empty);
+    }
+
+    [Test]
     public async Task A_dismissal_ends_the_retries([Values("waiting", "paused", "sending")] string when)
     {
         await _world.CreateAsync(Name, "+1s", ForAMinute);

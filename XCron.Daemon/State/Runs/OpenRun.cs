@@ -119,6 +119,12 @@ internal sealed record OpenRun
     /// <summary>The earliest time of the next attempt of a retrying run. 0 also while a pause holds it.</summary>
     public long NextAttemptMs => !IsRetrying || IsHeld ? 0 : RetryAtMs != 0 ? RetryAtMs : ClaimedMs;
 
+    /// <summary>
+    /// Whether it was dismissed during an attempt, and a pause has held it since that ended. It will never be sent.
+    /// </summary>
+    public bool IsHeldAfterDismissal =>
+        IsHeld && HasAttemptToCome && !MayBeAtWork && Marks.HasFlag(RunMarks.Dismissed);
+
     public bool HasOwnBody => Marks.HasFlag(RunMarks.OwnBody);
 
     public bool IsOfBackfill => Marks.HasFlag(RunMarks.Backfill);

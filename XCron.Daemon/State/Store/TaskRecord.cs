@@ -160,6 +160,10 @@ internal sealed record TaskRecord
     /// <summary>Whether it has retry.for. See <c>RetryWindow</c>.</summary>
     public bool RetriesForTime => Definition.RetryForMs != 0;
 
+    /// <summary>Null unless it has retry.for, and a run that <see cref="OpenRun.IsHeldAfterDismissal"/>.</summary>
+    public OpenRun? HeldAfterDismissal =>
+        RetriesForTime ? Runs.FirstOrDefault(static run => run.IsHeldAfterDismissal) : null;
+
     /// <summary>Whether it is a finished one-time task that has failed, and that nobody has dismissed.</summary>
     public bool IsUnrepairedOneTime => IsFinished && HasFailed && Definition.Type == TaskType.OneShot;
 

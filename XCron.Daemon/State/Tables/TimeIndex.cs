@@ -12,7 +12,9 @@ internal sealed class TimeIndex(Func<TaskRecord, long> timeOf)
     private readonly Lock _lock = new();
     private readonly SortedSet<(long TimeMs, TaskId Task)> _tasks = [];
 
-    public static TimeIndex ByPauseEnd() => new(static task => task.Pause?.UntilMs ?? 0);
+    /// <summary>A pause must let go of a dismissed run at once, so such a task has the earliest time.</summary>
+    public static TimeIndex ByPauseEnd() =>
+        new(static task => task.Pause is not { } pause ? 0 : task.HeldAfterDismissal is null ? pause.UntilMs : 1);
 
     public static TimeIndex ByBackfillStart() =>
         new(static task => task.Backfill?.Active is { } backfill ? Math.Max(1, backfill.BeganMs) : 0);

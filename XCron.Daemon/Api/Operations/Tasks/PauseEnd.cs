@@ -1,7 +1,9 @@
 using Google.Protobuf;
+using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
 using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using XCron.Raft;
@@ -12,6 +14,10 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// Ends the pauses that have an until, each with an ordinary resume. One node does this for all tasks. It keeps nothing
 /// in memory, and the log refuses the resume of a task that was paused anew. So any node can take over at any time.
 /// </summary>
+/// <remarks>
+/// A dismissal does not end a run whose attempt is in progress, and during a pause the log does not let its owner end
+/// it. That rule is released. So this also dismisses such a run again when its attempt has ended.
+/// </remarks>
 /// <param name="state">Of a key without a prefix.</param>
 /// <param name="settings">For the resume.</param>
 /// <param name="hasTurn">Whether this node does it.</param>
@@ -56,7 +62,9 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
             {
                 try
                 {
-                    if (task.Pause?.UntilMs is > 0 and var untilMs && untilMs <= nowMs)
+                    if (task.HeldAfterDismissal is { } run)
+                        await DismissalWriter.ProposeAsync(state, DismissalOf(task, run, nowMs));
+                    else if (task.Pause?.UntilMs is > 0 and var untilMs && untilMs <= nowMs)
                         batch.Steps.Add(new TaskCommand { Resume = TaskResume.Make(task, state, settings).Command });
                 }
                 catch (InvalidDataException unplannable)
@@ -74,4 +82,13 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
         if (failure is not null)
             throw failure;
     }
+
+    private DismissRun DismissalOf(TaskRecord task, OpenRun run, long nowMs) => new()
+    {
+        TaskId = task.Id.Value,
+        Revision = task.Revision,
+        ScheduledMs = run.ScheduledMs,
+        NowMs = nowMs,
+        ExpireAtMs = settings.ExpireAtMs(nowMs),
+    };
 }
