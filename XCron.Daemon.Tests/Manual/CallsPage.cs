@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Tests.Api;
@@ -8,7 +9,7 @@ namespace XCron.Daemon.Tests.Manual;
 /// The calls of one subject. Each call lists all its fields, with two exceptions: only createTask describes the fields
 /// that define a task, and the page describes a large object only once.
 /// </summary>
-internal sealed class CallsPage(MarkdownPage page, Subject subject, Language language)
+internal sealed partial class CallsPage(MarkdownPage page, Subject subject, Language language)
 {
     /// <summary>An object with more fields is quicker to look up than to read twice.</summary>
     private const int MaxRepeatedFields = 6;
@@ -19,6 +20,9 @@ internal sealed class CallsPage(MarkdownPage page, Subject subject, Language lan
     private readonly Dictionary<string, int> _uses = [];
     private readonly Dictionary<string, string> _homes = [];
     private readonly Queue<(string Heading, FieldRow[] Fields)> _sections = [];
+
+    // The call whose section is being written.
+    private string _call = "";
 
     public static void WriteIndex(MarkdownPage page)
     {
@@ -77,6 +81,10 @@ internal sealed class CallsPage(MarkdownPage page, Subject subject, Language lan
     private static string ListOf(IEnumerable<FieldRow> fields) =>
         string.Join(", ", fields.Select(static row => $"`{row.Field.Name}`"));
 
+    /// <summary>A sentence that begins like "For runTask or retryRun: ".</summary>
+    [GeneratedRegex(@"(?<=^|\. )For (?:(?<call>[a-z]+[A-Z]\w+|apply)(?:, | or )?)+: (?<rest>.+?\.(?: |$))")]
+    private static partial Regex SentenceForCalls();
+
     private void CountUses(FieldRow[] fields)
     {
         var key = FieldRow.KeyOf(fields);
@@ -89,6 +97,7 @@ internal sealed class CallsPage(MarkdownPage page, Subject subject, Language lan
 
     private void WriteCall(string name)
     {
+        _call = name;
         var call = CallOf(name);
         var access = call.Role == ApiRole.None ? "`{0}`, without a key" : "`{0}`, with the role `{1}`";
         page.Block($"## {name}");
@@ -150,11 +159,14 @@ internal sealed class CallsPage(MarkdownPage page, Subject subject, Language lan
     {
         var values = language.ValuesOf(row.Field);
         var isRequired = row.Field.IsRequired && values != "";
-
-        // The page has such a field only under its own call.
-        var doc = row.Field.Doc.Split(": ", 2) is ["For retryRun" or "For a resume", [var first, .. var rest]]
-            ? char.ToUpperInvariant(first) + rest
-            : row.Field.Doc;
+        var doc = SentenceForCalls().Replace(row.Field.Doc, OnlyForThisCall);
         return language.Join([isRequired ? language.Markdown("**Required.**") : "", language.Text(doc), values]);
+    }
+
+    private string OnlyForThisCall(Match sentence)
+    {
+        var rest = sentence.Groups["rest"].Value;
+        var isForThisCall = sentence.Groups["call"].Captures.Any(call => call.Value == _call);
+        return isForThisCall ? char.ToUpperInvariant(rest[0]) + rest[1..] : "";
     }
 }

@@ -14,6 +14,9 @@ internal static partial class Reference
     public const string Usage = "usage: reference";
     public const string HowToWrite = "dotnet run --project XCron.Daemon.Tests -- reference";
 
+    private const string Duration = "[duration](../guides/api.md#durations)";
+    private const string AnyDuration = "duration such as \"5s\"";
+
     private static readonly Dictionary<string, Action<MarkdownPage, Language>> Writers = new(
         Subject.All.Select(static subject => KeyValuePair.Create<string, Action<MarkdownPage, Language>>(
             subject.Page, (page, language) => new CallsPage(page, subject, language).Write())))
@@ -26,7 +29,7 @@ internal static partial class Reference
     };
 
     /// <summary>The pages that are also written in Chinese.</summary>
-    private static readonly string[] Translated = ["tasks.md", "queries.md", "errors.md"];
+    private static readonly string[] Translated = ["tasks.md", "queries.md", "runs.md", "errors.md"];
 
     /// <summary>By their paths in the repository.</summary>
     public static IEnumerable<string> Pages => Writers.Keys.Select(static name => $"docs/reference/{name}")
@@ -106,7 +109,7 @@ internal static partial class Reference
     {
         page.Block("# Commands");
         page.Block("`xcron help COMMAND` shows the same. [The command line](../operate/command-line.md) explains "
-            + "questions, times and exit codes.");
+            + $"questions, times and exit codes. `DURATION` is a {Duration}.");
         page.Block("## Options of all commands");
         WriteOptions(GlobalOptions.All.Except([GlobalOptions.Help]), []);
         foreach (var command in Below(CommandTree.Root))
@@ -140,7 +143,7 @@ internal static partial class Reference
                 ["key", "default", "meaning"],
                 section.Select(static key => Row(
                     $"`{key.Name}`", $"`{key.DefaultToml}`",
-                    MarkdownPage.Plain($"{key.Doc} Must be {key.Expectation}.")
+                    MarkdownPage.Plain($"{key.Doc} Must be {key.Expectation}.").Replace(AnyDuration, Duration)
                     + (key.IsReloadable ? " **It needs no restart.**" : ""))));
         }
     }

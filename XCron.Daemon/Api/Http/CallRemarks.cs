@@ -20,7 +20,6 @@ internal static class CallRemarks
         "pauseTask" =>
             "A run that has started goes on with its retries, unless the task has in_order or retry.for. A later pause "
             + "or resume replaces until.",
-        "resumeTask" => "misfire decides about the runs that were due during the pause.",
         "changeTasks" =>
             "It needs at least one filter. It writes 500 tasks at a time, and goes on if you disconnect. After an "
             + "error, data says how far it got, and you can send it again. To change only what a person has seen, make "

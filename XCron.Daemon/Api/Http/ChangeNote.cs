@@ -15,7 +15,8 @@ internal static class ChangeNote
     public static readonly Field Field =
         new("note", FieldType.Text, FieldRefusals.Note(ApiLimits.MaxNoteCharacters))
         {
-            Doc = "Why, for the journal. A task that this call pauses shows it too.",
+            Doc = "Why, for the journal. For createTask, createTasks, pauseTask, changeTasks or apply: a task that "
+                + "this call pauses shows it too.",
         };
 
     private static readonly ObjectReader<StrongBox<string>> Reader = new ObjectReader<StrongBox<string>>()

@@ -47,7 +47,9 @@ internal abstract record ResponseWithWarnings
 internal static class ResponseTexts
 {
     public const string NextCursor = "The parameter cursor of the next page; null at the end.";
-    public const string ExistingState = "With existing: the state of that task, as in queryTask.";
+    public const string ExistingState =
+        "With existing: the state of that task. One of scheduled, waiting, running, paused, completed, failed, "
+        + "expired.";
     public const string Replaced = "True if if_exists has changed or replaced a task with this name.";
     public const string Reason = "The error as a stable word for programs.";
 

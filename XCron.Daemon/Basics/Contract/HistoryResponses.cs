@@ -91,7 +91,8 @@ internal sealed record PastRunResponse
     [Description("If a dismissal was for all times up to this one.")]
     public Moment? DismissedUntil { get; init; }
 
-    [Description("Who has deleted, dismissed, cancelled, started or retried it, as in listChanges.")]
+    [Description("Who has deleted, dismissed, cancelled, started or retried it: \"user NAME\", the label of an API "
+        + "key, or the address of the client.")]
     public string? By { get; init; }
 
     [Description("The login name that the client has claimed.")]

@@ -176,10 +176,11 @@ internal sealed record TaskTime
     [Description("The scheduled time.")]
     public required Moment ScheduledTime { get; init; }
 
-    [Description("In next_repair: what the time needs, as in listRuns.")]
+    [Description("What the time needs: retry, make_up, wait or none. retryRun does the first two.")]
     public string? Repair { get; init; }
 
-    [Description("In next_repair of a task in order: why the time is not done, as in listRuns, or missing.")]
+    [Description("Why the time is not done: paused, queue, earlier_run, running, retrying, failed, skipped, "
+        + "cancelled, needs, late or missing. In next_repair, only a task in order has it.")]
     public string? Cause { get; init; }
 
     [Description("With cause: how many due times wait behind it.")]
@@ -212,7 +213,7 @@ internal sealed record TaskTime
     [Description("The host that the failed attempt has called.")]
     public string? Host { get; init; }
 
-    [Description("What the service may have done, as in listRuns.")]
+    [Description("What the service may have done in all attempts: done, failed, unknown or not_started.")]
     public string? Work { get; init; }
 
     [Description("The attempt that work follows from.")]

@@ -131,21 +131,19 @@ internal sealed record NextStep
 [Schema("ActionFilter")]
 internal sealed record ActionFilter
 {
-    private const string Same = "As in changeTasks.";
-
-    [Description(Same)]
+    [Description("The family of the tasks, such as order/*/cancel.")]
     public string? Family { get; init; }
 
-    [Description(Same)]
+    [Description("A pattern of their names, where * is any text without a /.")]
     public string? Match { get; init; }
 
-    [Description(Same)]
+    [Description("Their state, such as failed or retrying.")]
     public string? State { get; init; }
 
-    [Description(Same)]
+    [Description("It is failed if their last run has failed.")]
     public string? LastRun { get; init; }
 
-    [Description(Same)]
+    [Description("Their ids.")]
     public IReadOnlyList<string>? TaskIds { get; init; }
 }
 

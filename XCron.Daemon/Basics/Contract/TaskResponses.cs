@@ -9,7 +9,7 @@ internal abstract record ResponseWithChanges : ResponseWithWarnings
     [Description("True for the dry run of a create, an update or a delete.")]
     public bool DryRun { get; init; }
 
-    [Description("Only for such a dry run: what would change, as in apply.")]
+    [Description("Only for such a dry run: what would change.")]
     public IReadOnlyList<ApplyChange>? Changes { get; init; }
 }
 
@@ -69,22 +69,24 @@ internal sealed record ChangeResponse : ResponseWithChanges
     [Description("Whether a run of the task is in progress.")]
     public required bool Running { get; init; }
 
-    [Description("The requested run, or otherwise the last one that started.")]
+    [Description("For updateTask, deleteTask, pauseTask or resumeTask: the last run that started, if there is one. "
+        + "For runTask, retryRun or cancelRun: the requested run, or otherwise the last one that started.")]
     public string? RunId { get; init; }
 
-    [Description("True if the requested run already existed.")]
+    [Description("For runTask or retryRun: true if the requested run already existed. "
+        + "For cancelRun: true if the run had already ended as cancelled.")]
     public bool Existing { get; init; }
 
-    [Description("For a resume: how many due times of the pause get no run.")]
+    [Description("For resumeTask: how many due times of the pause get no run.")]
     public long Missed { get; init; }
 
-    [Description("For a resume: the scheduled time of the run that starts at once.")]
+    [Description("For resumeTask: the scheduled time of the run that starts at once.")]
     public Moment? RunsNow { get; init; }
 
     [Description("For retryRun: the exact scheduled time. With all: the first one that had no room.")]
     public Moment? ScheduledTime { get; init; }
 
-    [Description("For retryRun: retry or make_up if it sends the time, otherwise wait or none.")]
+    [Description("For retryRun: it is retry or make_up if it sends the time, otherwise wait or none.")]
     public string? Repair { get; init; }
 
     [Description("For retryRun: true if the time is known to need a success.")]
@@ -100,7 +102,7 @@ internal sealed record ChangeResponse : ResponseWithChanges
     [Description("For retryRun: true if the time was dismissed.")]
     public bool Dismissed { get; init; }
 
-    [Description("For retryRun with all: how many runs it has opened.")]
+    [Description("For retryRun: with all, how many runs it has opened.")]
     public int? Started { get; init; }
 
     [Description("With all: how many had no room. Call again later, with the scheduled_time of this response.")]
