@@ -1,3 +1,4 @@
+import sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 class Receiver(BaseHTTPRequestHandler):
     def do_POST(self):
@@ -6,4 +7,5 @@ class Receiver(BaseHTTPRequestHandler):
         self.send_response(503 if self.path == "/fail" else 200)
         self.end_headers()
     def log_message(self, *ignored): pass
-ThreadingHTTPServer(("127.0.0.1", 9001), Receiver).serve_forever()
+address = sys.argv[1] if len(sys.argv) > 1 else "127.0.0.1"
+ThreadingHTTPServer((address, 9001), Receiver).serve_forever()
