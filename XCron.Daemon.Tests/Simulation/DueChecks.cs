@@ -74,10 +74,11 @@ internal sealed class DueChecks(
     private static IEnumerable<(LogEvent By, OpenRun Run)> Counted(
         TaskChronicle task, IEnumerable<(LogEvent By, OpenRun Run)> runs, long untilMs = long.MaxValue)
     {
+        // One entry can end several runs, so the task's last run need not be the skipped one.
         var skipped = task.Log
-            .Where(happened => happened.Kind == LogKind.Finish && happened.AtMs <= untilMs
-                && happened.After?.LastRun is { Status: RunStatus.Skipped } last
-                && last.Sequence == happened.Recorded.Run)
+            .Where(happened => happened.IsSkip && happened.AtMs <= untilMs
+                && happened.After?.Runs.Find(happened.Recorded.Run) is null
+                && !task.Calls.Exists(call => call.Run == happened.Recorded.Run && call.StartMs <= happened.AtMs))
             .Select(static happened => happened.Recorded.Run).ToHashSet();
         return runs.Where(run => !skipped.Contains(run.Run.Sequence));
     }

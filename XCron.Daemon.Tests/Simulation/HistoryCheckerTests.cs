@@ -510,6 +510,26 @@ internal sealed class HistoryCheckerTests
     }
 
     [Test]
+    public void A_skipped_run_counts_for_max_runs_only_if_it_was_sent([Values] bool wasSent)
+    {
+        var history = new MadeHistory { Overlap = Overlap.Allow };
+        history.GoTo(10_000);
+        history.Create(Minute, maxRuns: 2);
+        history.GoTo((2 * Minute) + 5);
+        history.Claim(Minute);
+        history.Claim(2 * Minute, ClaimAction.StartBeside, isLast: true);
+        if (wasSent)
+            history.Send(1, 1, Minute);
+        history.Send(2, 1, 2 * Minute);
+        history.SkipAndFinishNext(1, otherDueMs: 3 * Minute);
+        history.Serve(3, 3 * Minute, isLast: true);
+
+        var report = history.Judge((3 * Minute) + 10_000);
+
+        Assert.That(report.Wrongs, Has.Exactly(wasSent ? 1 : 0).Contains("; max_runs 2"));
+    }
+
+    [Test]
     public void A_task_that_ends_too_early_is_told_though_an_update_hides_it()
     {
         var history = new MadeHistory();

@@ -48,6 +48,8 @@ internal sealed class MadeHistory
 
     public int MaxAttempts { get; set; } = 3;
 
+    public Overlap Overlap { get; set; }
+
     /// <summary>The tasks that are created from now on are in the narrow queue.</summary>
     public void UseNarrowQueue()
     {
@@ -136,6 +138,21 @@ internal sealed class MadeHistory
         Apply(TaskCommands.EncodeFinish(Owner, [result]));
     }
 
+    /// <summary>One entry skips a run, replaces it by another time, and records that the next succeeded.</summary>
+    public void SkipAndFinishNext(long run, long otherDueMs)
+    {
+        var skip = new FinishAttempt
+        {
+            TaskId = Task.Value,
+            RunSequence = SequenceOf(run),
+            Attempt = 1,
+            Outcome = AttemptOutcome.Skipped,
+            NextDueMs = WallMs(otherDueMs),
+        };
+        var success = new FinishAttempt(skip) { RunSequence = SequenceOf(run + 1), Outcome = AttemptOutcome.Succeeded };
+        Apply(TaskCommands.EncodeFinish(Owner, [skip, success]));
+    }
+
     public void Delete() => Apply(TaskCommands.EncodeDelete(Task));
 
     /// <summary>As it should be: claimed, sent, answered and recorded a moment after it is due.</summary>
@@ -197,6 +214,7 @@ internal sealed class MadeHistory
         MinBackoffMs = 1000,
         MaxBackoffMs = 1000,
         MaxRuns = maxRuns,
+        Overlap = Overlap,
         Queue = _queue,
     };
 
