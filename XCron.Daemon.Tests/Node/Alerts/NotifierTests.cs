@@ -72,6 +72,28 @@ internal sealed class NotifierTests
     }
 
     [Test]
+    public async Task A_node_that_takes_over_keeps_the_intervals_of_a_family([Values] bool hasRestarted)
+    {
+        const string Chat = "wecom+https://ops.test/robot";
+        OwnerSession[] sessions = [First, Second];
+        var nodes = Array.ConvertAll(sessions, session => Node(session, Chat));
+        await TurnAsync(nodes[0], 1);
+
+        for (var order = 1; order <= 60; order++)
+        {
+            var turn = order % 2;
+            _log.AssignAll(sessions[turn]);
+            nodes[turn] = hasRestarted ? Node(sessions[turn], Chat) : nodes[turn];
+            FailOrder(order);
+            await TurnAsync(nodes[turn], 19);
+            await TurnAsync(nodes[1 - turn], 1);
+        }
+
+        // The first order, and those of the next five and ten minutes.
+        Assert.That(_offered.Select(static message => message.Count), Is.EqualTo([1, 15, 30]));
+    }
+
+    [Test]
     public async Task Other_news_is_not_delayed_by_a_family_and_takes_its_count_along()
     {
         var node = Node(First, "wecom+https://ops.test/robot");

@@ -48,8 +48,8 @@ internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
 
 /// <summary>
 /// Delays messages to a chat that would only repeat the news of a family, each time for longer. Any other news is sent
-/// as usual, and takes the waiting counts along. Nothing is dropped: the log still says what the address is owed. The
-/// pauses are only in memory, so a node that takes over sends one message early. Not thread-safe.
+/// as usual, and takes the waiting counts along. Nothing is dropped: the log still says what the address is owed. Not
+/// thread-safe.
 /// </summary>
 internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 {
@@ -85,19 +85,47 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
         _gathersSince = null;
         foreach (var (news, _) in _sent.Where(one => time.GetElapsedTime(one.Value.SentAt) > 2 * Longest).ToArray())
             _sent.Remove(news);
-        foreach (var same in NewsOf(message).Where(static same => same.Key is not null))
+        Note(NewsOf(message), time.GetTimestamp());
+    }
+
+    /// <summary>
+    /// For a node that gets the turn: learns the pauses from the messages in the log. The state forgets an incident
+    /// when its end has been told, so the news of further ends can come one message early.
+    /// </summary>
+    public void Recall(AlertState state, ulong address)
+    {
+        _sent.Clear();
+        var families = FamilyNews.Of(state.Incidents, tasks);
+        var toldBefore = 0L;
+        foreach (var sent in state.Messages.Where(one => one.Address == address && one.Error == ""))
         {
-            var pause = _sent.TryGetValue(same.Key!, out var last) ? last.Pause * 2 : First;
-            _sent[same.Key!] = (time.GetTimestamp(), pause < Longest ? pause : Longest, last.Told + same.Count());
+            var told = state.Incidents
+                .Where(one => one.Closed == 0 && one.Opened > toldBefore && one.Opened <= sent.Told);
+
+            // A clock that was far ahead must not make the pause longer.
+            var age = time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(sent.SentMs);
+            if (age > -Notifier.Together && age <= 2 * Longest)
+                Note(NewsOf(told, families), time.GetTimestamp() - (long)(age.TotalSeconds * time.TimestampFrequency));
+            toldBefore = sent.Told;
         }
     }
 
     /// <summary>Whether a family is merged can change from one message to the next.</summary>
-    private IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(AlertMessage message)
-    {
-        var families = FamilyNews.Of(message.AllIncidents, tasks);
-        return message.Incidents.GroupBy(incident => families.GetValueOrDefault(incident) is { } news
+    private static IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(
+        IEnumerable<Incident> incidents, Dictionary<Incident, FamilyNews> families) =>
+        incidents.GroupBy(incident => families.GetValueOrDefault(incident) is { } news
             ? news with { Name = news.Name with { IsPattern = false } }
             : null);
+
+    private IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(AlertMessage message) =>
+        NewsOf(message.Incidents, FamilyNews.Of(message.AllIncidents, tasks));
+
+    private void Note(IEnumerable<IGrouping<FamilyNews?, Incident>> news, long sentAt)
+    {
+        foreach (var same in news.Where(static same => same.Key is not null))
+        {
+            var pause = _sent.TryGetValue(same.Key!, out var last) ? last.Pause * 2 : First;
+            _sent[same.Key!] = (sentAt, pause < Longest ? pause : Longest, last.Told + same.Count());
+        }
     }
 }

@@ -41,6 +41,7 @@ internal sealed class Notifier(
     private static readonly TimeSpan LongestWait = TimeSpan.FromMinutes(5);
 
     private readonly FamilyPauses _families = new(tasks, time);
+    private bool _hasTurn;
     private long? _newsSince;
     private long? _waitsSince;
     private TimeSpan _wait;
@@ -71,7 +72,7 @@ internal sealed class Notifier(
 
         if (SenderOf(to.Hash, tasks) != self)
         {
-            _newsSince = null;
+            (_hasTurn, _newsSince) = (false, null);
 
             // Another node has delivered, so earlier failures must not delay the next message.
             if (_waitsSince is not null && AlertTurns.LastFailure(to.Hash, tasks.Alerts) is null)
@@ -80,6 +81,9 @@ internal sealed class Notifier(
         }
 
         var state = ReadState();
+        if (!_hasTurn && IsForPeople)
+            _families.Recall(state, to.Hash);
+        _hasTurn = true;
         if (state.Addresses.Count == 0)
         {
             // Until it knows an address, the state forgets an incident as soon as it ends.
