@@ -54,8 +54,9 @@ internal sealed class CallChecks(
             wrong($"sent with another body under the same run id: {calls[^1]}: {calls[0].Body}, then {calls[^1].Body}");
 
         // If a node cannot connect and hands over, another node sends the run that the service has not seen.
-        var handedOver = calls.Zip(calls.Skip(1))
-            .Count(static pair => pair.First.IsRefused && pair.First.Sender != pair.Second.Sender);
+        // The shard can also come back first. Then the same node sends it.
+        var handedOver = calls.Zip(calls.Skip(1)).Count(pair =>
+            pair.First.IsRefused && (pair.First.Sender != pair.Second.Sender || task.WasGivenBack(pair.First)));
         if (calls.Length - handedOver > 1 && IsSentOnce(task, calls[0].Run))
             wrong($"sent {calls.Length} times with max_attempts 1: {calls[0]}, {calls[^1]}");
     }

@@ -112,6 +112,9 @@ internal sealed record LogEvent(long AtMs, LogKind Kind, TaskId Task, TaskRecord
     /// <summary>Whether the recorded result is that the attempt was not sent before its deadline.</summary>
     public bool IsSkip { get; init; }
 
+    /// <summary>Whether the recorded result is that its node gave the attempt back.</summary>
+    public bool IsGivenBack { get; init; }
+
     /// <summary>The attempts that it opened.</summary>
     public IEnumerable<OpenRun> Granted()
     {

@@ -209,6 +209,25 @@ internal sealed class HistoryCheckerTests
     }
 
     [Test]
+    public void With_max_attempts_1_a_node_may_send_again_only_what_was_refused_and_given_back(
+        [Values] bool isRefused, [Values] bool isGivenBack)
+    {
+        var history = new MadeHistory { MaxAttempts = 1 };
+        history.Create(Minute);
+        history.Asked("createTask", 0);
+        history.GoTo(Minute + 5);
+        history.Claim(Minute);
+        history.Send(1, 1, Minute, status: 0, isRefused: isRefused);
+        if (isGivenBack)
+            history.GiveBack(1, 1);
+        history.GoTo(Minute + 5000);
+        history.Send(1, 2, Minute);
+
+        var isTold = history.Judge(Minute + 30_000).Wrongs.Any(static wrong => wrong.Contains("with max_attempts 1"));
+        Assert.That(isTold, Is.EqualTo(!(isRefused && isGivenBack)));
+    }
+
+    [Test]
     public void A_run_that_is_given_up_although_it_was_not_about_to_be_sent_is_told()
     {
         var history = new MadeHistory { MaxAttempts = 2 };

@@ -106,7 +106,7 @@ internal sealed class MadeHistory
 
     public void Send(
         long run, int attempt, long dueMs, OwnerSession? by = null, int status = 200, long aheadMs = 0,
-        string body = "{}")
+        string body = "{}", bool isRefused = false)
     {
         History.Calls.Add(new TargetCall
         {
@@ -121,6 +121,7 @@ internal sealed class MadeHistory
             AnsweredMs = History.NowMs + 2,
             Status = status,
             Body = body,
+            IsRefused = isRefused,
         });
     }
 
@@ -137,6 +138,14 @@ internal sealed class MadeHistory
         };
         Apply(TaskCommands.EncodeFinish(Owner, [result]));
     }
+
+    public void GiveBack(long run, int attempt) => Apply(TaskCommands.EncodeFinish(Owner, [new FinishAttempt
+    {
+        TaskId = Task.Value,
+        RunSequence = SequenceOf(run),
+        Attempt = attempt,
+        Outcome = AttemptOutcome.Returned,
+    }]));
 
     /// <summary>One entry skips a run, replaces it by another time, and records that the next succeeded.</summary>
     public void SkipAndFinishNext(long run, long otherDueMs)
