@@ -116,6 +116,78 @@ internal sealed class BacklogStatusTests
         Assert.That(Alerts().Split(", "), Is.EquivalentTo(["runs_retrying", "queue_backlog"]));
     }
 
+    // A deployment refuses many prices in a few seconds. Their retries then get an eighth of the turns.
+    [Test]
+    public void Retries_that_only_wait_for_their_turn_are_a_notice()
+    {
+        FailUntil(5);
+        Create(300, InQueue);
+
+        GoOnTo(100);
+        var status = _cluster.Ask("status?", 0, "");
+        GoOnTo(400);
+
+        var notices = status.Data.GetProperty("notices").EnumerateArray()
+            .Select(static found => $"{found.GetProperty("kind")}");
+        using var _ = Assert.EnterMultipleScope();
+        Assert.That(notices, Is.SupersetOf(["runs_retrying", "queue_backlog"]));
+        Assert.That(Alerts(), Is.Empty);
+        Assert.That(_cluster.History.Calls.Count(static call => call.Status == 200), Is.EqualTo(300));
+    }
+
+    [Test]
+    public void Retries_that_only_wait_do_not_explain_prices_that_will_miss_their_deadline()
+    {
+        FailUntil(5);
+        Create(800, $""" {InQueue} "deadline":300, """);
+
+        GoOnTo(145);
+        var beforeHalf = Alerts();
+        GoOnTo(175);
+
+        Assert.That(beforeHalf, Is.EqualTo("queue_backlog"));
+        Assert.That(Alerts(), Does.Contain("runs_retrying"), "half of their own deadline has passed");
+    }
+
+    [Test]
+    public void Retries_that_wait_for_their_turn_are_told_if_the_service_then_hangs()
+    {
+        FailUntil(5);
+        Create(300, InQueue);
+        GoOnTo(100);
+
+        _cluster.World.Target.Shop = static _ => (200, 500_000);
+        GoOnTo(175);
+
+        Assert.That(Alerts(), Does.Contain("runs_retrying"));
+    }
+
+    [Test]
+    public void A_price_that_keeps_failing_is_told_while_other_retries_succeed()
+    {
+        _cluster.World.Target.Shop = call => call.Story == 1 || call.StartMs < _dueMs + 5000 ? (502, 100) : (200, 2000);
+        Create(300, InQueue);
+
+        GoOnTo(200);
+
+        Assert.That(Alerts(), Does.StartWith("runs_retrying"));
+    }
+
+    [Test]
+    public void The_alert_of_an_outage_stays_while_its_retries_wait_for_their_turn()
+    {
+        FailUntil(70);
+        Create(300, InQueue);
+
+        GoOnTo(90);
+        var soonAfter = Problems().Single();
+        GoOnTo(500);
+
+        Assert.That(soonAfter.Count, Is.GreaterThan(200));
+        Assert.That(Alerts(), Does.EndWith("runs_retrying, end of runs_retrying"));
+        Assert.That(Alerts().Split("end of"), Has.Length.EqualTo(2));
+    }
+
     [Test]
     public void A_team_sees_its_late_runs_also_if_all_are_claimed([Values(300, 800)] int count)
     {
@@ -239,6 +311,9 @@ internal sealed class BacklogStatusTests
     }
 
     private void GoOnTo(int seconds) => _cluster.GoOnTo(_dueMs + (seconds * 1000L));
+
+    private void FailUntil(int seconds) =>
+        _cluster.World.Target.Shop = _ => _cluster.NowMs < _dueMs + (seconds * 1000L) ? (502, 100) : (200, 2000);
 
     private void ResumeAll() => _cluster.Ask("changeTasks", 0, $$"""{"action":"resume","name_prefix":"{{Shop}}"}""");
 

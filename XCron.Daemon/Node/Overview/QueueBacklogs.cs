@@ -30,6 +30,9 @@ internal sealed class QueueBacklogs
     /// <summary>Call this every few seconds, so that it knows for how long a forecast has held.</summary>
     public QueueBacklog[] Find(BacklogQuery query) => _results.Find(query);
 
+    public WorkingRetries FindWorkingRetries(long nowMs, TimeSpan lateAfter) =>
+        new(_tasks, queue => ProgressOf(queue).LastRetrySuccessMs, nowMs, (long)lateAfter.TotalMilliseconds);
+
     public void AttemptGranted(TaskRecord task)
     {
         if (task is not { Queue: { } queue, Run: { Attempt: 1 } run })
@@ -40,8 +43,11 @@ internal sealed class QueueBacklogs
 
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
-        if (before.Queue is { } queue && run is { Status: RunStatus.Ok, Attempt: > 1 })
-            ProgressOf(queue).NoteStep(run.EndMs, waitedSinceMs: 0, queue.Running);
+        if (before.Queue is not { } queue || run is not { Status: RunStatus.Ok, Attempt: > 1 })
+            return;
+        var progress = ProgressOf(queue);
+        progress.NoteStep(run.EndMs, waitedSinceMs: 0, queue.Running);
+        progress.LastRetrySuccessMs = run.EndMs;
     }
 
     /// <summary>Queues have new limits, or are gone.</summary>
@@ -50,8 +56,10 @@ internal sealed class QueueBacklogs
         foreach (var queue in _tasks.Queues.All)
         {
             var (former, limits) = (ProgressOf(queue), queue.Limits);
-            if (former.Limits != limits)
-                _progress[queue.Name] = new(limits, former.Limits.IsPaused ? NowMs : former.ResumedMs);
+            if (former.Limits == limits)
+                continue;
+            var resumedMs = former.Limits.IsPaused ? NowMs : former.ResumedMs;
+            _progress[queue.Name] = new(limits, resumedMs) { LastRetrySuccessMs = former.LastRetrySuccessMs };
         }
 
         foreach (var (name, _) in _progress)
@@ -83,6 +91,7 @@ internal sealed class QueueBacklogs
 
     private void ReadTasks(Dictionary<string, QueueBacklog> backlogs, BacklogQuery query, long nowMs)
     {
+        var working = FindWorkingRetries(nowMs, query.LateAfter);
         using var scan = new TaskScan(_tasks) { DueByMs = nowMs };
         while (scan.MoveNext())
         {
@@ -96,7 +105,8 @@ internal sealed class QueueBacklogs
             if (WaitingRun.Find(task, _tasks, nowMs) is { } run)
                 backlog.Add(task, run, isWanted);
             if (task is { IsRunning: true, Phase: TaskPhase.Scheduled, Definition.Type: TaskType.OneShot }
-                && task.ToRecord(queue: null).Runs.FindFailing() is { } failing)
+                && task.ToRecord(queue: null).Runs.FindFailing() is { } failing
+                && !working.OnlyWaitsForItsTurn(task, failing))
                 backlog.AddRetrying(failing.FailingSinceMs, isWanted);
         }
     }

@@ -26,6 +26,13 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
 
     public long ResumedMs => resumedMs;
 
+    /// <summary>When a retry last succeeded, by the time in the log. 0 if this node has seen none.</summary>
+    public long LastRetrySuccessMs
+    {
+        get => Volatile.Read(ref field);
+        set => Volatile.Write(ref field, value);
+    }
+
     /// <param name="atMs">The time in the log.</param>
     /// <param name="waitedSinceMs">Since when its run could have gone.</param>
     /// <param name="running">How many slots are in use.</param>

@@ -191,7 +191,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public UndoneFamily[] FindUndone(UndoneQuery query)
     {
         lock (_lock)
-            _undone ??= new(tasks, CandidatesFor, _inDoubt, Time);
+            _undone ??= new(tasks, CandidatesFor, _inDoubt, Backlogs, Time);
         return _undone.Find(query);
     }
 

@@ -23,16 +23,20 @@ internal sealed class UndoneRuns
     private readonly ITaskReader _tasks;
     private readonly Func<Undone, TaskId[]> _candidates;
     private readonly SettledInDoubt _inDoubt;
+    private readonly QueueBacklogs _backlogs;
     private readonly TimeProvider _time;
     private readonly ReusedResults<UndoneQuery, UndoneFamily[]> _results;
 
     /// <param name="tasks">The state.</param>
     /// <param name="candidates">The tasks that may have a failed run, or an expired one.</param>
     /// <param name="inDoubt">Judges its runs by itself.</param>
+    /// <param name="backlogs">Knows in which queues retries succeed.</param>
     /// <param name="time">The clock.</param>
-    public UndoneRuns(ITaskReader tasks, Func<Undone, TaskId[]> candidates, SettledInDoubt inDoubt, TimeProvider time)
+    public UndoneRuns(
+        ITaskReader tasks, Func<Undone, TaskId[]> candidates, SettledInDoubt inDoubt, QueueBacklogs backlogs,
+        TimeProvider time)
     {
-        (_tasks, _candidates, _inDoubt, _time) = (tasks, candidates, inDoubt, time);
+        (_tasks, _candidates, _inDoubt, _backlogs, _time) = (tasks, candidates, inDoubt, backlogs, time);
         _results = new(Search, time);
     }
 
@@ -50,6 +54,15 @@ internal sealed class UndoneRuns
             Undone.Failed or Undone.Expired or Undone.CutOff or Undone.FailedAgain => true,
         };
         return mayHaveAny ? _results.Find(query) : [];
+    }
+
+    /// <summary>Whether a run that has waited since a time has used half of its retry.for or its deadline.</summary>
+    public static bool IsHalfOver(in TaskFrame task, OpenRun? run, long sinceMs, long nowMs)
+    {
+        var (forMs, deadlineMs) = (task.Definition.RetryForMs, task.Definition.DeadlineMs);
+        var retriesSinceMs = run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs;
+        return (forMs != 0 && nowMs - retriesSinceMs >= forMs / 2)
+            || (deadlineMs != 0 && nowMs - (run?.ScheduledMs ?? task.NextRunMs) >= deadlineMs / 2);
     }
 
     private static bool IsPausedOutside(TaskQueue? queue, NamePrefix? team) =>
@@ -103,6 +116,7 @@ internal sealed class UndoneRuns
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
         var heldBy07 = _tasks.TargetWaits.EndpointsHeldBy07(nowMs);
         var late = query.What == Undone.Waiting ? new LateNodes(_tasks, query.Places, nowMs, lateByMs) : null;
+        var working = query.What == Undone.Retrying ? _backlogs.FindWorkingRetries(nowMs, query.LateAfter) : null;
         var inDoubt = query.What switch
         {
             Undone.CutOff => _inDoubt.FindCutOff(nowMs),
@@ -122,7 +136,7 @@ internal sealed class UndoneRuns
                 && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
             var found = !isWanted ? null : query.What switch
             {
-                Undone.Retrying => JudgeRetrying(task, lateByMs, heldBy07),
+                Undone.Retrying => JudgeRetrying(task, lateByMs, heldBy07, working!),
                 Undone.Paused => JudgePaused(task, nowMs, query.Team),
                 Undone.Waiting => late!.Judge(task),
                 Undone.Failed => JudgeFailed(task.ToRecord(queue: null), nowMs),
@@ -148,7 +162,7 @@ internal sealed class UndoneRuns
     /// During an upgrade, this also counts the first attempts that members with 0.7 hold back, because those do not
     /// report them as late.
     /// </summary>
-    private UndoneRun? JudgeRetrying(in TaskFrame task, long lateByMs, HashSet<uint> heldBy07)
+    private UndoneRun? JudgeRetrying(in TaskFrame task, long lateByMs, HashSet<uint> heldBy07, WorkingRetries working)
     {
         if (task.Phase != TaskPhase.Scheduled || _tasks.Queues.Of(task.Definition) is { Limits.IsPaused: true })
             return null;
@@ -163,7 +177,8 @@ internal sealed class UndoneRuns
 
         // The first attempt alone can take that long, as when a worker dies. Its retry must get a chance.
         var hasJustFailed = run.LastAttempt is { } first && first.StartMs == sinceMs && first.EndMs > lateByMs;
-        return new(sinceMs, isLate && !hasJustFailed) { Last = run.LastAttempt, RetryDueMs = retryDueMs };
+        var isProblem = isLate && !hasJustFailed && !working.OnlyWaitsForItsTurn(task, run);
+        return new(sinceMs, isProblem) { Last = run.LastAttempt, RetryDueMs = retryDueMs };
     }
 
     /// <summary>A paused queue is a problem by itself, for whoever sees it.</summary>
@@ -177,13 +192,9 @@ internal sealed class UndoneRuns
         if (sinceMs > nowMs || run is { IsUnderWay: true, IsFailing: false, IsHeld: false })
             return null;
 
-        var (forMs, deadlineMs) = (task.Definition.RetryForMs, task.Definition.DeadlineMs);
-        var retriesSinceMs = run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs;
-        var isHalfOver = (forMs != 0 && nowMs - retriesSinceMs >= forMs / 2)
-            || (deadlineMs != 0 && nowMs - (run?.ScheduledMs ?? task.NextRunMs) >= deadlineMs / 2);
         var pause = task.ToRecord(queue: null).Pause;
         var (isByRestore, note) = (pause?.By == TaskWords.PausedByRestore, ResponseValue.OrNull(pause?.Note ?? ""));
-        return new(sinceMs, IsProblem: isInForeignQueue || isHalfOver)
+        return new(sinceMs, IsProblem: isInForeignQueue || IsHalfOver(task, run, sinceMs, nowMs))
         {
             Last = run?.LastAttempt,
             Note = note,

@@ -1,0 +1,39 @@
+using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+
+namespace XCron.Daemon.Node.Overview;
+
+/// <summary>
+/// Knows the retries that are late only because their queue gives them a part of its turns. A deployment during a sale
+/// leaves thousands of these, although the service works again. It serves one search.
+/// </summary>
+/// <param name="tasks">The state.</param>
+/// <param name="lastSuccessMs">When a retry of a queue last succeeded, or 0.</param>
+/// <param name="nowMs">The wall clock.</param>
+/// <param name="lateAfterMs">The setting late_after.</param>
+internal sealed class WorkingRetries(
+    ITaskReader tasks, Func<TaskQueue, long> lastSuccessMs, long nowMs, long lateAfterMs)
+{
+    // An alert that has begun stays until its retries are done. Otherwise its end would say what is not true.
+    private readonly HashSet<string?> _endpointsWithAlert =
+        [.. tasks.OpenIncidents.FindingsOf(FindingKinds.RunsRetrying).Select(static found => found.Endpoint)];
+
+    public bool OnlyWaitsForItsTurn(in TaskFrame task, OpenRun run)
+    {
+        if (tasks.Queues.Of(task.Definition) is not { Limits.AreNone: false } queue
+            || run is not { FailingSinceMs: not 0, LastAttempt: { } failure })
+            return false;
+
+        var hasKeptFailing = failure.EndMs - run.FailingSinceMs >= lateAfterMs;
+        var couldGo = run.NextAttemptMs <= nowMs;
+        var doOthersSucceed = lastSuccessMs(queue) > Math.Max(failure.EndMs, nowMs - lateAfterMs);
+        return couldGo && doOthersSucceed && !hasKeptFailing
+            && !UndoneRuns.IsHalfOver(task, run, run.FailingSinceMs, nowMs)
+            && !HasAlert(task);
+    }
+
+    private bool HasAlert(in TaskFrame task) =>
+        _endpointsWithAlert.Count > 0 && _endpointsWithAlert.Contains(EndpointUrl.Of(task.Definition.Utf8Url));
+}
