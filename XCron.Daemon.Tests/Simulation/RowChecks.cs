@@ -62,6 +62,12 @@ internal sealed class RowChecks(History history, IReadOnlyDictionary<TaskId, Wat
         foreach (var dropped in before.Rows.ExceptBy(task.Rows.Select(KeyOf), KeyOf)
             .Where(row => !RunsOf(task).Any(run => run.Sequence == row.Sequence)))
             _forgottenUntilMs[task.Id] = Math.Max(_forgottenUntilMs.GetValueOrDefault(task.Id), dropped.EndMs);
+
+        // A task that gets done_within learns from its history what is done. If that has dropped rows, the task knows
+        // nothing about the times before the end of its oldest row.
+        var beginsWatch = before.Watch == default && task.Watch != default;
+        if (beginsWatch && _forgottenUntilMs.TryGetValue(task.Id, out var untilMs) && task.Rows is [.., var oldest])
+            _forgottenUntilMs[task.Id] = Math.Max(untilMs, oldest.EndMs);
         var usedMs = 0L;
         foreach (var run in task.Open.ExceptBy(before.Open.Select(static run => run.Sequence), run => run.Sequence))
         {
