@@ -105,6 +105,23 @@ internal sealed class BacklogStatusTests
         Assert.That(Alerts(), Does.StartWith(cause).And.Not.Contain("queue_backlog"));
     }
 
+    // The message that xcron was down is about the past. It does not say that a higher limit would save these prices.
+    [Test]
+    public void Prices_that_will_miss_their_deadline_are_told_also_after_xcron_was_down()
+    {
+        Create(600, $""" {InQueue} "deadline":400, """);
+        _cluster.GoOn(1000);
+        foreach (var machine in _cluster.World.Machines)
+            _cluster.Kill(machine);
+        GoOnTo(100);
+        foreach (var machine in _cluster.World.Machines)
+            machine.TryStart();
+
+        GoOnTo(250);
+
+        Assert.That(Alerts().Split(", "), Is.SupersetOf(["outage", "queue_backlog"]));
+    }
+
     [Test]
     public void One_bad_price_does_not_explain_it()
     {

@@ -34,10 +34,14 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
 
     private string? FindOtherAlert(Finding found)
     {
+        // No other alert says that a higher limit could still save these runs.
+        if (found.RunningOut)
+            return null;
+
         var sinceMs = found.Since!.Value.UnixMs;
         var cameDueInOutage = state.Tasks.OpenIncidents.FindingsOf(FindingKinds.Outage)
             .Any(outage => outage.Since!.Value.UnixMs <= sinceMs && sinceMs <= outage.Until!.Value.UnixMs);
-        var isToldAsLate = !found.RunningOut && LateNodes.IncidentsOf(state.Tasks).Any();
+        var isToldAsLate = LateNodes.IncidentsOf(state.Tasks).Any();
         return cameDueInOutage ? FindingKinds.Outage : isToldAsLate ? FindingKinds.RunsLate : null;
     }
 
