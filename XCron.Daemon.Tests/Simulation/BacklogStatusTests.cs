@@ -110,12 +110,7 @@ internal sealed class BacklogStatusTests
     public void Prices_that_will_miss_their_deadline_are_told_also_after_xcron_was_down()
     {
         Create(600, $""" {InQueue} "deadline":400, """);
-        _cluster.GoOn(1000);
-        foreach (var machine in _cluster.World.Machines)
-            _cluster.Kill(machine);
-        GoOnTo(100);
-        foreach (var machine in _cluster.World.Machines)
-            machine.TryStart();
+        KillAllUntil(100);
 
         GoOnTo(250);
 
@@ -228,12 +223,7 @@ internal sealed class BacklogStatusTests
     public void After_a_restart_a_run_is_late_only_if_it_was_not_paused([Values] bool isPaused)
     {
         Create(1, isPaused ? """ "paused":true, """ : "");
-        _cluster.GoOn(1000);
-        foreach (var machine in _cluster.World.Machines)
-            _cluster.Kill(machine);
-        GoOnTo(100);
-        foreach (var machine in _cluster.World.Machines)
-            machine.TryStart();
+        KillAllUntil(100);
         GoOnTo(115);
 
         _cluster.Ask("resumeTask", 0, $$"""{"name":"{{Shop}}1"}""");
@@ -328,6 +318,16 @@ internal sealed class BacklogStatusTests
     }
 
     private void GoOnTo(int seconds) => _cluster.GoOnTo(_dueMs + (seconds * 1000L));
+
+    private void KillAllUntil(int seconds)
+    {
+        _cluster.GoOn(1000);
+        foreach (var machine in _cluster.World.Machines)
+            _cluster.Kill(machine);
+        GoOnTo(seconds);
+        foreach (var machine in _cluster.World.Machines)
+            machine.TryStart();
+    }
 
     private void FailUntil(int seconds) =>
         _cluster.World.Target.Shop = _ => _cluster.NowMs < _dueMs + (seconds * 1000L) ? (502, 100) : (200, 2000);

@@ -6,8 +6,8 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Knows the retries that are late only because their queue gives them a part of its turns. A deployment during a sale
-/// leaves thousands of these, although the service works again. It serves one search.
+/// Finds the retries that are late only because they wait for their turn in a queue. A deployment during a sale leaves
+/// thousands of these, although the service works again. Create a new one for each search.
 /// </summary>
 /// <param name="tasks">The state.</param>
 /// <param name="lastSuccessMs">When a retry of a queue last succeeded, or 0.</param>
@@ -16,7 +16,7 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed class WorkingRetries(
     ITaskReader tasks, Func<TaskQueue, long> lastSuccessMs, long nowMs, long lateAfterMs)
 {
-    // An alert that has begun stays until its retries are done. Otherwise its end would say what is not true.
+    // An open alert stays until its retries are done. Otherwise people would get the all-clear too early.
     private readonly HashSet<string?> _endpointsWithAlert =
         [.. tasks.OpenIncidents.FindingsOf(FindingKinds.RunsRetrying).Select(static found => found.Endpoint)];
 
