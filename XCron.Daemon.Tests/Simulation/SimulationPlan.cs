@@ -142,7 +142,7 @@ internal sealed record SimulationPlan
             SnapshotLogBytes = random.Next(8_000, 40_000),
         };
 
-    /// <summary>Half an hour, on one node or three. Even seeds are calm, and every sixth starts at 0.7.</summary>
+    /// <summary>Half an hour, on one node or three. Even seeds are calm. Every sixth starts at 0.7 or 0.8.</summary>
     public static SimulationPlan DrawNeglected(int seed, Random random) =>
         DrawDense(seed, random, nodes: seed % 3 == 2 ? 1 : 3) with
         {
@@ -151,7 +151,7 @@ internal sealed record SimulationPlan
             Stretch = 5,
             LengthMs = 30 * MinuteMs,
             UpgradeMs = seed % 6 == 3 ? 10 * MinuteMs : 0,
-            OldRelease = ClusterVersion.V07,
+            OldRelease = seed % 12 == 3 ? ClusterVersion.V07 : ClusterVersion.V08,
         };
 
     /// <summary>The same faults and times, with watched tasks. Even seeds start at the version 0.3 or 0.4.</summary>

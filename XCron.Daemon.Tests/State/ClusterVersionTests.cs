@@ -17,6 +17,8 @@ internal sealed class ClusterVersionTests
     [TestCase(ClusterVersion.V04)]
     [TestCase(ClusterVersion.V05)]
     [TestCase(ClusterVersion.V06)]
+    [TestCase(ClusterVersion.V07)]
+    [TestCase(ClusterVersion.V08)]
     public void A_version_knows_exactly_the_fields_and_values_that_its_release_recorded(ClusterVersion version)
     {
         var commands = OneForEachField(TaskCommand.Descriptor, ReleasedFields.Of(version)).ToArray();

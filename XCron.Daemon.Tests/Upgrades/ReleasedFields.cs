@@ -19,6 +19,7 @@ internal sealed class ReleasedFields(string recording, int counters)
     private static readonly ReleasedFields V06 = new("0.6.0", counters: 14);
     private static readonly ReleasedFields V07 = new("0.7.0", counters: 14);
     private static readonly ReleasedFields V08 = new("0.8.0", counters: 14);
+    private static readonly ReleasedFields V09 = new("0.9.0", counters: 14);
 
     // Each message was recorded with every field set, and each enum with its last value.
     private readonly ILookup<string, JsonObject> _recorded = File
@@ -35,6 +36,7 @@ internal sealed class ReleasedFields(string recording, int counters)
         ClusterVersion.V06 => V06,
         ClusterVersion.V07 => V07,
         ClusterVersion.V08 => V08,
+        ClusterVersion.V09 => V09,
         _ => throw new ArgumentOutOfRangeException(nameof(version), version, "This version is not released."),
     };
 

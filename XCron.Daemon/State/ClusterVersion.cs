@@ -30,12 +30,15 @@ internal enum ClusterVersion
 
     /// <summary>xcron 0.8.</summary>
     V08 = 6,
+
+    /// <summary>xcron 0.9.</summary>
+    V09 = 7,
 }
 
 internal static class ClusterVersions
 {
     /// <summary>The version that this build knows.</summary>
-    public const ClusterVersion Newest = ClusterVersion.V08;
+    public const ClusterVersion Newest = ClusterVersion.V09;
 
     /// <summary>Every log begins with the oldest version. A new cluster leaves it when all members are there.</summary>
     public static bool IsInitial(this ClusterVersion version) => version is ClusterVersion.V02;
@@ -56,6 +59,7 @@ internal static class ClusterVersions
         ClusterVersion.V06 => "0.6",
         ClusterVersion.V07 => "0.7",
         ClusterVersion.V08 => "0.8",
+        ClusterVersion.V09 => "0.9",
         _ => throw new UnreachableException($"No version: {version}."),
     };
 
@@ -68,7 +72,7 @@ internal static class ClusterVersions
         ClusterVersion.V05 => ReleasedCommands.Of05.Include(command),
         ClusterVersion.V06 => ReleasedCommands.Of06.Include(command),
         ClusterVersion.V07 => ReleasedCommands.Of07.Include(command),
-        ClusterVersion.V08 => true,
+        ClusterVersion.V08 or ClusterVersion.V09 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

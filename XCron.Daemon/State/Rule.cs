@@ -235,4 +235,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A future time stays dismissed if one change of the schedule removes it and another brings it back.
     /// </summary>
     public static Rule DismissalsOutlastEdits => new(ClusterVersion.V08);
+
+    /// <summary>Neither a delete during a retry nor a full log of failures makes a time look repaired.</summary>
+    public static Rule OnlySuccessesRepair => new(ClusterVersion.V09);
 }

@@ -76,6 +76,21 @@ internal sealed class FailureLogTests
         Assert.That(new TaskAccount(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
     }
 
+    [TestCase(ClusterVersion.V09, true)]
+    [TestCase(ClusterVersion.V08, false)]
+    public void A_repetition_that_a_full_log_drops_does_not_repair_a_later_failure_of_its_time(
+        ClusterVersion version, bool staysFailed)
+    {
+        var (log, first) = (new FailureLog(), Failure(Failures));
+        log.RunEnded(Task, first with { Sequence = RunSequences.FirstRepetition + 1 }, version);
+        log.RunEnded(Task, first, version);
+
+        for (var number = 1; number < FailureLog.Kept; number++)
+            log.RunEnded(Task, Failure(number), version);
+
+        Assert.That(new TaskAccount(Task, log).At(first.ScheduledMs).IsUnsettled, Is.EqualTo(staysFailed));
+    }
+
     private static FailureLog Fill(ClusterVersion version)
     {
         var log = new FailureLog();

@@ -97,6 +97,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         }
     }
 
+    public void FailureRelisted(TaskRecord deleted, FinishedRun run)
+    {
+        var failed = TaskRun.Of(deleted, run).Shorten(MostCharacters);
+        lock (_lock)
+            Keep(_failed, failed, ref _failedForgottenUntilMs);
+    }
+
     public void AttemptFailed(TaskId task, FinishedRun attempt)
     {
         lock (_lock)

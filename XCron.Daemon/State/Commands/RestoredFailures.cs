@@ -57,7 +57,7 @@ internal static class RestoredFailures
             // An open run goes on under its own id.
             if (time.Standing == Standing.Open)
                 continue;
-            if (IsRepaired(log, task.Id, timeMs, failed?.EndMs ?? 0))
+            if (log.IsRepaired(task.Id, timeMs, failed?.EndMs ?? 0))
                 task = Succeed(tables, task, timeMs, failed);
             else if (log.Find(task.Id, sequence) is { IsDismissed: true })
                 task = Dismiss(tables, task, timeMs);
@@ -95,14 +95,10 @@ internal static class RestoredFailures
         if (!FailureLog.IsValid(restored.Failed))
             return false;
         var (id, run) = (new TaskId(restored.Failed.TaskId), restored.Failed.Run);
-        return tables.Find(id) is not null || IsRepaired(tables.Failures, id, run.ScheduledMs, run.EndMs)
+        return tables.Find(id) is not null || tables.Failures.IsRepaired(id, run.ScheduledMs, run.EndMs)
             || (!restored.MayReplace && restored.Failed.Definition.View.Name is not "" and var name
                 && tables.FindByName(name) is not null);
     }
-
-    /// <summary>A run can also fail after a success, if somebody has asked for the work again.</summary>
-    private static bool IsRepaired(FailureLog log, TaskId task, long scheduledMs, long failedMs) =>
-        log.RepairedMs(task, scheduledMs) >= Math.Max(1, failedMs);
 
     private static TaskRecord Succeed(StateTables tables, TaskRecord task, long timeMs, FinishedRun? failed)
     {

@@ -44,6 +44,15 @@ internal static class RunEnding
         run.Status == RunStatus.Ok ? TaskPhase.Completed : TaskPhase.Failed,
         expireAtMs);
 
+    /// <summary>The row of a run that ends now without a result, as if it were cancelled.</summary>
+    public static FinishedRun Abandon(TaskRecord record, OpenRun run, long nowMs)
+    {
+        // Not every command has a time.
+        var endMs = Math.Max(nowMs, run.LastAttempt?.EndMs ?? run.ScheduledMs);
+        var cancelled = run.EndedAs(RunStatus.Cancelled, endMs) with { Work = WorkRules.OfAbandoned(run) };
+        return Finish(record, cancelled).JustEnded[^1];
+    }
+
     /// <summary>Ends a run that was never sent, in a new revision. It counts as a skipped due time.</summary>
     public static TaskRecord Skip(TaskRecord record, OpenRun run, SkipReason reason, long nowMs, ulong node)
     {

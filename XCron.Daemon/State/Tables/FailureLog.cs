@@ -78,6 +78,10 @@ internal sealed class FailureLog : IFailedRuns
             return _repaired.EndOf(task, scheduledMs);
     }
 
+    /// <summary>A run can also fail after a success, if somebody has asked for the work again.</summary>
+    public bool IsRepaired(TaskId task, long scheduledMs, long failedMs) =>
+        RepairedMs(task, scheduledMs) >= Math.Max(1, failedMs);
+
     public void WriteTo(SnapshotHeader header)
     {
         foreach (var failed in _runs)
@@ -215,6 +219,16 @@ internal sealed class FailureLog : IFailedRuns
             _byTime.Remove((failed.TaskId, failed.Run.ScheduledMs, failed.Run.Sequence));
     }
 
+    /// <summary>If the oldest run stands for its time, the highest other run of that time takes its place.</summary>
+    private void DropOldest(ClusterVersion version)
+    {
+        var oldest = _runs.Dequeue();
+        var (task, timeMs, stoodForTime) = (new TaskId(oldest.TaskId), oldest.Run.ScheduledMs, IsUnrepeated(oldest));
+        Unlist(oldest);
+        if (stoodForTime && version.Has(Rule.OnlySuccessesRepair) && Between(task, timeMs, timeMs) is [.., var highest])
+            _unrepeated[KeyOf(oldest)] = highest.Sequence;
+    }
+
     private bool IsUnrepeated(FailedRun failed) => _unrepeated.GetValueOrDefault(KeyOf(failed)) == failed.Run.Sequence;
 
     private void Add(TaskRecord task, FinishedRun run, ClusterVersion version)
@@ -237,7 +251,7 @@ internal sealed class FailureLog : IFailedRuns
         lock (_lock)
         {
             if (_runs.Count == Kept)
-                Unlist(_runs.Dequeue());
+                DropOldest(version);
             List(failed);
 
             // Accounts ask about the run with the highest number, and would take its replacement for a success.

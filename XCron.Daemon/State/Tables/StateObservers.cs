@@ -67,6 +67,11 @@ internal interface IStateObserver
     {
     }
 
+    /// <summary>A task is deleted during a retry by hand, so the log of failures has that run again.</summary>
+    void FailureRelisted(TaskRecord deleted, FinishedRun run)
+    {
+    }
+
     /// <summary>A rewind removes an open run, which so never ends.</summary>
     void RunDropped(TaskRecord task, OpenRun run)
     {
@@ -198,6 +203,12 @@ internal sealed class StateObservers
     {
         foreach (var observer in _observers)
             observer.EndWithdrawn(task, sequence);
+    }
+
+    public void FailureRelisted(TaskRecord deleted, FinishedRun run)
+    {
+        foreach (var observer in _observers)
+            observer.FailureRelisted(deleted, run);
     }
 
     public void RunDropped(TaskRecord task, OpenRun run)

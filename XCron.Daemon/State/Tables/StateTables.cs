@@ -216,6 +216,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Changes.NoteEndedDebts(record.Ledger?.CountDebts() ?? 0);
         Changes.Note(ChangeAction.Delete, record);
         Counters.CountDeleted(record);
+        if (Version.Has(Rule.OnlySuccessesRepair))
+            ListRetriedFailures(record);
         Remove(record);
     }
 
@@ -369,6 +371,23 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         {
             if (run.LastAttempt is { } attempt && attempt != before.Runs.Find(run.Sequence)?.LastAttempt)
                 observers.AttemptFailed(after.Id, attempt);
+        }
+    }
+
+    /// <summary>
+    /// A retry has taken its run out of the log of failures, and will never end if the task is deleted. After a
+    /// restore, its time would look repaired.
+    /// </summary>
+    private void ListRetriedFailures(TaskRecord deleted)
+    {
+        foreach (var run in deleted.Runs)
+        {
+            var isRetryByHand = run.IsByHand && run.Marks.HasFlag(RunMarks.HadFailed);
+            if (!isRetryByHand || Failures.IsRepaired(deleted.Id, run.ScheduledMs, run.LastAttempt?.EndMs ?? 0))
+                continue;
+            var failure = RunEnding.Abandon(deleted, run, Changes.TimeMs);
+            Failures.RunEnded(deleted, failure, Version);
+            observers.FailureRelisted(deleted, failure);
         }
     }
 

@@ -19,7 +19,7 @@ internal static class StateLines
             ClusterVersion.V04 => BackupLines.VersionOf04,
             ClusterVersion.V05 => BackupLines.VersionOf05,
             ClusterVersion.V06 => BackupLines.VersionOf06,
-            ClusterVersion.V07 or ClusterVersion.V08 => BackupLines.Version,
+            ClusterVersion.V07 or ClusterVersion.V08 or ClusterVersion.V09 => BackupLines.Version,
         },
         TimeMs = nowMs,
         Release = release,
