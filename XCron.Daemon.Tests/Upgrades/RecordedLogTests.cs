@@ -19,6 +19,7 @@ internal sealed class RecordedLogTests
     [TestCase("logs-0.6.0-2ecfe7a.zip", Description = "Logs of scripted tests, for rules that random logs miss")]
     [TestCase("logs-0.7.0.zip")]
     [TestCase("logs-0.8.0.zip")]
+    [TestCase("logs-0.9.0.zip")]
     [Category("Slow")]
     public async Task Each_command_gives_the_state_that_it_gave_in_the_release(string file)
     {
