@@ -16,6 +16,25 @@ internal sealed class AdviceTests : IDisposable
 
     private readonly JobWorld _world = new() { Respond = JobWorld.Always(HttpStatusCode.ServiceUnavailable) };
 
+    [TestCase(false, "xcron resume next")]
+    [TestCase(true, "xcron get next")]
+    public async Task If_a_pause_leaves_no_room_for_a_retry_a_resume_is_advised_unless_a_person_has_paused(
+        bool byPerson, string command)
+    {
+        var failure = byPerson ? HttpStatusCode.NotFound : HttpStatusCode.Gone;
+        _world.Respond = call => Task.FromResult<HttpStatusCode?>(call.Task == "job" ? HttpStatusCode.OK : failure);
+        await _world.CreateAsync("job", Every10);
+        await _world.CreateAsync("next", "@after job", """ "retry": {"max_attempts": 1} """);
+        await _world.PassAsync(12);
+        if (byPerson)
+            await _world.DoAsync("pauseTask", """{"name": "next"}""");
+
+        await _world.PassAsync(200);
+
+        var problem = (await ProblemsAsync()).Single(static one => one.Kind == FindingKinds.TasksFailing);
+        Assert.That(problem.Next?.Command, Is.EqualTo(command));
+    }
+
     [TestCase(Watched, FindingKinds.TasksFailing, "job failed")]
     [TestCase(InOrder, FindingKinds.TimesWaiting, "job is retrying")]
     public async Task One_failure_is_one_problem_and_one_line_of_an_alert(string options, string kind, string title)

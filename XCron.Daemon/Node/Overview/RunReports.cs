@@ -245,13 +245,17 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         var retry = CommandsOf(task, time).Retry;
         var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
             && tasks.Version.Has(Rule.RetriesTakeNewBodies);
+
+        // The runs that wait for a resume can take all the room for a retry.
+        var needsResume = cause == DebtCause.Paused
+            || (outcome is RepairOutcome.NoRoom && task is { Phase: TaskPhase.Paused, IsPausedByPerson: false });
         return cause switch
         {
             _ when outcome is RepairOutcome.LeftToBackfill => (NextActions.Inspect, look),
-            DebtCause.Paused when !task.IsPausedOnPurpose && task.Definition.Type == TaskType.Periodic =>
+            _ when needsResume && !task.IsPausedOnPurpose && task.Definition.Type == TaskType.Periodic =>
                 (NextActions.Resume, CommandLines.ResumeRestored),
             _ when caution is Cautions.PausedByPerson or Cautions.BodyForgotten => (NextActions.Inspect, look),
-            DebtCause.Paused => (NextActions.Resume, ResumeOf(task)),
+            _ when needsResume => (NextActions.Resume, ResumeOf(task)),
             _ when outcome is not null && !tasks.Version.Has(Rule.RetriesById) =>
                 (NextActions.Upgrade, "xcron node list"),
             _ when outcome is RepairOutcome.Opens => (NextActions.Retry, retry),
