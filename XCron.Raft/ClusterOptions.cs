@@ -105,6 +105,7 @@ public sealed record ClusterOptions
         Locate = locate,
         CalledByOther = call => station?.Invoke()?.CalledByOther(call),
         Claimed = (id, from) => station?.Invoke()?.Claimed(id, from),
+        IsLocked = () => station?.Invoke()?.Identity.Rules.IsLocked == true,
         TimeProvider = Raft.TimeProvider,
     };
 }

@@ -23,11 +23,34 @@ public class ClusterRules
     /// </summary>
     public virtual bool IsEmpty => false;
 
+    /// <summary>
+    /// Protects a node that has neither a shared secret nor TLS. A locked leader accepts a new member or address only
+    /// for an <see cref="AdmissionReason"/> other than Unlocked. While a locked node is the only member, it takes no
+    /// Raft messages and no other changes of the members. With several members, only a secret or TLS keeps strangers
+    /// out. The default is false.
+    /// </summary>
+    public virtual bool IsLocked => false;
+
+    /// <summary>
+    /// A locked leader admits a node that has the same key. The key itself is never sent, and an empty one proves
+    /// nothing. It is read for each request, so it can change. It must be too long to guess.
+    /// </summary>
+    public virtual ReadOnlyMemory<byte> AdmissionKey => default;
+
     /// <summary>Called on the leader before a new node gets any data. Return Done to admit it.</summary>
     /// <param name="node">What the node says about itself.</param>
     /// <param name="cancellationToken">Cancelled when the request has timed out.</param>
     public virtual Task<MemberOutcome> AdmitAsync(NodeDescription node, CancellationToken cancellationToken) =>
         Task.FromResult<MemberOutcome>(new MemberOutcome.Done());
+
+    /// <summary>
+    /// Called on the leader after it has put a new member or a new address into its log. In rare cases, the next
+    /// leader undoes that change. If the leader dies at that moment, no node calls this.
+    /// </summary>
+    /// <param name="arrival">The node, and why it was admitted.</param>
+    public virtual void Arrived(MemberArrival arrival)
+    {
+    }
 
     /// <summary>Whether a learner that has caught up becomes a voter. The leader asks four times a second.</summary>
     /// <param name="learner">The node.</param>

@@ -26,6 +26,10 @@ public sealed class ClusterTerms
     /// <summary>A clause that says how to reach <see cref="ClusterNode.AddAsync"/>.</summary>
     public string HowToAdd { get; init; } = "call ClusterNode.AddAsync";
 
+    /// <summary>Sentences that say how to get a node into a locked cluster. No final stop.</summary>
+    public string HowToUnlock { get; init; } =
+        "Give it the same ClusterRules.AdmissionKey as the leader, or call ClusterNode.AddAsync with its address";
+
     /// <summary>A clause that says where to find which nodes cannot reach each other.</summary>
     public string HowToFindBrokenLinks { get; init; } = "the leader's log names the link";
 

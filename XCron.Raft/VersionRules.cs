@@ -30,7 +30,13 @@ internal sealed class VersionRules(
 
     public override bool IsEmpty => application.IsEmpty;
 
+    public override bool IsLocked => application.IsLocked;
+
+    public override ReadOnlyMemory<byte> AdmissionKey => application.AdmissionKey;
+
     public override bool MayVote(NodeId learner) => application.MayVote(learner);
+
+    public override void Arrived(MemberArrival arrival) => application.Arrived(arrival);
 
     public override async Task<MemberOutcome> AdmitAsync(NodeDescription joining, CancellationToken cancellationToken)
     {

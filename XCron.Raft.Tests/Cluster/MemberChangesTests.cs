@@ -24,7 +24,7 @@ internal sealed class MemberChangesTests
         _dialer = new InMemoryDialer();
         var members = new Membership(ClusterId, [Of(1, "a:1"), Of(2, "b:1"), Of(3, "c:1")]);
         _raft = new InMemoryMembers(new NodeId(1), members);
-        _changes = new MemberChanges(_raft, _dialer, Options, _time, new());
+        _changes = new MemberChanges(_raft, _dialer, Options, _time, new(), new(), Traces.None);
     }
 
     [Test]
@@ -47,7 +47,7 @@ internal sealed class MemberChangesTests
     public async Task The_rules_decide_about_new_nodes_and_not_about_members(
         int id, string host, uint version, string refusal, CancellationToken cancellationToken)
     {
-        var changes = new MemberChanges(_raft, _dialer, Options, _time, new Choosy());
+        var changes = new MemberChanges(_raft, _dialer, Options, _time, new Choosy(), new(), Traces.None);
         var takeIn = TakeIn((ulong)id, host);
         (takeIn.Version, takeIn.Details) = (version, ByteString.CopyFrom(9));
         _dialer.Identities[host] = () =>
@@ -504,7 +504,7 @@ internal sealed class MemberChangesTests
     {
         var without = new Membership(ClusterId, [Of(1, "a:1"), Of(2, "b:1")]);
         var raft = new InMemoryMembers(new NodeId(1), without) { IsCommitted = false };
-        var changes = new MemberChanges(raft, _dialer, Options, _time, new());
+        var changes = new MemberChanges(raft, _dialer, Options, _time, new(), new(), Traces.None);
 
         var again = changes.ChangeAsync(Change.Remove, "c:1", cancellationToken);
         await _time.FireUntilAsync(again, Options.RequestTimeout);

@@ -1,5 +1,6 @@
 using Grpc.Core;
 using Microsoft.Extensions.Logging.Abstractions;
+using XCron.Raft.Cluster;
 using XCron.Raft.Grpc;
 using XCron.Raft.Grpc.Wire;
 using XCron.Raft.Runtime;
@@ -17,8 +18,8 @@ internal sealed class RaftPeerServiceTests
     public void A_stream_that_comes_while_the_node_stops_is_refused_as_unavailable()
     {
         var service = new RaftPeerService(
-            () => null, new InboundStreams(), new PeerProcesses(static _ => { }), null!, new GrpcTransportOptions(),
-            NullLogger.Instance, new CancellationToken(canceled: true));
+            () => null, new InboundStreams(), new PeerProcesses(static _ => { }), null!, Unlocked(),
+            new GrpcTransportOptions(), NullLogger.Instance, new CancellationToken(canceled: true));
 
         var refusal = Assert.ThrowsAsync<RpcException>(
             () => service.Control(new SilentPeer(), null!, new Call()));
@@ -62,12 +63,36 @@ internal sealed class RaftPeerServiceTests
         return host.Loop.Waiting;
     }
 
-    private static RaftPeerService ServiceOf(IRaftTransportHost host)
+    [TestCase(false, false, ExpectedResult = 0)]
+    [TestCase(true, false, ExpectedResult = 1)]
+    [TestCase(false, true, ExpectedResult = 1)]
+    public async Task<int> A_locked_node_without_peers_hears_only_a_node_that_it_has_just_removed(
+        bool hasPeers, bool hasLane)
     {
-        var (inbound, options) = (new InboundStreams(), new GrpcTransportOptions { Secrets = new(Secret) });
+        var host = new StationCluster(3).Nodes[0].Process!;
+        var hello = new Envelope { From = 2, To = host.Self.Value, Hello = Handshake.HelloOf(host, Secret) };
+        var requests = new Script<Envelope>(hello, WireCodec.Encode(Say.Heartbeat(2, to: 1, term: 5)));
+        var portLock = new PortLock(static () => true, _ => hasLane);
+        portLock.SetPeers(hasPeers ? [new Member(new NodeId(3), "c:1")] : []);
+        List<ForeignCall> reported = [];
+
+        await ServiceOf(host, portLock, reported.Add).Control(requests, new Discarded(), new Call());
+
+        Assert.That(reported, Has.Count.EqualTo(1 - host.Loop.Waiting), "another leader is heard or reported");
+        return host.Loop.Waiting;
+    }
+
+    private static PortLock Unlocked() => new(static () => false, static _ => false);
+
+    private static RaftPeerService ServiceOf(
+        IRaftTransportHost host, PortLock? portLock = null, Action<ForeignCall>? calledByOther = null)
+    {
+        var inbound = new InboundStreams();
+        var options = new GrpcTransportOptions { Secrets = new(Secret), CalledByOther = calledByOther };
         var transfers = new SnapshotTransfers(inbound, options, NullLogger.Instance, default);
         return new(
-            () => host, inbound, new PeerProcesses(static _ => { }), transfers, options, NullLogger.Instance, default);
+            () => host, inbound, new PeerProcesses(static _ => { }), transfers, portLock ?? Unlocked(), options,
+            NullLogger.Instance, default);
     }
 
     private sealed class Script<T>(params T[] messages) : IAsyncStreamReader<T>

@@ -77,6 +77,12 @@ internal sealed partial class ClusterTrace(ILogger logger)
         "A process at {From} says that it is node {Id}, but it does not answer at {Address}. It counts for nothing.")]
     public partial void SeatClaimed(string from, NodeId id, string address);
 
+    [LoggerMessage(4042, LogLevel.Information, "Admitted node {Id} at {Address} (reason: {Reason}).")]
+    public partial void MemberArrived(NodeId id, string address, AdmissionReason reason);
+
+    [LoggerMessage(4043, LogLevel.Warning, "Refused node {Id}: {Why}.")]
+    public partial void StrangerRefused(NodeId id, string why);
+
     [LoggerMessage(4040, LogLevel.Information, "Node {Id} at {Address} has caught up and is now a voting member.")]
     public partial void LearnerPromoted(NodeId id, string address);
 

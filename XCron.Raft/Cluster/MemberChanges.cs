@@ -7,11 +7,12 @@ namespace XCron.Raft.Cluster;
 /// the request timeout is over. Thread-safe. The state of the cluster never causes an exception.
 /// </summary>
 internal sealed class MemberChanges(
-    IMemberAccess raft, IMemberDialer dialer, MemberOptions options, TimeProvider timeProvider, ClusterRules rules)
+    IMemberAccess raft, IMemberDialer dialer, MemberOptions options, TimeProvider timeProvider, ClusterRules rules,
+    InvitedHosts invited, ClusterTrace trace)
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, rules);
+    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, rules, invited, trace);
 
     /// <param name="action">The change.</param>
     /// <param name="host">The address of the member concerned.</param>
@@ -20,7 +21,18 @@ internal sealed class MemberChanges(
         MemberRequest.Types.Action action, string host, CancellationToken cancellationToken)
     {
         var request = new MemberRequest { SharedSecret = options.Secrets.Presented, Host = host, Action = action };
-        return MemberReplies.Read(await ProposeAsync(request, cancellationToken));
+        if (action != MemberRequest.Types.Action.Add)
+            return MemberReplies.Read(await ProposeAsync(request, cancellationToken));
+
+        invited.Add(host);
+        try
+        {
+            return MemberReplies.Read(await ProposeAsync(request, cancellationToken));
+        }
+        finally
+        {
+            invited.Remove(host);
+        }
     }
 
     /// <summary>

@@ -6,6 +6,9 @@ internal sealed record MemberOptions
     /// <inheritdoc cref="ClusterOptions.Address"/>
     public required string Address { get; init; }
 
+    /// <inheritdoc cref="ClusterOptions.Peers"/>
+    public IReadOnlyList<string> Peers { get; init; } = [];
+
     /// <inheritdoc cref="ClusterOptions.Join"/>
     public IReadOnlyList<string> Join { get; init; } = [];
 
@@ -34,6 +37,7 @@ internal sealed record MemberOptions
     public static MemberOptions Of(ClusterOptions options) => new()
     {
         Address = options.Address,
+        Peers = options.Peers,
         Join = options.Join,
         Secrets = options.Secrets,
         HasTls = options.PeerTls is not null,

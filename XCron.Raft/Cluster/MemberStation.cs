@@ -56,6 +56,10 @@ internal sealed class MemberStation
     /// <inheritdoc cref="ClusterNode.WhySecondCluster"/>
     public string? WhySecondCluster => _foreign.Problem;
 
+    /// <summary>Whether this node is locked and the only member. Then every caller is a stranger.</summary>
+    private bool IsClosed => Identity.Rules.IsLocked
+        && Identity.Raft?.Membership.Members is [var only] && only.Id == Identity.Self;
+
     /// <summary>Why a running node does not follow its cluster closely, or null if it does.</summary>
     public static string? WhyNotInStep(RaftStatus raft)
     {
@@ -130,7 +134,7 @@ internal sealed class MemberStation
         var rules = Identity.Rules;
         Identity.Raft = raft;
         var watch = _watch = new SeatWatch(raft, Seat, Identity, _options.Terms, _time);
-        var changes = _changes = new MemberChanges(raft, _dialer, _options, _time, rules);
+        var changes = _changes = new MemberChanges(raft, _dialer, _options, _time, rules, Identity.Invited, _trace);
         var admission = _admission = new Admission(
             raft, _dialer, Seat, watch, _options, hosts, _time, NewRandom(), _trace, rules, changes.AnswerAsync);
         var search = _search =
@@ -165,14 +169,19 @@ internal sealed class MemberStation
         // On a clone, this node's name can lead to the clone itself. So its own calls prove nothing.
         if (request.NodeId != 0 && request.NodeId != Identity.Self.Value)
             _proof.Called(request.Dialled);
-        _search?.Heard(new NodeId(request.NodeId), request.Address);
+        if (!IsClosed)
+            _search?.Heard(new NodeId(request.NodeId), request.Address);
         return Identity.Reply();
     }
 
     /// <summary>Answers another node.</summary>
     public Task<MemberReply> AnswerAsync(MemberRequest request, CancellationToken cancellationToken)
     {
-        _search?.Heard(new NodeId(request.NodeId), request.Host);
+        if (!IsClosed)
+            _search?.Heard(new NodeId(request.NodeId), request.Host);
+        else if (request.Action is MemberRequest.Types.Action.Remove or MemberRequest.Types.Action.TransferLeader)
+            return Task.FromResult(MemberReplies.Refused("this node is the only member, and takes no such request"));
+
         return _changes?.AnswerAsync(request, cancellationToken) ?? Task.FromResult(MemberReplies.NotLeader);
     }
 

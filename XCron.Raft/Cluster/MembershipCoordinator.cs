@@ -5,9 +5,18 @@ namespace XCron.Raft.Cluster;
 
 /// <summary>Carries out changes of the cluster's members. Works only on the leader.</summary>
 internal sealed class MembershipCoordinator(
-    IMemberAccess raft, IMemberDialer dialer, MemberOptions options, TimeProvider timeProvider, ClusterRules rules)
+    IMemberAccess raft, IMemberDialer dialer, MemberOptions options, TimeProvider timeProvider, ClusterRules rules,
+    InvitedHosts invited, ClusterTrace trace)
 {
+    /// <summary>A refused node asks again within seconds, which is too often for the log.</summary>
+    private static readonly TimeSpan RemindInterval = TimeSpan.FromMinutes(1);
+
     private readonly Removals _removals = new(raft, timeProvider);
+    private readonly AdmissionCheck _check = new(raft, dialer, options, timeProvider, rules, invited);
+    private readonly Lock _gate = new();
+
+    // Guarded by the gate. When the refusal of a stranger was last logged.
+    private long? _strangerLoggedAt;
 
     /// <summary>Replies "not leader" if this node does not lead.</summary>
     public async Task<MemberReply> CarryOutAsync(MemberRequest request, CancellationToken cancellationToken)
@@ -28,6 +37,12 @@ internal sealed class MembershipCoordinator(
 
     private async Task<MemberReply> AddAsync(string host, CancellationToken cancellationToken)
     {
+        if (!await _check.IsInvitedAsync(host, cancellationToken))
+        {
+            return MemberReplies.Refused(
+                $"no member confirms that it was asked to add this node; {options.Terms.HowToAdd} on the leader");
+        }
+
         var (node, unheard) = await AskWhoAsync(host, cancellationToken);
         if (node is null)
             return unheard!;
@@ -46,7 +61,7 @@ internal sealed class MembershipCoordinator(
             return MemberReplies.Refused($"{host}: {refusal}");
 
         _removals.Removed.Forget(new NodeId(node.NodeId));
-        return await EnterAsync(NodeDescription.Of(node), cancellationToken);
+        return await EnterAsync(NodeDescription.Of(node), AdmissionReason.Invited, cancellationToken);
     }
 
     /// <summary>
@@ -75,6 +90,8 @@ internal sealed class MembershipCoordinator(
 
         if (request.NodeId == 0)
             return MemberReplies.Refused("it has no id");
+        if (!Member.IsAddress(request.Host))
+            return MemberReplies.Refused("its address is not host:port");
 
         if (raft.Membership.Find(new NodeId(request.NodeId)) is { } known && known.Address != request.Host)
         {
@@ -90,9 +107,42 @@ internal sealed class MembershipCoordinator(
 
         // The node may have asked before it was removed, or may not know yet that it was a member.
         var node = new NodeDescription(new(request.NodeId), request.Host, request.Version, request.Details.Memory);
+        if (_removals.Removed.Contains(node.Id))
+            return RemovedRecently();
+        if (IsSeated(node))
+            return MemberReplies.Done;
+        if (await _check.FindReasonAsync(request, cancellationToken) is not { } reason)
+            return RefuseStranger(node);
+
+        // The check may have called the node, and that takes time.
         return _removals.Removed.Contains(node.Id)
-            ? MemberReplies.Refused($"it was removed recently; to add it again, {options.Terms.HowToAdd}")
-            : await EnterAsync(node, cancellationToken);
+            ? RemovedRecently()
+            : await EnterAsync(node, reason, cancellationToken);
+    }
+
+    private MemberReply RemovedRecently() =>
+        MemberReplies.Refused($"it was removed recently; to add it again, {options.Terms.HowToAdd}");
+
+    private bool IsSeated(NodeDescription node) => raft.Membership.Find(node.Id)?.Address == node.Address;
+
+    private MemberReply RefuseStranger(NodeDescription node)
+    {
+        var why = $"{node.Address} has not proved that it belongs to this cluster. {options.Terms.HowToUnlock}";
+        if (IsTimeToRemind())
+            trace.StrangerRefused(node.Id, why);
+        return MemberReplies.Refused(why);
+    }
+
+    private bool IsTimeToRemind()
+    {
+        lock (_gate)
+        {
+            if (_strangerLoggedAt is { } last && timeProvider.GetElapsedTime(last) < RemindInterval)
+                return false;
+
+            _strangerLoggedAt = timeProvider.GetTimestamp();
+            return true;
+        }
     }
 
     /// <summary>
@@ -151,7 +201,8 @@ internal sealed class MembershipCoordinator(
     /// Changes a member's address, but only if the member answers there. Otherwise, a wrongly detected address could
     /// replace one that works. The leader does not need to check its own new address.
     /// </summary>
-    private async Task<MemberReply> MoveAsync(Member known, Member moved, CancellationToken cancellationToken)
+    private async Task<MemberReply> MoveAsync(
+        Member known, Member moved, AdmissionReason reason, CancellationToken cancellationToken)
     {
         // Half of the request's time is left for the change, even if the old machine is gone and nothing answers.
         var half = options.RequestTimeout / 2;
@@ -172,33 +223,59 @@ internal sealed class MembershipCoordinator(
         }
 
         // The original counts for nothing once the move is in a log. So append it only if it can be committed.
-        return await raft.ReadBarrierAsync(cancellationToken) && raft.Membership.Find(known.Id) == known
-            ? MemberReplies.Of(await raft.AddLearnerAsync(moved, cancellationToken))
-            : MemberReplies.NotLeader;
+        if (!await raft.ReadBarrierAsync(cancellationToken) || raft.Membership.Find(known.Id) != known)
+            return MemberReplies.NotLeader;
+
+        var arrival = new MemberArrival(moved.Id, moved.Address, reason) { FormerAddress = known.Address };
+        return await ReportAsync(raft.AddLearnerAsync(moved, cancellationToken), arrival);
     }
 
-    private async Task<MemberReply> EnterAsync(NodeDescription node, CancellationToken cancellationToken)
+    private async Task<MemberReply> EnterAsync(
+        NodeDescription node, AdmissionReason reason, CancellationToken cancellationToken)
     {
-        var (id, host) = (node.Id, node.Address);
-        var learner = new Member(id, host, Suffrage.Learner);
-        var known = raft.Membership.Find(id);
-        if (known is not null && known.Address == host)
+        if (IsSeated(node))
             return MemberReplies.Done;
 
-        if (known is not null)
-            return await MoveAsync(known, learner, cancellationToken);
+        var learner = new Member(node.Id, node.Address, Suffrage.Learner);
+        if (raft.Membership.Find(node.Id) is { } known)
+            return await MoveAsync(known, learner, reason, cancellationToken);
         if (await rules.AdmitAsync(node, cancellationToken) is not MemberOutcome.Done and var refusal)
             return MemberReplies.Of(refusal);
 
         // Two nodes cannot have the same address. The node that had it before has lost its directory, and so its
         // identity.
-        var former = raft.Membership.FindAt(host);
-        if (former is null)
-            return MemberReplies.Of(await raft.AddLearnerAsync(learner, cancellationToken));
-        if (WasHeard(former))
-            return MemberReplies.Refused($"node {former.Id} was heard from {host} a moment ago");
+        var former = raft.Membership.FindAt(node.Address);
+        if (former is not null && WasHeard(former))
+            return MemberReplies.Refused($"node {former.Id} was heard from {node.Address} a moment ago");
 
-        return MemberReplies.Of(await raft.ReplaceAsync(former.Id, learner, cancellationToken));
+        var change = former is null
+            ? raft.AddLearnerAsync(learner, cancellationToken)
+            : raft.ReplaceAsync(former.Id, learner, cancellationToken);
+        var arrival = new MemberArrival(node.Id, node.Address, reason) { Replaced = former?.Id ?? NodeId.None };
+        return await ReportAsync(change, arrival);
+    }
+
+    /// <summary>
+    /// Waits for the change, and tells the log and the application of it. A change can outlast the wait. The node's
+    /// next request then finds nothing to do, so such a change is reported too.
+    /// </summary>
+    private async Task<MemberReply> ReportAsync(Task<ChangeOutcome> change, MemberArrival arrival)
+    {
+        ChangeOutcome? outcome = null;
+        try
+        {
+            outcome = await change;
+            return MemberReplies.Of(outcome);
+        }
+        finally
+        {
+            var isInLog = raft.Membership.Find(arrival.Id)?.Address == arrival.Address;
+            if (outcome is ChangeOutcome.Changed || (outcome is not ChangeOutcome.Refused && isInLog))
+            {
+                trace.MemberArrived(arrival.Id, arrival.Address, arrival.Reason);
+                rules.Arrived(arrival);
+            }
+        }
     }
 
     private async Task<MemberReply> TransferAsync(string host, CancellationToken cancellationToken)

@@ -49,6 +49,8 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
         set => _raft = value;
     }
 
+    public InvitedHosts Invited { get; } = new();
+
     /// <summary>Where this node has found members that have moved.</summary>
     public AddressBook Addresses { get; init; } = new();
 
@@ -70,6 +72,7 @@ internal sealed class PeerIdentity(NodeId self, string address, IReadOnlyList<st
         {
             NodeId = self.Value, Address = address, Version = Rules.Version, Incarnation = Incarnation,
             Details = ByteString.CopyFrom(Rules.Details.Span),
+            Invitations = new Invitations { Hosts = { Invited.All } },
         };
         reply.PeerHosts.AddRange(peerHosts);
         if (_initial is { } initial)

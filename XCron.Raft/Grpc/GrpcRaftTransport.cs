@@ -23,6 +23,7 @@ public sealed class GrpcRaftTransport : IRaftTransport
     private readonly PeerProcesses _processes;
     private readonly SnapshotTransfers _transfers;
     private readonly PoolWatch _pool;
+    private readonly PortLock _portLock;
     private readonly CancellationTokenSource _stopping = new();
     private readonly BackgroundTasks _tasks = new();
     private readonly Lock _peersGate = new();
@@ -50,8 +51,9 @@ public sealed class GrpcRaftTransport : IRaftTransport
         _pool = new PoolWatch(options.TimeProvider, _logger);
         _processes = new PeerProcesses(OnExited);
         _transfers = new SnapshotTransfers(_inbound, options, _logger, _stopping.Token);
+        _portLock = new PortLock(options.IsLocked, peer => _lanes.ContainsKey((peer, Lane.Control)));
         var service = new RaftPeerService(
-            () => _host, _inbound, _processes, _transfers, options, _logger, _stopping.Token);
+            () => _host, _inbound, _processes, _transfers, _portLock, options, _logger, _stopping.Token);
         Service = RaftPeer.BindService(service);
     }
 
@@ -77,6 +79,7 @@ public sealed class GrpcRaftTransport : IRaftTransport
                     Connect(peer, lane, host);
             }
 
+            _portLock.SetPeers(peers);
             foreach (var (key, lane) in _lanes)
             {
                 lane.IsMember = _peers.Contains(key.Peer);

@@ -97,6 +97,9 @@ public sealed class GrpcTransportOptions
     /// </summary>
     internal Action<NodeId, string>? Claimed { get; init; }
 
+    /// <summary>Returns <see cref="ClusterRules.IsLocked"/>. Called for messages while there are no peers.</summary>
+    internal Func<bool> IsLocked { get; init; } = static () => false;
+
     /// <summary>Where time comes from. Default: the system's.</summary>
     public TimeProvider TimeProvider { get; init; } = TimeProvider.System;
 }

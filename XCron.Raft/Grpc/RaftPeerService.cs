@@ -16,6 +16,7 @@ internal sealed class RaftPeerService(
     InboundStreams inbound,
     PeerProcesses processes,
     SnapshotTransfers transfers,
+    PortLock portLock,
     GrpcTransportOptions options,
     ILogger logger,
     CancellationToken stopping)
@@ -49,6 +50,9 @@ internal sealed class RaftPeerService(
         FetchSnapshotRequest request, IServerStreamWriter<SnapshotChunk> responseStream, ServerCallContext context)
     {
         var (host, _) = Admit(request.Hello, new NodeId(request.To), context);
+        if (portLock.IsClosed)
+            throw OnlyMember();
+
         using var snapshot = host.OpenSnapshot(new LogIndex(request.Index), new Term(request.EntryTerm))
             ?? throw new RpcException(new Status(StatusCode.NotFound, $"no snapshot at index {request.Index} here"));
 
@@ -63,6 +67,9 @@ internal sealed class RaftPeerService(
         var first = await requestStream.MoveNext(ending.Token).ConfigureAwait(false) ? requestStream.Current : null;
         var request = first?.Answers ?? new FetchSnapshotRequest();
         Admit(request.Hello, new NodeId(request.From), context);
+        if (portLock.IsClosed)
+            throw OnlyMember();
+
         await transfers.ReceiveAsync(request, requestStream).ConfigureAwait(false);
         return new PushSnapshotResponse();
     }
@@ -109,7 +116,7 @@ internal sealed class RaftPeerService(
         {
             if (!first.Hello.Unreached)
                 await answers.WriteAsync(hello, ending.Token).ConfigureAwait(false);
-            var reading = ReadAsync(host, peer, Handshake.OriginOf(first.Hello), requests, ending.Token);
+            var reading = ReadAsync(host, peer, first.Hello, requests, ending.Token);
             var writing = WriteAsync(outbox, answers, ending.Token);
             await Task.WhenAny(reading, writing).ConfigureAwait(false);
             await ending.CancelAsync().ConfigureAwait(false);
@@ -150,6 +157,9 @@ internal sealed class RaftPeerService(
         var host = hostOrNone() ?? throw NotRunning();
         try
         {
+            // The handshake would stop this node, because it takes a higher epoch for a recovery of the cluster.
+            if (portLock.IsClosed && hello?.Epoch > host.Epoch)
+                throw OnlyMember();
             return (host, Handshake.Check(hello, to, host, options.Secrets));
         }
         catch (RpcException refusal)
@@ -180,23 +190,36 @@ internal sealed class RaftPeerService(
     private static RpcException NotRunning() =>
         new(new Status(StatusCode.Unavailable, "the node is starting or stopping"));
 
+    private static RpcException OnlyMember() =>
+        new(new Status(StatusCode.FailedPrecondition, "this node is the only member of its cluster"));
+
     // Unavailable, because the caller must try again soon: it may have restarted before this node has noticed that its
     // former process has ended.
     private static RpcException TwoProcesses(NodeId peer) => new(new Status(
         StatusCode.Unavailable,
         $"another process runs as node {peer}. If this lasts, its data directory was copied: stop one of the two"));
 
-    private static async Task ReadAsync(
-        IRaftTransportHost host, NodeId peer, Origin? origin, IAsyncStreamReader<Envelope> requests,
+    private async Task ReadAsync(
+        IRaftTransportHost host, NodeId peer, Hello hello, IAsyncStreamReader<Envelope> requests,
         CancellationToken ending)
     {
+        var origin = Handshake.OriginOf(hello);
         while (await requests.MoveNext(ending).ConfigureAwait(false))
         {
             if (WireCodec.Decode(requests.Current) is not { } message || message.From != peer)
                 continue;
 
             message.Origin = origin;
-            host.Deliver(message);
+            if (!portLock.IsClosedTo(peer))
+            {
+                host.Deliver(message);
+            }
+            else if (message is Message.Heartbeat)
+            {
+                // Another leader counts this node as a member. This node may have gone back to a time when it was
+                // alone, and both now do the cluster's work. Only a person can tell that from a stranger's claim.
+                options.CalledByOther?.Invoke(new(host.ClusterId, hello.Address, hello.Seat));
+            }
         }
     }
 
