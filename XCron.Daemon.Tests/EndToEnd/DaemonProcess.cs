@@ -58,6 +58,13 @@ internal sealed class DaemonProcess : IAsyncDisposable
     /// <summary>The limit of open files, soft and hard, that it starts with; null: that of the tests.</summary>
     public int? MostFiles { get; set; }
 
+    /// <summary>Sent with each call from now on. Null: none.</summary>
+    public string? ApiKey
+    {
+        get => _http.DefaultRequestHeaders.Authorization?.Parameter;
+        set => _http.DefaultRequestHeaders.Authorization = value is null ? null : new("Bearer", value);
+    }
+
     /// <summary>What its next start runs: a program, or dotnet and a library.</summary>
     public string[] Program { get; set; } = ThisVersion;
 

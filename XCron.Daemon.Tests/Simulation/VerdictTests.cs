@@ -1,4 +1,7 @@
+using System.Net;
+using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Operations.Cluster;
+using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
@@ -83,6 +86,71 @@ internal sealed class VerdictTests
         cluster.GoOn(40_000);
         Assert.That(VerdictOf(leader).Problems, Is.Zero);
     }
+
+    [Test]
+    public void A_member_without_keys_is_a_problem_at_once_and_an_incident_after_five_minutes()
+    {
+        var cluster = SimulatedCluster.Form(3, stretch: 10);
+        var keyless = cluster.Followers[0];
+        Assert.That(ApiKeyHash.TryParse($"admin:sha256:{new string('0', 64)}", out var key));
+        var keyed = new XCronOptions(new ConfigurationValues().With(Settings.ApiKeys, [key!]));
+
+        cluster.Leader.Process!.Scheduler.Reload(keyed);
+        cluster.Followers[1].Process!.Scheduler.Reload(keyed);
+        cluster.GoOn(25_000);
+        foreach (var machine in cluster.World.Machines)
+            Assert.That(ProblemsOf(machine), Is.EqualTo([$"keys_missing {keyless.Address}"]));
+        cluster.GoOn(270_000);
+        Assert.That(cluster.Leader.Process.State.Alerts.News, Is.Zero);
+
+        cluster.GoOn(40_000);
+        Assert.That(VerdictOf(cluster.Leader).Problems, Is.EqualTo(1));
+        Assert.That(
+            AlertMessage.Compose(cluster.Leader.Process.State.Alerts, 0, new())!.Lines.Single().Text,
+            Does.StartWith("Every client that may call it is an admin"));
+
+        keyless.Process!.Scheduler.Reload(keyed);
+        cluster.GoOn(40_000);
+        Assert.That(ProblemsOf(cluster.Leader), Is.Empty);
+    }
+
+    [Test]
+    public void Other_keys_are_not_missing_keys()
+    {
+        var cluster = SimulatedCluster.Form(3, stretch: 10);
+
+        foreach (var (digit, machine) in cluster.World.Machines.Index())
+        {
+            Assert.That(ApiKeyHash.TryParse($"admin:sha256:{digit:D64}", out var key));
+            machine.Process!.Scheduler.Reload(new(new ConfigurationValues().With(Settings.ApiKeys, [key!])));
+        }
+
+        cluster.GoOn(25_000);
+        Assert.That(ProblemsOf(cluster.Leader), Is.Empty);
+    }
+
+    [TestCase(3, true, "0.0.0.0", "", ExpectedResult = 1)]
+    [TestCase(3, true, "127.0.0.1", "", ExpectedResult = 0)]
+    [TestCase(3, true, "0.0.0.0", "a secret", ExpectedResult = 0)]
+    [TestCase(3, false, "0.0.0.0", "", ExpectedResult = 0)]
+    [TestCase(1, true, "0.0.0.0", "", ExpectedResult = 0)]
+    public int Several_members_with_keys_and_no_secret_get_one_notice(
+        int nodes, bool hasKeys, string bind, string secret)
+    {
+        var cluster = SimulatedCluster.Form(seed: 3, nodes, stretch: 10);
+        Assert.That(ApiKeyHash.TryParse($"admin:sha256:{new string('0', 64)}", out var key));
+        var values = new ConfigurationValues()
+            .With(Settings.ApiKeys, hasKeys ? [key!] : []).With(Settings.Bind, IPAddress.Parse(bind));
+
+        foreach (var machine in cluster.World.Machines)
+            machine.Process!.Scheduler.Reload(new(values) { SharedSecrets = secret == "" ? [] : [secret] });
+        cluster.GoOn(25_000);
+
+        return ClusterFindings.OfOpenPeerPorts(cluster.Leader.Process!.Scheduler.ApiParts.Cluster.Read()).Count();
+    }
+
+    private static string[] ProblemsOf(SimulatedMachine machine) =>
+        [.. machine.Process!.Scheduler.Status.FindProblems().Select(static found => $"{found.Kind} {found.Name}")];
 
     private static ClusterResponse ViewOf(SimulatedMachine machine) =>
         ClusterOperation.ResponseOf(machine.Process!.Scheduler.ApiParts.Cluster.Read());

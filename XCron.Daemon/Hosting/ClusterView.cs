@@ -38,7 +38,7 @@ internal sealed class ClusterView(
     private readonly string _httpAddress = PartOptions.HttpAddress(options);
 
     // Written by a reload, and read by requests.
-    private volatile string _keysEmptiedBy = options.KeysEmptiedBy;
+    private volatile XCronOptions _options = options;
 
     /// <summary>The machine's clock, also while the cluster overrules it. People must see how wrong it is.</summary>
     public required TimeProvider Clock { get; init; }
@@ -60,7 +60,7 @@ internal sealed class ClusterView(
 
     public string? HostOf(NodeId id) => raft.Status?.Membership.Find(id)?.Address;
 
-    public void Reload(XCronOptions newer) => _keysEmptiedBy = newer.KeysEmptiedBy;
+    public void Reload(XCronOptions newer) => _options = newer;
 
     /// <summary>Returns the values that alerts watch.</summary>
     public NodeFigures ForAlerts(FiringStation firing) => new()
@@ -70,6 +70,7 @@ internal sealed class ClusterView(
         FreeDiskShare = () => (double?)machine().DiskFreeBytes / machine().DiskTotalBytes,
         IsUpToDate = () => readiness.IsUpToDate,
         OddSettings = () => raft.IsAlone ? [] : poll.FindOddSettings(),
+        LacksKeys = () => poll.LacksKeys,
         Backups = backups,
         Members = () => [.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)],
     };
@@ -100,8 +101,9 @@ internal sealed class ClusterView(
             NotReady = readiness.Trouble() ?? "",
             FollowsLog = readiness.FollowsLog,
             SecondCluster = raft.WhySecondCluster ?? "",
-            NamesNoPeers = !options.IsMeantForMany,
-            KeysEmptiedBy = _keysEmptiedBy,
+            NamesNoPeers = !_options.IsMeantForMany,
+            KeysEmptiedBy = _options.KeysEmptiedBy,
+            IsPeerPortOpen = _options is { IsPeerPortLocked: true, ListensOnLoopback: false } && !raft.IsAlone,
             Links = { poll.Links },
             OddSettings = { poll.FindOddSettings() ?? [] },
             IsDiskFull = raft.IsDiskFull,
@@ -186,7 +188,7 @@ internal sealed class ClusterView(
         Term = 0,
         Version = tasks.Version,
         Members = [],
-        NotStarted = readiness.ReasonNotReady() is { } why ? (options.Self, why) : null,
+        NotStarted = readiness.ReasonNotReady() is { } why ? (_options.Self, why) : null,
         LeftOut = LeftOut(),
     };
 
@@ -194,13 +196,16 @@ internal sealed class ClusterView(
     {
         var isJoining = IsLoading && raft.Status?.Membership.Find(raft.Self) is null;
         var takesNoPart = isJoining || raft.Exclusion != Exclusion.None;
-        return takesNoPart && raft.WhyNotReady is { } why ? (options.Self, why) : null;
+        return takesNoPart && raft.WhyNotReady is { } why ? (_options.Self, why) : null;
     }
 
     private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)
     {
-        var answers = others.Append(new PeerAnswer(status.Self, Own(new()), OwnOffset, TimeSpan.Zero))
-            .ToDictionary(static answer => answer.Id);
+        var own = new PeerAnswer(status.Self, Own(new()), OwnOffset, TimeSpan.Zero)
+        {
+            IsApiGuarded = settings.Current.IsApiGuarded,
+        };
+        var answers = others.Append(own).ToDictionary(static answer => answer.Id);
         MemberFigures[] members = [.. status.Membership.Members.Select(member => Show(status, member, answers))];
 
         // The calls to a node that has just started have failed because it was down.
@@ -275,6 +280,8 @@ internal sealed class ClusterView(
             SecondCluster = ResponseValue.OrNull(condition?.SecondCluster ?? ""),
             NamesNoPeers = condition is { NamesNoPeers: true },
             KeysEmptiedBy = ResponseValue.OrNull(LatestOf(member.Id, answers)?.Reply.Condition?.KeysEmptiedBy ?? ""),
+            IsApiGuarded = LatestOf(member.Id, answers)?.IsApiGuarded,
+            IsPeerPortOpen = condition is { IsPeerPortOpen: true },
             OddSettings = condition?.OddSettings ?? [],
             IsDiskFull = condition is { IsDiskFull: true },
             WritesFailSinceMs = LatestOf(member.Id, answers)?.Reply.Condition?.FailingWrites?.FirstMs,

@@ -1,3 +1,4 @@
+using System.Text;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
@@ -26,6 +27,9 @@ internal static class PartOptions
         Tls = "[tls] peer_cert, peer_key and peer_ca",
         HowToRejoin = "run xcron_server recover --rejoin",
         HowToAdd = "call addPeer",
+        HowToUnlock = "A node with xcron 0.10 or later needs the same [auth] api_keys as the leader. For any other "
+            + "node, or if the cluster has only a sign-in, an admin runs \"xcron node add ADDRESS\" (addPeer). You can "
+            + "also name the node in the peer_hosts of all members, or give all nodes a [peer] shared_secret",
         HowToFindBrokenLinks = "xcron status names the link",
         HowToMerge = "On each other node, save GET /xcron/backup to a file, stop the node, run \"xcron_server recover "
             + "--rejoin --yes\", and start it again. Then send each file to POST /xcron/import",
@@ -51,6 +55,16 @@ internal static class PartOptions
     public static Protection ProtectionOf(XCronOptions options) =>
         (options.IsApiGuarded ? Protection.ApiKeys : default)
         | (options.Get(Settings.SigningSecrets).Count > 0 ? Protection.SigningSecrets : default);
+
+    /// <summary>For <see cref="PeerPortLock"/>: all api_keys, in an order that does not depend on the file.</summary>
+    public static byte[]? AdmissionKeyOf(XCronOptions options)
+    {
+        if (!options.IsPeerPortLocked)
+            return null;
+
+        var keys = options.Get(Settings.ApiKeys).Select(static key => key.ToString());
+        return Encoding.UTF8.GetBytes(string.Join('\n', keys.Distinct().Order(StringComparer.Ordinal)));
+    }
 
     public static ClusterOptions Node(XCronOptions options, TlsStation tls, SharedSecrets secrets) => new()
     {

@@ -27,6 +27,10 @@ internal sealed class PeerPoll(
     /// <summary>Those of the last turn.</summary>
     public IEnumerable<PeerAnswer> Answers => _peers.Where(static peer => peer.Failures == 0).Select(one => one.Last!);
 
+    /// <summary>Whether this node needs no key although another member does.</summary>
+    public bool LacksKeys => !settings.Current.IsApiGuarded
+        && Array.Exists(_peers, static peer => peer.Last is { IsApiGuarded: true });
+
     /// <summary>The last answer of a member, unless the link to it is broken. One lost call hides nothing.</summary>
     public PeerAnswer? RecentAnswerOf(NodeId id) =>
         Array.Find(_peers, peer => peer.Id == id && peer.Failures < MaxFailures)?.Last;
@@ -80,14 +84,23 @@ internal sealed class PeerPoll(
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, cancellationToken);
         try
         {
-            var (asked, (secret, digests)) = (time.GetTimestamp(), settings.Current);
-            var reply = await dialer.StatusAsync(
-                member.Address, new StatusRequest { SharedSecret = secret, Settings = { digests } }, either.Token);
+            var asked = time.GetTimestamp();
+            var own = settings.Current;
+            var request = new StatusRequest { SharedSecret = own.Key, Settings = { own.ByName } };
+            var reply = await dialer.StatusAsync(member.Address, request, either.Token);
 
             // The other node read its clock about halfway between the request and now (Cristian's algorithm).
             var half = time.GetElapsedTime(asked) / 2;
             var offset = DateTimeOffset.FromUnixTimeMilliseconds(reply.NowMs) - (time.GetUtcNow() - half);
-            return (new PeerAnswer(member.Id, reply, offset, half) { Asked = digests }, null);
+            var isApiGuarded = reply.OtherSettings.Any(SharedSettings.GuardsApi)
+                ? await AskIfGuardedAsync(member, either.Token)
+                : own.IsApiGuarded;
+            var answer = new PeerAnswer(member.Id, reply, offset, half)
+            {
+                Asked = own.ByName,
+                IsApiGuarded = isApiGuarded,
+            };
+            return (answer, null);
         }
         catch (PeerCallException failure)
         {
@@ -98,6 +111,10 @@ internal sealed class PeerPoll(
             return (null, null);
         }
     }
+
+    /// <summary>The status shows only that the member's keys differ. They may be other keys, or none.</summary>
+    private async Task<bool?> AskIfGuardedAsync(Member member, CancellationToken cancellationToken) =>
+        MemberRules.ProtectionOf(await dialer.FindAsync(member, cancellationToken))?.HasFlag(Protection.ApiKeys);
 
     private static string ErrorOf(PeerAnswer? answer, PeerCallException? failure) => failure?.GetBaseException() switch
     {
@@ -114,4 +131,7 @@ internal sealed record PeerAnswer(NodeId Id, StatusReply Reply, TimeSpan ClockOf
 {
     /// <summary>The settings that the member has compared with its own.</summary>
     public MapField<string, ByteString> Asked { get; init; } = [];
+
+    /// <summary>Whether its clients need a key or a token. Null if it has not said.</summary>
+    public bool? IsApiGuarded { get; init; }
 }

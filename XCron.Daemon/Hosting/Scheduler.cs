@@ -42,6 +42,8 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly VersionRaiser _version;
     private readonly WriteWatch _writes;
     private readonly VersionGuard _replica;
+    private readonly PeerPortLock _portLock = new();
+    private readonly ArrivalJournal _arrivals;
     private readonly MemberRules _rules;
     private readonly Lease _lease;
     private readonly Liveness _liveness;
@@ -77,7 +79,12 @@ internal sealed class Scheduler : IAsyncDisposable
         _writes = new WriteWatch(
             _raft, () => _raft.IsAlone, around.LookInterval, options.Get(Settings.RequestTimeout), _time);
         _replica = new VersionGuard(_writes, _state, _version.RaiseAsync);
-        _rules = new MemberRules(_raft, _state, around.Dialer) { Protection = PartOptions.ProtectionOf(options) };
+        _portLock.Replace(PartOptions.AdmissionKeyOf(options));
+        _arrivals = new ArrivalJournal(_raft, _state, _time, AuditLogger);
+        _rules = new MemberRules(_raft, _state, around.Dialer, _portLock, _arrivals)
+        {
+            Protection = PartOptions.ProtectionOf(options),
+        };
         Session = new OwnerSession(_raft.Self, around.Incarnation);
         var taskMemory = new TaskMemory.Limit(
             options.Get(Settings.MaxTaskMemoryBytes) is > 0 and var bytes ? bytes : MemoryShares.Tasks, options.Self);
@@ -143,7 +150,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _alerts = new AlertStation(
             _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
-        Cluster = new ClusterPeerService(around.Peer, _clusterView.Own)
+        Cluster = new ClusterPeerService(around.Peer, () => _portLock.IsClosed(_raft.Status), _clusterView.Own)
         {
             Probe = _probes.AnswerAsync,
             Test = _tests.AnswerAsync,
@@ -191,6 +198,10 @@ internal sealed class Scheduler : IAsyncDisposable
     /// <summary>What is wrong, for a reader who sees everything.</summary>
     public StatusOperation Status { get; }
 
+    /// <summary>Null without [log] audit.</summary>
+    private ILogger? AuditLogger =>
+        _options.Get(Settings.Audit) ? _around.Loggers.CreateLogger(DaemonTrace.AuditCategory) : null;
+
     /// <summary>What is wrong for a key or an address with this prefix.</summary>
     public StatusOperation StatusOf(NamePrefix? team)
     {
@@ -227,6 +238,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _around.Peer.Secrets.Replace(options.SharedSecrets);
         ApiParts.Keys.Replace(PartOptions.HashesOf(options, _around.LocalKey), _signIn.Of(options));
         _rules.Protection = PartOptions.ProtectionOf(options);
+        _portLock.Replace(PartOptions.AdmissionKeyOf(options));
     }
 
     /// <summary>
@@ -250,6 +262,7 @@ internal sealed class Scheduler : IAsyncDisposable
             _liveness.RunAsync(stopping),
             checks.RunAsync(stopping),
             _version.RunAsync(stopping),
+            _arrivals.RunAsync(stopping),
             lost.RunAsync(stopping),
             _memory.RunAsync(sweep, OtherMemoryLimits, _around.LookInterval, stopping),
             _alerts.RunAsync(_around.LookInterval, stopping),
@@ -461,9 +474,7 @@ internal sealed class Scheduler : IAsyncDisposable
             RefuseAll = () => RefuseUndecided() is { } refusal && _state.IsEmpty ? refusal : null,
             Observers = new ApiObservers
             {
-                Audit = options.Get(Settings.Audit)
-                    ? new AuditTrail(keys, _around.Loggers.CreateLogger(DaemonTrace.AuditCategory))
-                    : null,
+                Audit = AuditLogger is { } audit ? new AuditTrail(keys, audit) : null,
                 Warnings = new WarningLog((task, warning) => _logger.TaskWarning(task.Value, warning)),
                 ReportDefect = (uuid, path, failure) => _logger.RequestFailed(uuid.ToString(), path, failure),
                 NoteOutage = _firing.Timing.Outage.EndsNow,

@@ -120,8 +120,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
             new RecoveryNotes(_options.RaftDir).RecordAsync(access, _logger, _stopping.Token),
             Scheduler.Readiness.ReportAsync(_logger, _stopping.Token),
         ];
-        if (!_options.IsPeerPortGuarded && !_options.IsMeantForMany && _raft.Membership.Members.Length > 1)
-            _logger.PeersAreOpen();
+        SettingWarnings.LogForMembers(_options, _raft.Membership.Members.Length, _logger);
     }
 
     /// <summary>

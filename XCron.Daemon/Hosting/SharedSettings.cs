@@ -26,6 +26,9 @@ internal sealed class SharedSettings(XCronOptions started)
     /// <summary>By the name of the setting. Do not modify the result.</summary>
     public MapField<string, ByteString> Digests => _current.ByName;
 
+    /// <summary>Whether the setting with this name says who may use the API.</summary>
+    public static bool GuardsApi(string name) => name == Settings.ApiKeys.Label || name == OidcRules.Section;
+
     public void Reload(XCronOptions options) => _options = options;
 
     /// <summary>Follows reloads, and files of secrets, which need none. Call this from one thread at a time.</summary>
@@ -71,7 +74,7 @@ internal sealed class SharedSettings(XCronOptions started)
         Add(Settings.DefaultRetryFor.Label, [options.Get(Settings.DefaultRetryFor).ToString()]);
         AddSecret(Settings.AlertsTo.Label, options.Alerts.To.Select(static to => $"{to.Hash} {to.Secret}"));
         AddSecret(Settings.HeartbeatUrl.Label, [options.Alerts.HeartbeatUrl]);
-        return new(secret, digests);
+        return new(secret, digests) { IsApiGuarded = options.IsApiGuarded };
 
         void Add(string name, IEnumerable<string> items) =>
             digests[name] = ByteString.CopyFromUtf8(string.Join('\n', items.Distinct().Order(StringComparer.Ordinal)));
@@ -112,4 +115,8 @@ internal sealed class SharedSettings(XCronOptions started)
 
 /// <param name="Key">The shared secrets, as the node presents them. They key the digests of secret settings.</param>
 /// <param name="ByName">By the name of the setting.</param>
-internal sealed record SettingDigests(string Key, MapField<string, ByteString> ByName);
+internal sealed record SettingDigests(string Key, MapField<string, ByteString> ByName)
+{
+    /// <inheritdoc cref="XCronOptions.IsApiGuarded"/>
+    public bool IsApiGuarded { get; init; }
+}

@@ -13,7 +13,7 @@ internal sealed class CommonMistakeTests
     [TestCase("peer.join = ['10.0.0.2:8899']", "A=", "Neither [peer] shared_secret")]
     [TestCase("bind = '127.0.0.1'\npeer = {self = '10.0.0.1:8899', join = ['b:1']}", "A=", "bind")]
     [TestCase("shutdown_delay = 100", "A=", "longer than drain_timeout")]
-    [TestCase("alerts.to = []\nbackup.every = '3600'", "XCRON_ALERTS__TO=", null)]
+    [TestCase("bind = '127.0.0.1'\nalerts.to = []\nbackup.every = '3600'", "XCRON_ALERTS__TO=", null)]
     public void The_check_warns_of_what_is_probably_not_meant(string file, string variable, string? warning)
     {
         using var configuration = Load(file, variable);

@@ -7,7 +7,7 @@ namespace XCron.Daemon.Tests.Node.Cluster;
 internal sealed class ClusterPeerServiceTests
 {
     private static readonly ClusterPeerService Service =
-        new(new() { Secrets = new("s3cret") }, static _ => new StatusReply { AppliedIndex = 7 })
+        new(new() { Secrets = new("s3cret") }, static () => false, static _ => new StatusReply { AppliedIndex = 7 })
         {
             Probe = static (_, _) => Task.FromResult(new ProbeReply()),
             Test = static (_, _) => Task.FromResult(new TestReply()),

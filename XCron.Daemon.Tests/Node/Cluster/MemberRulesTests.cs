@@ -1,6 +1,7 @@
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
+using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Daemon.Tests.State;
 using XCron.Raft;
@@ -16,7 +17,7 @@ internal sealed class MemberRulesTests
         ClusterVersion version, bool isUpToDate, Type expected)
     {
         var raft = new InMemoryRaft(1, 2, 3) { ReadBarrier = _ => new(isUpToDate) };
-        var rules = new MemberRules(raft, new SchedulerState(version: version), new KnownPeers());
+        var rules = NewRules(raft, new SchedulerState(version: version), new KnownPeers());
 
         var outcome = await rules.AdmitAsync(new(new NodeId(5), "e:1", 0, default), CancellationToken.None);
 
@@ -45,22 +46,27 @@ internal sealed class MemberRulesTests
         NodeDescription Node(ulong id, string address, string? has) =>
             new(new NodeId(id), address, RulesOf("").Version, has is null ? default : RulesOf(has).Details);
 
-        MemberRules RulesOf(string has) => new(new InMemoryRaft(1, 2, 3), new SchedulerState(), peers)
+        MemberRules RulesOf(string has)
         {
-            Protection = (has.StartsWith('k') ? Protection.ApiKeys : 0)
-                | (has.EndsWith('s') ? Protection.SigningSecrets : 0),
-        };
+            var rules = NewRules(new InMemoryRaft(1, 2, 3), new SchedulerState(), peers);
+            rules.Protection = (has.StartsWith('k') ? Protection.ApiKeys : 0)
+                | (has.EndsWith('s') ? Protection.SigningSecrets : 0);
+            return rules;
+        }
     }
 
     [Test]
     public void A_learner_may_vote_when_its_session_asks_for_that()
     {
         var log = new MemoryLog();
-        var rules = new MemberRules(new InMemoryRaft(1), log.Tasks, new KnownPeers());
+        var rules = NewRules(new InMemoryRaft(1), log.Tasks, new KnownPeers());
         var before = rules.MayVote(new NodeId(4));
 
         log.Apply(Sessions.Renew(new OwnerSession(new NodeId(4), 1)));
 
         Assert.That((before, rules.MayVote(new NodeId(4))), Is.EqualTo((false, true)));
     }
+
+    private static MemberRules NewRules(InMemoryRaft raft, ITaskReader tasks, KnownPeers peers) =>
+        new(raft, tasks, peers, new PeerPortLock(), new ArrivalJournal(raft, tasks, TimeProvider.System, audit: null));
 }

@@ -133,6 +133,12 @@ internal sealed record MemberFigures
     /// <summary>The empty variable that has switched off the API keys of its file.</summary>
     public string? KeysEmptiedBy { get; init; }
 
+    /// <summary>Whether its clients need a key or a token.</summary>
+    public bool? IsApiGuarded { get; init; }
+
+    /// <summary>Whether strangers on the network can get around its API keys by its peer port.</summary>
+    public bool IsPeerPortOpen { get; init; }
+
     /// <summary>The names of the settings in which it does not agree with most nodes.</summary>
     public IReadOnlyList<string> OddSettings { get; init; } = [];
 

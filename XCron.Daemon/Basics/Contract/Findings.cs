@@ -34,6 +34,9 @@ internal static class Findings
     /// <summary>The detail of member_gone and node_down for a node that nobody should remove yet.</summary>
     public const string HoldsLostChanges = "it may hold changes that the cluster has lost";
 
+    /// <summary>The detail of the incident settings_differ for a node that is keys_missing in status.</summary>
+    public const string NoKeys = "[auth] api_keys or [auth.oidc], which it lacks";
+
     private const decimal MaxClockOffsetSeconds = 1;
 
     /// <summary>Whether an alert that has told one count speaks again.</summary>

@@ -232,6 +232,12 @@ internal static class FindingKinds
     /// <summary>The empty variable in Detail overrides the API keys in the file of a member.</summary>
     public const string KeysSwitchedOff = "keys_switched_off";
 
+    /// <summary>With the name of a member that needs no key, although others do.</summary>
+    public const string KeysMissing = "keys_missing";
+
+    /// <summary>A notice. It has a name if it is about only one node.</summary>
+    public const string PeerPortOpen = "peer_port_open";
+
     /// <summary>With name, and what to do as detail.</summary>
     public const string SecondCluster = "second_cluster";
 

@@ -93,6 +93,9 @@ internal static class FindingMessages
                     NextActions.Configure,
                     "Remove the variable, and restart the node. If you want no keys, remove them from the file.",
                     "请去掉这个变量，然后重启节点。如果确实不需要密钥，请把它们从文件中删除。"),
+            FindingKinds.KeysMissing => OfMissingKeys(name),
+            FindingKinds.SettingsDiffer when found.Detail == Findings.NoKeys => OfMissingKeys(name),
+            FindingKinds.PeerPortOpen => OfOpenPeerPort(name),
             FindingKinds.SecondCluster => Say("There are two clusters", "存在两个集群").Advise(
                 NextActions.FixNode, $"Node {name} says: {found.Detail}.", $"节点 {name} 的说明：{found.Detail}。"),
             FindingKinds.JoinMissing =>
@@ -371,6 +374,27 @@ internal static class FindingMessages
                 NextActions.Inspect, "The list says why.", "原因见列表。",
                 isFailing ? "xcron list --failing" : "xcron runs --status outstanding");
     }
+
+    private static Message OfMissingKeys(string? name) => Say(
+            $"Node {name} has no API keys, but other nodes do", $"节点 {name} 没有 API 密钥，而其他节点有",
+            new(
+                "Every client that may call it is an admin, and can read the secrets in all tasks.",
+                "能调用它的客户端都是管理员，可以读取所有任务中的机密信息。"))
+        .Advise(
+            NextActions.Configure,
+            "Copy [auth] from the configuration of another node. If you are switching keys on, go on with this node.",
+            "请从其他节点的配置中复制 [auth]。如果正在逐个节点启用密钥，请继续处理该节点。");
+
+    private static Message OfOpenPeerPort(string? name) => Say(
+            name is null ? "The peer ports have no secret" : $"The peer port of node {name} has no secret",
+            name is null ? "节点间通信端口没有设置密钥" : $"节点 {name} 的节点间通信端口没有设置密钥",
+            new(
+                "Whoever can reach peer_port can read and change all tasks without an API key.",
+                "能访问 peer_port 的人无需 API 密钥即可读取和修改所有任务。"))
+        .Advise(
+            NextActions.Configure,
+            "Give all nodes the same [peer] shared_secret at the same time, or use TLS between them.",
+            "请同时为所有节点设置相同的 [peer] shared_secret，或在节点之间启用 TLS。");
 
     private static Message Say(string english, string chinese, Phrase? body = null) =>
         new(new(english, chinese), body ?? Phrase.None);

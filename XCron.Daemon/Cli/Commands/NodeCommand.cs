@@ -14,11 +14,22 @@ internal static class NodeCommand
         Description = "Its address in \"xcron node list\". The port is optional",
     };
 
-    public static readonly CliCommand Command = new("node", "List, drain and remove nodes, or choose the leader")
+    private static readonly Argument<string> Address = new("ADDRESS")
+    {
+        Description = "The host and the peer port of the node, such as 10.0.0.4:8899",
+    };
+
+    public static readonly CliCommand Command = new("node", "List, add, drain and remove nodes, or choose the leader")
     {
         Takes =
         [
             new CliCommand("list", "List the nodes with their roles and their work", ListAsync),
+            new CliCommand("add", "Admit a running node that the cluster refuses", AddAsync)
+            {
+                Takes = [Address],
+                Remarks = "Start the node with join first. It gets a copy of all tasks. Most nodes join by themselves, "
+                    + "and need no such command.",
+            },
             new CliCommand("drain", "Move the work of a node to the others", cli => DrainAsync(cli, true))
             {
                 Takes = [Node],
@@ -71,6 +82,15 @@ internal static class NodeCommand
         if (!isPipe && cluster is not null)
             cli.Terminal.Line(Styled.Dim($"cluster {cluster}"));
         return ExitCode.Ok;
+    }
+
+    private static async Task<int> AddAsync(Invocation cli)
+    {
+        var host = cli.Get(Address)!;
+        var body = new JsonObject { ["host"] = host };
+        return cli.IsDryRun
+            ? cli.ReportDryRun($"Would add the node {host}.", body)
+            : await SendAsync(cli, "addPeer", body, $"Added the node {host}.");
     }
 
     private static async Task<int> DrainAsync(Invocation cli, bool isDrained)

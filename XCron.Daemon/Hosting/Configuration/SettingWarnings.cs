@@ -19,11 +19,9 @@ internal static class SettingWarnings
                 logger.SettingQuoted(key.Variable, key.Label);
         }
 
-        if (!options.IsApiGuarded)
-            logger.ApiIsOpen(
-                options.Get(Settings.Open) ? "everyone" : "clients in private networks and on this machine");
-        if (options.IsMeantForMany && !options.IsPeerPortGuarded)
-            logger.PeersAreOpen();
+        if (options.Get(Settings.SharedSecretFile) is [_, ..] file && options.SharedSecrets.Count == 0)
+            logger.SecretFileIsEmpty(file);
+        LogOpenPorts(options, logger);
         if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
             logger.UtcFileReplaced(mounted);
         if (PlaceWarnings.OfSettings(options.Places) is { } unreachable)
@@ -37,6 +35,13 @@ internal static class SettingWarnings
         }
     }
 
+    /// <summary>Others can join a node whose file names no peers. Only its log shows that.</summary>
+    public static void LogForMembers(XCronOptions options, int members, ILogger logger)
+    {
+        if (members > 1 && options.IsPeerPortLocked && !options.IsMeantForMany && !options.ListensOnLoopback)
+            logger.PeersAreOpen(options.Get(Settings.PeerPort), options.Get(Settings.Bind));
+    }
+
     /// <summary>A line for each warning. It looks up no name, so it compares bind only with an IP address.</summary>
     public static string TextOf(XCronOptions options, ProcessEnvironment environment)
     {
@@ -47,7 +52,35 @@ internal static class SettingWarnings
         var bind = new BindCheck(options.Get(Settings.Bind), options.Self, options.MachineAddresses);
         if (options.MustBeReachable && bind.FindFaultWithoutLookup() is { } fault)
             lines.NotListeningAtSelf(fault);
+
+        // No setting can protect this port, so a warning could never be cleared.
+        if (!options.ListensOnLoopback)
+        {
+            lines.Text.Append("note: monitor_port ").Append(options.Get(Settings.MonitorPort))
+                .Append(" shows the metrics to everyone who can reach it. Keep it in a private network\n");
+        }
+
         return lines.Text.ToString();
+    }
+
+    private static void LogOpenPorts(XCronOptions options, ILogger logger)
+    {
+        if (options.ListensOnLoopback)
+        {
+            if (!options.IsApiGuarded)
+                logger.ApiIsOpen("clients on this machine");
+            return;
+        }
+
+        var bind = options.Get(Settings.Bind);
+        var clients = options.Get(Settings.Open) ? "everyone" : "every client in a private network";
+        if (!options.IsApiGuarded)
+            logger.ApiIsExposed(options.Get(Settings.HttpPort), bind, clients);
+
+        // The API keys close the peer port only while the node is the only member.
+        var isClosedByKeys = options.IsPeerPortLocked && !options.IsMeantForMany;
+        if (!options.IsPeerPortGuarded && !isClosedByKeys)
+            logger.PeersAreOpen(options.Get(Settings.PeerPort), bind);
     }
 
     private sealed class WarningLines : ILogger

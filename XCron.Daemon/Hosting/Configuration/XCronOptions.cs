@@ -58,11 +58,17 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>Whether other nodes must authenticate on peer_port.</summary>
     public bool IsPeerPortGuarded => SharedSecrets.Count > 0 || Tls.Peer is not null;
 
+    /// <summary>Whether only the API keys or the sign-in protect peer_port, as far as they can.</summary>
+    public bool IsPeerPortLocked => IsApiGuarded && !IsPeerPortGuarded;
+
+    /// <summary>Whether only this machine can connect to the ports.</summary>
+    public bool ListensOnLoopback => IPAddress.IsLoopback(Get(Settings.Bind));
+
     /// <summary>Whether this node is configured to be part of a cluster with other nodes.</summary>
     public bool IsMeantForMany => Get(Settings.PeerHosts).Count > 1 || Get(Settings.Join).Count > 0;
 
     /// <summary>A single node on the loopback is meant to be out of reach.</summary>
-    public bool MustBeReachable => IsMeantForMany || !IPAddress.IsLoopback(Get(Settings.Bind));
+    public bool MustBeReachable => IsMeantForMany || !ListensOnLoopback;
 
     /// <summary>The empty variable that has switched off the API keys of the file, or an empty text.</summary>
     public string KeysEmptiedBy => SlipOf(Settings.ApiKeys) == Slip.Empty ? Settings.ApiKeys.Variable : "";

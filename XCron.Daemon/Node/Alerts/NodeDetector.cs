@@ -110,7 +110,9 @@ internal sealed class NodeDetector(
 
         var missed = figures.MissedServices();
         yield return Of(own, IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");
-        if (figures.OddSettings() is { } odd)
+
+        // A node without keys is the wrong one even if most nodes are like it.
+        if ((figures.LacksKeys() ? [Findings.NoKeys] : figures.OddSettings()) is { } odd)
         {
             _oddSince = odd.Count == 0 ? null : _oddSince ?? time.GetTimestamp();
             var hasLasted = _oddSince is { } since && time.GetElapsedTime(since) >= DifferAfter;
@@ -190,6 +192,9 @@ internal sealed record NodeFigures
 
     /// <summary>The names of the settings in which this node differs from the others. Null if unknown.</summary>
     public Func<IReadOnlyList<string>?> OddSettings { get; init; } = static () => null;
+
+    /// <summary>Whether this node needs no key although another member does.</summary>
+    public Func<bool> LacksKeys { get; init; } = static () => false;
 
     /// <summary>Null if this node writes no backups.</summary>
     public Func<BackupFigures?> Backups { get; init; } = static () => null;

@@ -5,8 +5,11 @@ using XCron.Proto.History;
 namespace XCron.Daemon.Node.Cluster;
 
 /// <summary>Answers calls of other daemons, even before this node has a log.</summary>
-internal sealed class ClusterPeerService(PeerOptions options, Func<StatusRequest, StatusReply> status)
-    : ClusterPeer.ClusterPeerBase
+/// <param name="options">Has the secrets that callers need.</param>
+/// <param name="isClosed">See <see cref="PeerPortLock.IsClosed"/>. A closed port still tells its status.</param>
+/// <param name="status">Makes that status.</param>
+internal sealed class ClusterPeerService(
+    PeerOptions options, Func<bool> isClosed, Func<StatusRequest, StatusReply> status) : ClusterPeer.ClusterPeerBase
 {
     public required Func<ProbeRequest, CancellationToken, Task<ProbeReply>> Probe { get; init; }
 
@@ -23,20 +26,27 @@ internal sealed class ClusterPeerService(PeerOptions options, Func<StatusRequest
 
     public override Task<ProbeReply> ProbeService(ProbeRequest request, ServerCallContext context)
     {
-        RequireSecret(request.SharedSecret);
+        RequireMember(request.SharedSecret);
         return Probe(request, context.CancellationToken);
     }
 
     public override Task<TestReply> TestCallback(TestRequest request, ServerCallContext context)
     {
-        RequireSecret(request.SharedSecret);
+        RequireMember(request.SharedSecret);
         return Test(request, context.CancellationToken);
     }
 
     public override Task<CopyReply> CopyHistory(CopyRequest request, ServerCallContext context)
     {
-        RequireSecret(request.SharedSecret);
+        RequireMember(request.SharedSecret);
         return Copy?.Invoke(request, context.CancellationToken) ?? Task.FromResult(new CopyReply());
+    }
+
+    private void RequireMember(string secret)
+    {
+        RequireSecret(secret);
+        if (isClosed())
+            throw new RpcException(new Status(StatusCode.FailedPrecondition, "this node is no member beside others"));
     }
 
     private void RequireSecret(string said)

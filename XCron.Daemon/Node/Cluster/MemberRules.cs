@@ -21,7 +21,9 @@ internal enum Protection : byte
 /// lacks the API keys or signing secrets that the members have. That would give all data to any client, or send
 /// unsigned callbacks.
 /// </summary>
-internal sealed class MemberRules(IRaftAccess raft, ITaskReader tasks, IPeerDialer dialer) : ClusterRules
+internal sealed class MemberRules(
+    IRaftAccess raft, ITaskReader tasks, IPeerDialer dialer, PeerPortLock portLock, ArrivalJournal arrivals)
+    : ClusterRules
 {
     private static readonly (string Name, Protection Flag)[] Settings =
     [
@@ -42,6 +44,16 @@ internal sealed class MemberRules(IRaftAccess raft, ITaskReader tasks, IPeerDial
     public override ReadOnlyMemory<byte> Details => new[] { (byte)_protection };
 
     public override bool IsEmpty => tasks.IsEmpty;
+
+    public override bool IsLocked => portLock.IsLocked;
+
+    public override ReadOnlyMemory<byte> AdmissionKey => portLock.Key;
+
+    /// <summary>Null for a node that is down, or older than 0.5.</summary>
+    public static Protection? ProtectionOf(NodeDescription? node) =>
+        node is { Details.Length: > 0 } ? (Protection)node.Details.Span[0] : null;
+
+    public override void Arrived(MemberArrival arrival) => arrivals.Add(arrival);
 
     /// <summary>A node asks for its vote in its session.</summary>
     public override bool MayVote(NodeId learner) =>
@@ -67,10 +79,6 @@ internal sealed class MemberRules(IRaftAccess raft, ITaskReader tasks, IPeerDial
                 $"{node.Address} has no {string.Join(" and no ", names)}, but the members have them; copy them from "
                 + "the configuration of a member");
     }
-
-    /// <summary>Null for a node that is down, or older than 0.5.</summary>
-    private static Protection? ProtectionOf(NodeDescription? node) =>
-        node is { Details.Length: > 0 } ? (Protection)node.Details.Span[0] : null;
 
     /// <summary>What all members have that tell it, and the new node lacks.</summary>
     private async Task<Protection> MissingAsync(NodeDescription node, CancellationToken cancellationToken)

@@ -7,10 +7,10 @@ namespace XCron.Daemon.Node.Diagnostics;
 /// </summary>
 internal static partial class DaemonTrace
 {
-    /// <summary>The category of all messages except <see cref="Changed"/>.</summary>
+    /// <summary>The category of all messages except those of the audit log.</summary>
     public const string Category = "XCron";
 
-    /// <summary>The category of <see cref="Changed"/>, which is written at every log level.</summary>
+    /// <summary>The audit log, which is written at every log level.</summary>
     public const string AuditCategory = "XCron.Audit";
 
     [LoggerMessage(100, LogLevel.Information,
@@ -74,9 +74,21 @@ internal static partial class DaemonTrace
     public static partial void ApiIsOpen(this ILogger logger, string who);
 
     [LoggerMessage(117, LogLevel.Warning,
-        "Neither [peer] shared_secret nor [tls] peer_cert is configured, so everyone who can reach peer_port can act "
-        + "as a node of the cluster")]
-    public static partial void PeersAreOpen(this ILogger logger);
+        "Neither [peer] shared_secret nor [tls] peer_cert is configured, so everyone who can reach peer_port {Port} on "
+        + "{Bind} can act as a node of the cluster. Set one of them, or bind = \"127.0.0.1\"")]
+    public static partial void PeersAreOpen(this ILogger logger, int port, System.Net.IPAddress bind);
+
+    [LoggerMessage(119, LogLevel.Warning,
+        "No [auth] api_keys are configured, so http_port {Port} on {Bind} gives all rights to {Who}. Add a key "
+        + "(xcron --hash-key), or set bind = \"127.0.0.1\"")]
+    public static partial void ApiIsExposed(this ILogger logger, int port, System.Net.IPAddress bind, string who);
+
+    [LoggerMessage(532, LogLevel.Warning,
+        "[peer] shared_secret_file {Path} is empty, so this node has no shared secret. Write the secret into it")]
+    public static partial void SecretFileIsEmpty(this ILogger logger, string path);
+
+    [LoggerMessage(533, LogLevel.Information, "Node {Node} is a member at {Address}: {Note}")]
+    public static partial void NodeArrived(this ILogger logger, NodeId node, string address, string note);
 
     [LoggerMessage(121, LogLevel.Critical, "The data is damaged, and no other node has a copy: {Damage}")]
     public static partial void DamagedAndAlone(this ILogger logger, string damage);

@@ -57,6 +57,8 @@ internal static class Causes
         (FindingKinds.NodeNotReady, FindingKinds.MemberGone) => cause.Name == found.Name,
         (FindingKinds.RunsLate, FindingKinds.QueueBacklog) => !found.RunningOut,
         (FindingKinds.KeysSwitchedOff, FindingKinds.KeysSwitchedOff) => true,
+        (FindingKinds.KeysSwitchedOff, FindingKinds.KeysMissing) => cause.Name == found.Name,
+        (FindingKinds.KeysMissing, FindingKinds.SettingsDiffer) => cause.Name == found.Name,
         (FindingKinds.NoLeader, FindingKinds.WritesFailing) => true,
 
         // A full memory refuses a create before it is proposed, so it does not explain a failed proposal.

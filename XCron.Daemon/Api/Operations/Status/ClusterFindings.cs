@@ -41,6 +41,23 @@ internal static class ClusterFindings
         where member.KeysEmptiedBy is not null
         select new Finding { Kind = FindingKinds.KeysSwitchedOff, Name = member.Host, Detail = member.KeysEmptiedBy };
 
+    /// <summary>The members that serve everybody what the other members serve only for a key.</summary>
+    public static IEnumerable<Finding> OfMissingKeys(ClusterFigures cluster)
+    {
+        var othersHaveKeys = cluster.Members.Any(static member => member.IsApiGuarded == true);
+        return from member in cluster.Members
+               where othersHaveKeys && member.IsApiGuarded == false
+               select new Finding { Kind = FindingKinds.KeysMissing, Name = member.Host };
+    }
+
+    /// <summary>One notice for all such nodes. It has a name if that is only one node.</summary>
+    public static IEnumerable<Finding> OfOpenPeerPorts(ClusterFigures cluster)
+    {
+        MemberFigures[] open = [.. cluster.Members.Where(static member => member.IsPeerPortOpen)];
+        if (open.Length > 0)
+            yield return new() { Kind = FindingKinds.PeerPortOpen, Name = open is [var only] ? only.Host : null };
+    }
+
     /// <summary>One problem for all nodes whose writes fail. It has a name if that is only one node.</summary>
     public static IEnumerable<Finding> OfWrites(IEnumerable<MemberFigures> members)
     {

@@ -113,7 +113,7 @@ internal sealed class StatusOperation(
         var host = clusterView.HostOf(cluster.Self);
         var isOwnFault = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog)
             && nodes.Any(found => found.Kind == FindingKinds.NodeNotReady && found.Name == host);
-        nodes = [.. nodes, .. FindOfCluster(cluster, cluster.Members)];
+        nodes = [.. nodes, .. FindOfCluster(cluster, cluster.Members), .. FindMissingKeys(cluster)];
         return Causes.Link(isOwnFault ? nodes : [new() { Kind = FindingKinds.NoLeader }, .. nodes]);
     }
 
@@ -122,7 +122,10 @@ internal sealed class StatusOperation(
         var causes = _tasks.FindProblems(holdups);
         var failures = new FailureFindings(state, recentRuns, settings.DefaultZone, causes);
         return Causes.Shorten(Causes.Link(Findings.Join(
-            [.. FindOfCluster(cluster, cluster.Members), .. OfNodes(cluster), .. FindUndeliverable()],
+            [
+                .. FindOfCluster(cluster, cluster.Members), .. FindMissingKeys(cluster), .. OfNodes(cluster),
+                .. FindUndeliverable(),
+            ],
             state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding).Select(ProblemOf),
             [.. causes, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()), .. undone])));
     }
@@ -140,6 +143,10 @@ internal sealed class StatusOperation(
         return state.Guard is null ? all : all.Select(StoredFindings.ForTeams).OfType<Finding>();
     }
 
+    /// <summary>Its alert is that of settings_differ, which waits while keys are switched on node by node.</summary>
+    private IEnumerable<Finding> FindMissingKeys(ClusterFigures cluster) =>
+        state.Guard is null ? ClusterFindings.OfMissingKeys(cluster) : [];
+
     private IEnumerable<Finding> FindOutages() => state.Tasks.OpenIncidents.FindingsOf(FindingKinds.Outage);
 
     private IEnumerable<Finding> OfNodes(ClusterFigures cluster) =>
@@ -152,7 +159,12 @@ internal sealed class StatusOperation(
 
     private IEnumerable<Finding> NoticesOf(ClusterFigures cluster)
     {
-        foreach (var member in state.Guard is null ? cluster.Members : [])
+        if (state.Guard is not null)
+            yield break;
+
+        foreach (var notice in ClusterFindings.OfOpenPeerPorts(cluster))
+            yield return notice;
+        foreach (var member in cluster.Members)
         {
             if (string.Join(", ", member.OddSettings) is not "" and var names)
                 yield return new() { Kind = FindingKinds.SettingsDiffer, Name = member.Host, Detail = names };
