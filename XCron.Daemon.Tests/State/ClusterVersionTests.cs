@@ -19,6 +19,7 @@ internal sealed class ClusterVersionTests
     [TestCase(ClusterVersion.V06)]
     [TestCase(ClusterVersion.V07)]
     [TestCase(ClusterVersion.V08)]
+    [TestCase(ClusterVersion.V09)]
     public void A_version_knows_exactly_the_fields_and_values_that_its_release_recorded(ClusterVersion version)
     {
         var commands = OneForEachField(TaskCommand.Descriptor, ReleasedFields.Of(version)).ToArray();
@@ -27,6 +28,18 @@ internal sealed class ClusterVersionTests
             commands.Where(one => version.Knows(one.Bytes) != one.IsOld).Select(static one => one.Path),
             Is.Empty);
         Assert.That(commands.Select(static one => one.Path), Is.SupersetOf(["update.definition.tags.key", "raise"]));
+    }
+
+    /// <summary>The simulations check only the snapshots of versions before the newest.</summary>
+    [Test]
+    public void While_0_9_is_the_newest_version_a_snapshot_can_have_no_field_that_its_release_lacks()
+    {
+        var release = ReleasedFields.Of(ClusterVersion.V09);
+
+        var fields = SnapshotHeader.Descriptor.File.MessageTypes
+            .SelectMany(static message => message.Fields.InFieldNumberOrder());
+
+        Assert.That(fields.Where(field => !release.Has(field)).Select(static field => field.FullName), Is.Empty);
     }
 
     [Test]

@@ -1,12 +1,14 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Upgrades;
 
 /// <summary>The build of a release that a node can go back to.</summary>
-/// <param name="Version">The newest cluster version that it knows.</param>
+/// <param name="Name">Such as "0.10".</param>
+/// <param name="Version">The newest cluster version that it knows. Not every release has one of its own.</param>
 /// <param name="Program">What starts its server.</param>
-internal sealed record Release(ClusterVersion Version, string[] Program)
+internal sealed partial record Release(string Name, ClusterVersion Version, string[] Program)
 {
     /// <param name="path">An xcron_server, or an XCron.Daemon.dll.</param>
     public static async Task<Release> OfServerAsync(string path)
@@ -17,16 +19,27 @@ internal sealed record Release(ClusterVersion Version, string[] Program)
             new ProcessStartInfo(program[0], [.. program[1..], "--version"]) { RedirectStandardOutput = true })!;
         var said = await process.StandardOutput.ReadToEndAsync();
         await process.WaitForExitAsync();
-        foreach (var version in Enum.GetValues<ClusterVersion>())
-        {
-            if (said.StartsWith($"xcron {version.Name()}.", StringComparison.Ordinal))
-                return new Release(version, program);
-        }
-
-        throw new ArgumentException(
-            $"{path} is \"{said.Trim()}\"; must be a release from 0.2 to {ClusterVersions.Newest.Name()}.",
-            nameof(path));
+        return Of(said, program);
     }
 
-    public override string ToString() => Version.Name();
+    /// <param name="said">What the program prints for --version.</param>
+    /// <param name="program">What starts its server.</param>
+    public static Release Of(string said, string[] program)
+    {
+        var found = NameInOutput().Match(said);
+        var known = Enum.GetValues<ClusterVersion>()
+            .Where(version => found.Success && NumberOf(version.Name()) <= NumberOf(found.Value)).ToArray();
+        return known.Length > 0
+            ? new Release(found.Value, known.Max(), program)
+            : throw new ArgumentException(
+                $"{program[^1]} is \"{said.Trim()}\"; must be xcron 0.2 or later.", nameof(said));
+    }
+
+    public override string ToString() => Name;
+
+    /// <summary>As a text or as a decimal number, 0.10 would come before 0.9.</summary>
+    private static Version NumberOf(string name) => System.Version.Parse(name);
+
+    [GeneratedRegex(@"(?<=^xcron )[0-9]+\.[0-9]+(?=\.)")]
+    private static partial Regex NameInOutput();
 }

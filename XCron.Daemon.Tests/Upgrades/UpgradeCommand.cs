@@ -54,8 +54,9 @@ internal static class UpgradeCommand
     private static async Task UpgradeAsync(DaemonGroup daemons, Release old)
     {
         var (first, second, third) = (daemons[0], daemons[1], daemons[2]);
+        var runsOld = $"runs {old.Version.Name()}";
         await first.RestartAsync(DaemonProcess.ThisVersion);
-        await ExpectNoSwitchAsync(first, old, "one node is upgraded", $"{second.Address} runs {old}");
+        await ExpectNoSwitchAsync(first, old, "one node is upgraded", $"{second.Address} {runsOld}");
         await second.RestartAsync(DaemonProcess.ThisVersion);
 
         await third.StopAsync(Limit);
@@ -65,7 +66,7 @@ internal static class UpgradeCommand
         await third.StartAsync(old.Program);
         await first.RestartAsync(old.Program);
         await third.RestartAsync(DaemonProcess.ThisVersion);
-        await ExpectNoSwitchAsync(third, old, $"{old} has read the new snapshots", $"{first.Address} runs {old}");
+        await ExpectNoSwitchAsync(third, old, $"{old} has read the new snapshots", $"{first.Address} {runsOld}");
 
         await first.RestartAsync(DaemonProcess.ThisVersion);
         foreach (var daemon in daemons.All)
@@ -101,7 +102,7 @@ internal static class UpgradeCommand
     {
         if (old.Version == ClusterVersions.Newest)
         {
-            Console.WriteLine($"{when}: there is no newer cluster version than {old}");
+            Console.WriteLine($"{when}: there is no newer cluster version than {old.Version.Name()}");
             return;
         }
 
@@ -115,7 +116,7 @@ internal static class UpgradeCommand
             },
             () => said);
         Assert.That(await daemon.VersionAsync(), Is.EqualTo(old.Version.Name()));
-        Console.WriteLine($"{when}: the cluster version stays {old}, because {obstacle}");
+        Console.WriteLine($"{when}: the cluster version stays {old.Version.Name()}, because {obstacle}");
     }
 
     private static async Task<string> RefusalAsync(DaemonProcess daemon)

@@ -5,10 +5,10 @@ using XCron.Daemon.Tests.EndToEnd;
 namespace XCron.Daemon.Tests.Upgrades;
 
 /// <summary>
-/// The way back of docs/operate/upgrading.md, with real processes. One node of three has this version and takes all
-/// requests. Then the release gets that node's files and its data directory.
+/// The way back of docs/operate/upgrading.md, with real processes. Of three nodes, one or more are upgraded to this
+/// version, and the first takes all requests. Then the release gets that node's files, and each data directory.
 /// </summary>
-internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver receiver)
+internal sealed class WayBack(Release old, int upgradedNodes, DaemonGroup daemons, CallbackReceiver receiver)
 {
     /// <summary>With one callback at a time for a service, a run that is claimed can wait unsent.</summary>
     private static readonly string[] Options =
@@ -18,7 +18,7 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
 
     private DaemonProcess Upgraded => daemons[0];
 
-    public static async Task CheckAsync(Release old)
+    public static async Task CheckAsync(Release old, int upgradedNodes = 1)
     {
         await using var receiver = await CallbackReceiver.StartAsync();
         await using var silent = await CallbackReceiver.StartAsync();
@@ -28,7 +28,10 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
         await daemons.StartThreeAsync(
             static _ => Options, (daemon, place) => daemon.Program = place == 0 ? daemon.Program : old.Program);
         await daemons[0].WaitForVersionAsync(old.Version);
-        await new WayBack(old, daemons, receiver).CheckAsync(new MixedWork(daemons[0], receiver, silent), idle);
+        for (var place = 1; place < upgradedNodes; place++)
+            await daemons[place].RestartAsync(DaemonProcess.ThisVersion);
+        await new WayBack(old, upgradedNodes, daemons, receiver)
+            .CheckAsync(new MixedWork(daemons[0], receiver, silent), idle);
     }
 
     private async Task CheckAsync(MixedWork work, CallbackReceiver idle)
@@ -49,9 +52,21 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
         if (old.Version >= ClusterVersion.V03)
             await RestoreAsync(await SaveFromAllAsync("backup"));
 
-        await Upgraded.RestartAsync(old.Program);
-        Assert.That(SamplesIn(await Upgraded.SaveAsync("export")), Is.EqualTo(SamplesIn(export)));
+        await GoBackAsync(export);
         await UseSamplesAsync();
+    }
+
+    private async Task GoBackAsync(string export)
+    {
+        for (var place = 0; place < upgradedNodes; place++)
+        {
+            await daemons[place].RestartAsync(old.Program);
+            Assert.That(SamplesIn(await daemons[place].SaveAsync("export")), Is.EqualTo(SamplesIn(export)));
+
+            // The release must have read the whole state as the nodes that are still upgraded have it.
+            if (place < upgradedNodes - 1)
+                await SaveFromAllAsync("backup");
+        }
     }
 
     private Task<DaemonProcess> StartEmptyAsync() => daemons.StartOneAsync([], daemon => daemon.Program = old.Program);
@@ -102,7 +117,7 @@ internal sealed class WayBack(Release old, DaemonGroup daemons, CallbackReceiver
         }
     }
 
-    /// <summary>Returns the file of the new node, at a moment when the old nodes write the same.</summary>
+    /// <summary>Returns the file of the first node, at a moment when the others write the same.</summary>
     private async Task<string> SaveFromAllAsync(string call)
     {
         string[] files = [], differing = [];

@@ -17,14 +17,22 @@ internal sealed class WayBackTests
     [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
     [TestCase(ClusterVersion.V07, "XCRON_TEST_SERVER_07")]
     [TestCase(ClusterVersion.V08, "XCRON_TEST_SERVER_08")]
+    [TestCase(ClusterVersion.V09, "XCRON_TEST_SERVER_09")]
     public async Task A_release_can_use_all_that_a_new_node_wrote_before_the_switch(
         ClusterVersion version, string variable) => await WayBack.CheckAsync(await ReleaseAsync(version, variable));
+
+    /// <summary>Without a newer cluster version there is no switch, so the way back stays open.</summary>
+    [TestCase(ClusterVersion.V09, "XCRON_TEST_SERVER_09")]
+    public async Task All_nodes_can_go_back_to_a_release_that_has_the_newest_cluster_version(
+        ClusterVersion version, string variable) =>
+        await WayBack.CheckAsync(await ReleaseAsync(version, variable), upgradedNodes: 3);
 
     [TestCase(ClusterVersion.V04, "XCRON_TEST_SERVER_04")]
     [TestCase(ClusterVersion.V05, "XCRON_TEST_SERVER_05")]
     [TestCase(ClusterVersion.V06, "XCRON_TEST_SERVER_06")]
     [TestCase(ClusterVersion.V07, "XCRON_TEST_SERVER_07")]
     [TestCase(ClusterVersion.V08, "XCRON_TEST_SERVER_08")]
+    [TestCase(ClusterVersion.V09, "XCRON_TEST_SERVER_09")]
     public async Task Old_and_new_nodes_form_a_cluster_and_replace_each_other(ClusterVersion version, string variable)
     {
         var old = await ReleaseAsync(version, variable);
@@ -60,7 +68,7 @@ internal sealed class WayBackTests
         if (string.IsNullOrEmpty(server))
             Assert.Ignore($"needs a server of xcron {version.Name()} in {variable}; .ci/released-server builds one");
         var old = await Release.OfServerAsync(server);
-        Assert.That(old.Version, Is.EqualTo(version), variable);
+        Assert.That(old.Name, Is.EqualTo(version.Name()), variable);
         return old;
     }
 }

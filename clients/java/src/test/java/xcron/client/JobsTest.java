@@ -76,6 +76,11 @@ public class JobsTest {
     }
 
     @Test
+    public void aServerOf09ShowsTheDetailsOfARun() throws Exception {
+        checkDetails("XCRON_TEST_SERVER_09");
+    }
+
+    @Test
     public void aRunShowsItsBodyItsWorkerItsCauseAndItsLog() throws Exception {
         checkDetails("XCRON_TEST_SERVER");
     }
