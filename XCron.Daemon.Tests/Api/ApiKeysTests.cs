@@ -188,7 +188,8 @@ internal sealed class ApiKeysTests
                 var isWrite = call.Method == "POST" || call.Path is "/xcron/export" or "/xcron/backup";
                 var hasOwnCredential = call.Path == "/xcron/reportRun";
                 var isRepair = call.Path is "/xcron/pauseTask" or "/xcron/resumeTask" or "/xcron/changeTasks"
-                    or "/xcron/retryRun" or "/xcron/dismissRun" or "/xcron/runFailed" or "/xcron/cancelRun";
+                    or "/xcron/retryRun" or "/xcron/dismissRun" or "/xcron/runFailed" or "/xcron/cancelRun"
+                    or "/xcron/setQueue";
                 var expected = call.Path.StartsWith("/xcron/", StringComparison.Ordinal) && !hasOwnCredential
                     ? isRepair ? ApiRole.Operate : isWrite ? ApiRole.Write : ApiRole.Read
                     : ApiRole.None;

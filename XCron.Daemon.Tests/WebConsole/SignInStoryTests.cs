@@ -67,6 +67,32 @@ internal sealed class SignInStoryTests : DaemonFixture
     }
 
     [Test]
+    public async Task The_on_call_pauses_and_resumes_a_queue_and_cannot_edit_it()
+    {
+        await StartNodeAsync("operate");
+        await using var tab = _tab;
+        await using var provider = await StartProviderAsync("first", seconds: 600);
+        var file = Path.Join(_node.Directory, "queues.toml");
+        await File.WriteAllTextAsync(file, "set = 'shop'\n[[queues]]\nname = 'sms'\nmax_concurrent = 3\n");
+        var applied = await _shell.RunAsync("apply", file, "--yes");
+        await tab.GoToAsync("/queues");
+        await SignInAsync();
+
+        await tab.ClickAsync("Pause");
+        await tab.Button("Resume").WaitForAsync();
+
+        Assert.That(await tab.Page.Locator("main button").AllTextContentsAsync(), Is.EqualTo(["Resume"]), $"{applied}");
+        Assert.That(await tab.FindBarriersAsync(), Is.Empty);
+
+        var token = await tab.Page.EvaluateAsync<string>("sessionStorage.getItem('xcron-key')");
+        var onCall = new FakeShell(_node.HttpAddress) { Variables = { ["XCRON_API_KEY"] = token } };
+        var planned = await onCall.RunAsync("queue", "resume", "sms", "--dry-run");
+        Assert.That(planned.Output, Does.Contain("Would resume"));
+        var resumed = (await onCall.RunAsync("queue", "resume", "sms", "--json")).Output;
+        Assert.That(resumed, Does.Match("\"paused\": ?false").And.Match("\"max_concurrent\": ?3"));
+    }
+
+    [Test]
     public async Task An_expired_token_loses_no_form([Values] bool refreshes)
     {
         await StartNodeAsync("write");

@@ -70,7 +70,9 @@ internal sealed class TokenTests : IDisposable
     public void The_role_operate_has_exactly_these_changes() => Assert.That(
         ApiCalls.All.Where(static call => call.Role == ApiRole.Operate).Select(static call => call.Path[7..]),
         Is.EquivalentTo(
-            ["retryRun", "runFailed", "dismissRun", "cancelRun", "pauseTask", "resumeTask", "changeTasks"]));
+        [
+            "retryRun", "runFailed", "dismissRun", "cancelRun", "pauseTask", "resumeTask", "changeTasks", "setQueue",
+        ]));
 
     [TestCase("changeTasks", """{"action":"pause","type":1}""", true)]
     [TestCase("changeTasks", """{"action":"resume","type":1}""", true)]

@@ -209,7 +209,7 @@ internal static class ApiCalls
         });
 
     public static readonly ApiCall SetQueue = Declare(
-        new("/xcron/setQueue", ApiRole.Write, "Creates a queue, changes its limits, or pauses it.")
+        new("/xcron/setQueue", ApiRole.Operate, "Creates a queue, changes its limits, or pauses it.")
         {
             Binding = Pipeline.Post(
                 QueueJson.Fields, static scope => new SetQueueOperation(scope.State, scope.Settings)),

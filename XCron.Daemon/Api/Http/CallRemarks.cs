@@ -48,7 +48,9 @@ internal static class CallRemarks
         "reportRun" =>
             "A report with a valid token and status always counts. Other mistakes get a warning. Decide by stop and "
             + "code in the body, because a proxy can answer 404 while no node is ready.",
-        "setQueue" => "It changes only the fields that you send. null removes a limit.",
+        "setQueue" =>
+            "It changes only the fields that you send. null removes a limit. The role operate can only pause or resume "
+            + "a queue that exists. To create a queue or to send a limit, even null, you need the role write.",
         "setCalendar" => "It replaces all dates of the calendar. After the response, no run starts by the old ones.",
         "queryTask" =>
             "A finished task is removed after completed_retention, unless it has followers, a set or unresolved runs.",

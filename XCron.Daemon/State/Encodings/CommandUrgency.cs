@@ -10,6 +10,11 @@ namespace XCron.Daemon.State.Encodings;
 /// </summary>
 internal static class CommandUrgency
 {
+    private const uint AtomicTag = (Batch.AtomicFieldNumber << 3) | WireTag.Varint;
+    private const uint StepTag = (Batch.StepsFieldNumber << 3) | WireTag.Bytes;
+    private const uint ExpectedTag = (Batch.ExpectedFieldNumber << 3) | WireTag.Bytes;
+    private const uint SetQueueTag = (TaskCommand.SetQueueFieldNumber << 3) | WireTag.Bytes;
+
     /// <param name="command">An encoded TaskCommand.</param>
     public static ProposalUrgency Of(ReadOnlySpan<byte> command)
     {
@@ -36,8 +41,20 @@ internal static class CommandUrgency
         var outer = new WireReader(command);
         outer.ReadTag();
         var batch = new WireReader(outer.ReadBytes());
-        return batch.TryReadTag((Batch.StepsFieldNumber << 3) | WireTag.Bytes)
-            ? Of(batch.ReadBytes())
-            : ProposalUrgency.Ordinary;
+        if (batch.TryReadTag(StepTag))
+            return Of(batch.ReadBytes());
+        return IsOneQueueChange(batch) ? ProposalUrgency.Elevated : ProposalUrgency.Ordinary;
+    }
+
+    /// <summary>Whether it is one SetQueue with one expectation, like a pause by the role operate.</summary>
+    private static bool IsOneQueueChange(WireReader batch)
+    {
+        if (!batch.TryReadTag(AtomicTag) || batch.ReadVarint() == 0 || !batch.TryReadTag(StepTag))
+            return false;
+        var step = new WireReader(batch.ReadBytes());
+        if (!step.TryReadTag(SetQueueTag) || !batch.TryReadTag(ExpectedTag))
+            return false;
+        batch.ReadBytes();
+        return batch.AtEnd;
     }
 }

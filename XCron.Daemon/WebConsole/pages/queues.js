@@ -93,10 +93,10 @@ export function open() {
         number(queue.failed))
       : number(0)),
     h('td', { class: 'wide-only' }, number(queue.tasks)),
-    may.write && h('td', {}, queue.name !== Default && h('div', { class: 'buttons' },
+    may.operate && h('td', {}, queue.name !== Default && h('div', { class: 'buttons' },
       h('button', { class: 'switch', onclick: () => setPaused(queue.name, !queue.paused) },
         queue.paused ? text.action.resume : text.action.pause),
-      h('button', { onclick: () => edit(queue) }, text.action.edit))));
+      may.write && h('button', { onclick: () => edit(queue) }, text.action.edit))));
 
   const drawForm = () => form && h('form', { class: 'queue', novalidate: true, onsubmit: save },
     h('div', { class: 'options' },
@@ -126,7 +126,7 @@ export function open() {
           h('thead', {}, h('tr', {},
             h('th', {}, text.tasks.name), h('th', { class: 'wide-only' }, words.limits), h('th', {}, words.waiting),
             h('th', { class: 'wide-only' }, words.running), h('th', { class: 'wide-only' }, words.failed),
-            h('th', { class: 'wide-only' }, text.tasks.title), may.write && h('td', {}))),
+            h('th', { class: 'wide-only' }, text.tasks.title), may.operate && h('td', {}))),
           h('tbody', {}, queues.map(drawRow))),
       ];
     },

@@ -1,24 +1,72 @@
+using Google.Protobuf;
 using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
+using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Queues;
 
-/// <summary>POST /xcron/setQueue: creates a queue, or changes the given fields.</summary>
+/// <summary>
+/// POST /xcron/setQueue: creates a queue, or changes the given fields. The role operate can only pause and resume.
+/// </summary>
 internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
     : IBodyOperation<SetQueue, QueueResponse>
 {
+    /// <summary>How often a pause or a resume is tried again because the queue has changed in the meantime.</summary>
+    private const int MaxAttempts = 32;
+
+    private readonly OptimisticChange _change = new(
+        state.Replica, MaxAttempts, new(ApiCode.Conflict, ActionRefusals.RestlessQueue, ApiReason.ConcurrentChange));
+
     public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) =>
         QueueJson.ReadInto(body, request = new SetQueue());
 
     public async ValueTask<ApiResult<QueueResponse>> RunAsync(SetQueue request, ICaller caller)
     {
-        var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeQueue(request));
+        if (caller.Role >= ApiRole.Write)
+        {
+            var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeQueue(request));
+            return await AnswerAsync(request, outcome, caller);
+        }
+
+        if (request.HasMaxConcurrent || request.HasMaxPerSecond)
+            return caller.Role.Lacks(ApiRole.Write, ActionRefusals.ChangingLimits)!;
+        if (!request.HasPaused)
+            return caller.Role.Lacks(ApiRole.Write, ActionRefusals.QueueWithoutPause)!;
+        if (state.Guard?.RefuseName("name", request.Name) is { } outside)
+            return outside;
+        return await _change.RunAsync(() => TryOnExistingAsync(request, caller), caller.Aborted);
+    }
+
+    /// <summary>
+    /// SetQueue alone would create a queue that has just been deleted. So it goes in a batch that expects the queue.
+    /// Returns null if the queue has changed before the batch was applied.
+    /// </summary>
+    private async Task<ApiResult<QueueResponse>?> TryOnExistingAsync(SetQueue request, ICaller caller)
+    {
+        if (state.Tasks.Queues.Find(request.Name) is not { } queue)
+            return caller.Role.Lacks(ApiRole.Write, ActionRefusals.CreatingQueue(request.Name))!;
+        var batch = new Batch
+        {
+            Atomic = true,
+            Steps = { new TaskCommand { SetQueue = request } },
+            Expected = { Expectations.OfQueue(request.Name, queue.Limits) },
+        };
+        var outcome = await state.Replica.ProposeAsync(new TaskCommand { Batch = batch }.ToByteArray());
+        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
+            return null;
+        return await AnswerAsync(request, outcome, caller);
+    }
+
+    private async Task<ApiResult<QueueResponse>> AnswerAsync(SetQueue request, ProposeOutcome outcome, ICaller caller)
+    {
         if (state.ErrorOf(outcome, default) is { } error)
             return error;
         if (request.Paused)

@@ -95,6 +95,17 @@ internal static class ActionRefusals
 
     public static Wording NoSuchQueue(object? name) => new("there is no queue named {0}", "没有名为 {0} 的队列", name);
 
+    public static readonly Wording RestlessQueue = new(
+        "the queue kept changing during this call; nothing was written, try again",
+        "队列在此期间不断变化，没有写入任何内容，请重试");
+
+    public static readonly Wording ChangingLimits = new("changing the limits of a queue", "修改队列的限制");
+
+    public static readonly Wording QueueWithoutPause = new("setQueue without paused", "不带 paused 设置队列");
+
+    public static Wording CreatingQueue(object? name) =>
+        new("creating the queue \"{0}\", which does not exist,", "队列“{0}”不存在，创建它", name);
+
     public static Wording QueueInUse(object? name, object? tasks) => new(
         "the queue \"{0}\" still has {1} tasks, including finished ones; move them to another queue or delete them "
         + "first",
