@@ -17,6 +17,7 @@ internal sealed class TestingTests : IDisposable
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
 
     private readonly CancellationTokenSource _stop = new();
+    private readonly WarningLog _log = new();
     private WebApplication _application = null!;
     private HttpClient _http = null!;
     private int _failures;
@@ -29,7 +30,7 @@ internal sealed class TestingTests : IDisposable
     public async Task Start()
     {
         var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
+        builder.Logging.ClearProviders().AddProvider(_log);
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddXCron();
         builder.Services.AddFakeXCron();
@@ -75,6 +76,7 @@ internal sealed class TestingTests : IDisposable
             return count == 0 ? XCronOutcome.Done : Results.Ok(Enumerable.Range(0, count).ToArray());
         }).AsLongJob();
         jobs.MapPost("/pay", static (Order order) => order.Id).AsJob("pay", options: new() { MaxAttempts = 7 });
+        jobs.MapPost("/book", static (XCronRun run) => run.IsTest ? "tested" : "booked").AsLongJob();
         await _application.StartAsync();
         _http = new HttpClient { BaseAddress = new Uri(_application.Urls.Single()) };
     }
@@ -96,6 +98,18 @@ internal sealed class TestingTests : IDisposable
 
         Assert.That((task.Delay, task.Body), Is.EqualTo(((TimeSpan?)Hour, (object)new Order("7", 12.50m))));
         Assert.That(result, Is.EqualTo(new XCronCallResult(IsOk: true, MayRetry: false, "12.50 order/7 9-1")));
+    }
+
+    [TestCase(true, "tested")]
+    [TestCase(false, "booked")]
+    public async Task A_job_sees_whether_it_is_tested_and_nobody_blames_its_task(bool isTest, string message)
+    {
+        var task = XCronTask.After("book", Hour, "/jobs/book", null, new() { JobTimeout = Hour, MustReport = true });
+
+        var result = await Caller.CallAsync(_http, task, new() { IsTest = isTest });
+
+        Assert.That(result, Is.EqualTo(new XCronCallResult(IsOk: true, MayRetry: false, message)));
+        Assert.That(_log.Warnings, Has.None.Contain("JobTimeout"));
     }
 
     [Test]
@@ -260,7 +274,11 @@ internal sealed class TestingTests : IDisposable
         _application.Services.GetRequiredService<XCronClient>,
         Throws.InvalidOperationException.With.Message.Contains(nameof(IXCronClient)));
 
-    public void Dispose() => _stop.Dispose();
+    public void Dispose()
+    {
+        _stop.Dispose();
+        _log.Dispose();
+    }
 
     private async IAsyncEnumerable<int> ExportAsync([EnumeratorCancellation] CancellationToken stop)
     {

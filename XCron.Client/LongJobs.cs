@@ -1,5 +1,6 @@
 using System.Globalization;
 using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -43,7 +44,9 @@ internal sealed class LongJobs(
             return handler(context);
         if (headers["X-Xcron-Report-Token"].ToString() is not { Length: > 0 } token)
         {
-            log.NoToken(context.GetEndpoint()?.DisplayName);
+            // A test callback has no task, and so never has a token.
+            if (!context.Features.GetRequiredFeature<XCronRun>().IsTest)
+                log.NoToken(context.GetEndpoint()?.DisplayName);
             return handler(context);
         }
 

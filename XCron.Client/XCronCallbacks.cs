@@ -211,6 +211,12 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
     /// <summary>For a task with <c>@after</c>: the id of the run that this one follows. Otherwise null.</summary>
     public string? AfterRunId { get; init; }
 
+    /// <summary>
+    /// Whether somebody is trying the handler with a test callback. The handler is called all the same, so it must
+    /// check this to leave out its work. The signature covers it only with <c>XCron:RequireFullSignature</c>.
+    /// </summary>
+    public bool IsTest { get; init; }
+
     /// <summary>Null until the handler reports. The handler writes it, and the loop of heartbeats reads it.</summary>
     internal JobProgress? Progress => Volatile.Read(ref _progress);
 
@@ -259,6 +265,7 @@ public sealed class XCronRun : IBindableFromHttpContext<XCronRun>
             ScheduledTime = DateTimeOffset.UnixEpoch.AddMilliseconds(Math.Round(scheduled * 1000)),
             TaskName = headers["X-Xcron-Task-Name"].ToString(),
             AfterRunId = headers["X-Xcron-After-Run-Id"],
+            IsTest = headers["X-Xcron-Test"] == "true",
         };
     }
 }

@@ -49,11 +49,11 @@ public sealed class XCronCaller : IReportTarget
         {
             using var request = RequestOf(task, run, token, application.BaseAddress);
             using var response = await application.SendAsync(request, cancellationToken);
-            if (response.StatusCode == HttpStatusCode.Accepted && task.Options.JobTimeout is not null)
+            if (response.StatusCode == HttpStatusCode.Accepted && HasToken(task, run))
                 return await job.Ended.Task.WaitAsync(cancellationToken) with { RetryAfter = job.Wait };
 
             var status = (int)response.StatusCode;
-            if (task.Options.MustReport == true && response.IsSuccessStatusCode)
+            if (task.Options.MustReport == true && !run.IsTest && response.IsSuccessStatusCode)
                 return new(IsOk: false, MayRetry: true, $"HTTP {status}, but the task must report; use AsLongJob");
 
             var outcome = JobOutcome.Of(
@@ -87,6 +87,9 @@ public sealed class XCronCaller : IReportTarget
         return true;
     }
 
+    private static bool HasToken(XCronTask task, XCronTestRun run) =>
+        task.Options.JobTimeout is not null && !run.IsTest;
+
     private HttpRequestMessage RequestOf(XCronTask task, XCronTestRun run, string token, Uri? application)
     {
         var (options, now) = (task.Options, _time.GetUtcNow());
@@ -108,10 +111,11 @@ public sealed class XCronCaller : IReportTarget
             ["X-Xcron-Scheduled-Time"] = ApiValues.TextOf(run.ScheduledTime ?? task.Time ?? now),
             ["X-Xcron-Attempt"] = $"{run.Attempt}",
             ["X-Xcron-After-Run-Id"] = run.AfterRunId,
-            ["X-Xcron-Report-Token"] = options.JobTimeout is null ? null : token,
+            ["X-Xcron-Test"] = run.IsTest ? "true" : null,
+            ["X-Xcron-Report-Token"] = HasToken(task, run) ? token : null,
 
             // The shortest one, so that a stop arrives soon.
-            ["X-Xcron-Heartbeat"] = options.JobTimeout is null ? null : "1",
+            ["X-Xcron-Heartbeat"] = HasToken(task, run) ? "1" : null,
         };
         foreach (var (name, given) in options.Headers ?? new Dictionary<string, string>())
             headers[name] = given;
@@ -155,6 +159,9 @@ public sealed record XCronTestRun
 
     /// <summary>For a follower: the id of the run that it follows.</summary>
     public string? AfterRunId { get; init; }
+
+    /// <summary>Sends a test callback, which sets <see cref="XCronRun.IsTest"/> and has no report token.</summary>
+    public bool IsTest { get; init; }
 
     /// <summary>In place of the task's body, as in <see cref="IXCronClient.RunWithBodyAsync"/>.</summary>
     public object? Body { get; init; }

@@ -313,7 +313,7 @@ internal sealed class OpenApiTests
         };
         Assert.That(SigningSecret.TryParse($"whsec_{Convert.ToBase64String(new byte[24])}", out var secret));
         using var request = CallbackRequest.Build(
-            record, new TaskDefinition { Url = "http://a.test", Name = "x" }, 0,
+            record, TestMark.AddTo(new TaskDefinition { Url = "http://a.test", Name = "x" }), 0,
             new SenderOptions { SigningSecrets = [secret!] }, "00-1-2-01");
 
         var described = _document.GetProperty("webhooks").GetProperty("callback").GetProperty("post")

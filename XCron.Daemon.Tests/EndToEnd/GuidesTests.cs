@@ -55,6 +55,17 @@ internal sealed class GuidesTests : DaemonFixture
     }
 
     [Test]
+    public async Task The_settlement_books_nothing_for_a_test_callback()
+    {
+        await StartAsync("settlement", "pay/monthly");
+
+        var test = await _node.PostAsync(
+            "/xcron/testCallback", $$$"""{"callback": {"url": "{{{_url}}}/xcron/jobs/pay/nightly"}}""");
+
+        Assert.That(test.GetProperty("data").GetProperty("answer").GetString(), Is.EqualTo("a test books nothing"));
+    }
+
+    [Test]
     public async Task A_sale_that_has_ended_during_an_outage_does_not_begin()
     {
         await StartAsync("prices", "price/change");

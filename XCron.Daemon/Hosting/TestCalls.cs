@@ -67,7 +67,9 @@ internal sealed class TestCalls(
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, aborted);
         var request = new TestRequest
         {
-            SharedSecret = peer.Secrets.Presented, Definition = definition.ToByteString(), TaskId = NextId().Value,
+            SharedSecret = peer.Secrets.Presented,
+            Definition = TestMark.AddTo(definition).ToByteString(),
+            TaskId = NextId().Value,
         };
         try
         {

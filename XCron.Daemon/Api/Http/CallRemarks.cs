@@ -76,7 +76,9 @@ internal static class CallRemarks
         "events" =>
             "The events are run, task, cluster and stats. After the event reset, load your data again: there were more "
             + "than 50 a second, or you read too slowly. If it has wait, leave that many seconds between two loads.",
-        "testCallback" => "It is a real request. Nothing is stored, and it waits for at most 30 s.",
+        "testCallback" =>
+            "It is a real request. It has the header X-Xcron-Test: true, and a service that ignores this does its "
+            + "work. Nothing is stored, and it waits for at most 30 s.",
         _ => null,
     };
 }

@@ -31,6 +31,7 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
             new("X-Xcron-Report-Token", FieldType.Text, "") { Doc = "For a task with async: the token for reportRun." },
             new("X-Xcron-Heartbeat", FieldType.Text, "") { Doc = "With a token: async.heartbeat in seconds, if set." },
             new("X-Xcron-After-Run-Id", FieldType.Text, "") { Doc = "For a task with @after: the run it follows." },
+            new("X-Xcron-Test", FieldType.Text, "") { Doc = "true for a callback of testCallback. No run has it." },
             new("webhook-id", FieldType.Text, "") { Doc = "The run's id.", IsRequired = true },
             new("webhook-timestamp", FieldType.Text, "") { Doc = "Sent at, in Unix seconds.", IsRequired = true },
             new("webhook-signature", FieldType.Text, "") { Doc = "As in Standard Webhooks, if secrets are set." },

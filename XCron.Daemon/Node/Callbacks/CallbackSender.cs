@@ -61,11 +61,13 @@ internal sealed class CallbackSender(
             new Call { Record = record, Definition = definition, TraceParent = traceParent, Route = route },
             keepsText: definition.Type == TaskType.Periodic, stopping);
 
-    /// <summary>Like an attempt, but also keeps the text of a successful response.</summary>
+    /// <summary>Like an attempt, but has the <see cref="TestMark"/>, and also keeps the text of a success.</summary>
     public Task<CallbackAnswer> SendTestAsync(
-        TaskRecord record, TaskDefinition definition, string traceParent, CancellationToken stopping) => SendAsync(
-        new Call { Record = record, Definition = definition, TraceParent = traceParent }, keepsText: true, stopping)
-        .AsTask();
+        TaskRecord record, TaskDefinition definition, string traceParent, CancellationToken stopping)
+    {
+        var call = new Call { Record = record, Definition = TestMark.AddTo(definition), TraceParent = traceParent };
+        return SendAsync(call, keepsText: true, stopping).AsTask();
+    }
 
     /// <summary>Uses the same rules as for callbacks. Keeps the text of the response.</summary>
     public Task<CallbackAnswer> SendAsync(Notice notice, CancellationToken stopping) => notice.Mail is { } mail

@@ -106,8 +106,11 @@ public final class XCronCallbacks implements AutoCloseable {
         return receive(method, target, headers, body, run -> {
             Optional<JobReports> reports = reportsOf(run);
             if (!reports.isPresent()) {
-                Servers.LOG.warning("Run " + run.getId()
-                    + " is for a long job, but its task has no jobTimeout (async), so it runs within the request.");
+                // A test callback has no task, and so never has a token.
+                if (!run.isTest()) {
+                    Servers.LOG.warning("Run " + run.getId()
+                        + " is for a long job, but its task has no jobTimeout (async), so it runs within the request.");
+                }
                 return XCronResponse.of(run.attempt(handler));
             }
             return offer(run, handler, reports.get())

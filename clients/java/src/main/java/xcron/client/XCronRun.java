@@ -69,6 +69,14 @@ public final class XCronRun {
         return getHeader("X-Xcron-After-Run-Id");
     }
 
+    /**
+     * Whether somebody is trying the handler with a test callback. The handler is called all the same, so it must check
+     * this to leave out its work. The signature covers it only with {@link XCronOptions.Builder#requireFullSignature}.
+     */
+    public boolean isTest() {
+        return "true".equals(headers.get("X-Xcron-Test"));
+    }
+
     /** A header of the callback. Case does not matter. */
     public Optional<String> getHeader(String name) {
         return Optional.ofNullable(headers.get(name));

@@ -61,6 +61,12 @@ public final class XCronTestCall {
         return this;
     }
 
+    /** Makes it a test callback, for which {@link XCronRun#isTest} is true. */
+    public XCronTestCall asTest() {
+        headers.put("X-Xcron-Test", "true");
+        return this;
+    }
+
     /** Gives the run a body of its own, like {@link XCronClient#runWithBody}. */
     public XCronTestCall body(Object value) {
         body = Objects.requireNonNull(value, "value");

@@ -13,6 +13,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Function;
 import org.junit.Test;
 
 /** X-Xcron-Signature. The .NET client, the example workers and the server are tested with the same vectors. */
@@ -53,6 +54,23 @@ public class FullSignatureTest {
                 callbacks.handle("POST", "/8:00/li@shop.test?to=" + query, headers, call.getBody(), run -> null);
             assertEquals(query.contains("@") ? 401 : 200, response.getStatus());
         }
+    }
+
+    @Test
+    public void aJobSeesATestAndNobodyCanAddOrRemoveItsHeader() {
+        XCronCallbacks callbacks = new XCronCallbacks(XCronOptions.servers("http://xcron.invalid")
+            .callbackUrl("http://shop").signingSecrets(Nodes.SECRET).requireFullSignature(true).build());
+        XCronTestCall call = XCronTestCall.of(XCronTask.manual("settle", "/settle").asJob().build());
+        Map<String, String> real = call.getHeaders(Nodes.SECRET, "http://shop/settle");
+        Map<String, String> test = call.asTest().getHeaders(Nodes.SECRET, "http://shop/settle");
+        Function<Map<String, String>, XCronResponse> send = headers -> callbacks.longJob(
+            "POST", "/settle", headers, call.getBody(), run -> XCronOutcome.done(run.isTest() ? "tested" : "booked"));
+
+        assertEquals("booked", new String(send.apply(real).getBody(), StandardCharsets.UTF_8));
+        assertEquals("tested", new String(send.apply(test).getBody(), StandardCharsets.UTF_8));
+        real.put("X-Xcron-Test", test.remove("X-Xcron-Test"));
+        assertEquals(401, send.apply(real).getStatus());
+        assertEquals(401, send.apply(test).getStatus());
     }
 
     @Test

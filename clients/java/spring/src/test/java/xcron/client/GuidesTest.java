@@ -3,6 +3,8 @@ package xcron.client;
 import static org.junit.Assert.assertEquals;
 import static org.junit.Assert.assertTrue;
 
+import com.fasterxml.jackson.databind.JsonNode;
+import com.fasterxml.jackson.databind.node.ObjectNode;
 import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
@@ -108,6 +110,19 @@ public class GuidesTest extends PageFixture {
         assertEquals("ok payout for 2026-06-01: 120 cents", ended("pay/nightly", night));
         assertEquals("ok 2026-06-01: 120 cents paid, 120 booked", ended("pay/reconcile", null));
         assertEquals("8", query("SELECT GROUP_CONCAT(merchant) FROM ledger WHERE run_id <> 'by hand'"));
+    }
+
+    @Test
+    public void theSettlementBooksNothingForATestCallback() throws Exception {
+        prepare("settlement", code -> code);
+        serveSettlement();
+        Servers servers = new Servers(XCronOptions.servers(nodes.urls.get(0)).build());
+        ObjectNode request = ApiValues.object();
+        request.putObject("callback").put("url", xcron.query("pay/nightly").get().getUrl());
+
+        JsonNode test = servers.call("testCallback", request, true);
+
+        assertEquals("a test books nothing", test.path("answer").asText());
     }
 
     @Test
