@@ -53,6 +53,7 @@ internal sealed class AlertHook
     public Task<HttpResponseMessage> AnswerAsync(SchedulerProcess sender, Uri url, string body)
     {
         Messages.Add((_world.History.NowMs, url.AbsolutePath[1..], JsonElement.Parse(body)));
+        _world.History.Alerts.Add((_world.History.NowMs, body));
         if (Options.To.Count == 1)
             NoteCall(sender);
         var answered = new TaskCompletionSource<HttpResponseMessage>();

@@ -25,6 +25,9 @@ internal sealed class History(VirtualTime time)
 
     public List<Trouble> Troubles { get; } = [];
 
+    /// <summary>The bodies of the messages that all addresses have got.</summary>
+    public List<(long AtMs, string Body)> Alerts { get; } = [];
+
     /// <summary>In the order of the log. The first is of the empty state.</summary>
     public List<Census> Censuses { get; } = [new(0, Cause.Other, ClusterVersion.V02, [])];
 
@@ -91,6 +94,7 @@ internal sealed class History(VirtualTime time)
         .Concat(Calls.Select(static call => (AtMs: call.StartMs, Text: call.ToString())))
         .Concat(Operations.Select(static operation => (AtMs: operation.InvokedMs, Text: operation.InFull())))
         .Concat(Troubles.Select(static trouble => (AtMs: trouble.FromMs, Text: trouble.ToString())))
+        .Concat(Alerts.Select(static alert => (alert.AtMs, Text: $"alert {alert.Body}")))
         .OrderBy(static line => line.AtMs)
         .Select(static line => $"{DateTimeOffset.FromUnixTimeMilliseconds(line.AtMs):MM-dd HH:mm:ss.fff} {line.Text}");
 }
