@@ -55,7 +55,7 @@ internal sealed class ConfigurationErrorsTests
         "2: The key `api_keys` is already defined at (1,1) with `api_keys = ['…']` and cannot be redefined.")]
     [TestCase("api_keys = mysecretapikey", "1: Unexpected token `…` for a value.")]
     [TestCase("http_port =\n", "1: Unexpected token end-of-line found while expecting a value.")]
-    [TestCase("log.level = info", "1: Unexpected token `info` for a value.")]
+    [TestCase("log.level = info", "1: Unexpected token `…` for a value.")]
     public void File_errors_say_line_key_value_and_what_would_be_right(string file, string error)
     {
         using var configuration = new LoadedConfiguration().WithFile(file, "my.toml");

@@ -27,7 +27,7 @@ internal static class BackupRules
         if (to.Length == 0)
             yield break;
 
-        var start = $"{values.WhereFirst(BackupTo)}: {BackupTo.Label} is \"{to}\"";
+        var start = $"{values.WhereFirst(BackupTo)}: {BackupTo.Label} is {ValueMistakes.Quote(to)}";
         if (!BackupOptions.IsBucket(to))
         {
             if (hasEndpoint)

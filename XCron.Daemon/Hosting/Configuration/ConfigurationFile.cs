@@ -41,7 +41,11 @@ internal sealed record ConfigurationFile(string? Name, string Text = "", string?
     {
         var path = Path.Combine(environment.WorkingDirectory, name);
         if (!File.Exists(path))
-            return namedBy is null ? new(Name: null) : Wrong($"{namedBy}: the file \"{name}\" does not exist.");
+        {
+            return namedBy is null
+                ? new(Name: null)
+                : Wrong($"{namedBy}: the file {ValueMistakes.Quote(name)} does not exist.");
+        }
 
         try
         {

@@ -21,6 +21,13 @@ internal sealed class ConfigurationValues
     /// </summary>
     public void Take(Setting setting)
     {
+        // In a table under a secret key, such as api_keys = { KEY = "admin" }, the names can be the secrets.
+        if (Settings.All.FirstOrDefault(one => one.IsSecret && setting.IsWithin(one)) is { } outer)
+        {
+            _errors.Add($"{setting.Where}: {outer.Label} must be {outer.Expectation}.");
+            return;
+        }
+
         if (Settings.Find(setting.Path) is not { } key)
         {
             var meant = setting.Path.StartsWith(CredentialsRules.Table, StringComparison.Ordinal)
@@ -38,7 +45,7 @@ internal sealed class ConfigurationValues
             _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, overrides, slip);
         else if (ValueMistakes.CauseOf(key, setting) is { } cause)
             _errors.Add($"{setting.Where}: {key.Label} {cause}.");
-        else if (key.IsSecret || !QuotesValues)
+        else if (key.IsSecret || !QuotesValues || ValueMistakes.LooksSecret($"{setting.Value}"))
             _errors.Add($"{setting.Where}: {key.Label} must be {key.Expectation}.");
         else
             _errors.Add($"{setting.Where}: {key.Label} is {setting.Value}; {reading.Requirement}.");

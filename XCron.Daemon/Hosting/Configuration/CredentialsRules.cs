@@ -77,6 +77,10 @@ internal sealed class CredentialsRules
                 ? $"is not a setting; did you mean {near}"
                 : $"is not a setting; there are {string.Join(", ", Keys)}");
         }
+        else if (key is "client_cert" or "client_key" && ValueMistakes.IsPem(setting.Value.Text))
+        {
+            Refuse(key, ValueMistakes.HasPem);
+        }
         else if (setting.Value.Text is not { Length: <= MaxCharacters } text || text.Any(char.IsControl)
             || (text.Length == 0 && key != "name_prefix"))
         {

@@ -189,8 +189,8 @@ internal static class TlsRules
 
         var missing = string.Join(" and ", keys.Except(given).Select(key => key.Name));
         var first = given[0];
-        errors.Add(
-            $"{values.WhereFirst(first)}: {first.Label} is \"{values.Get(first)}\"; must come with {missing}.");
+        var shown = ValueMistakes.Quote(values.Get(first));
+        errors.Add($"{values.WhereFirst(first)}: {first.Label} is {shown}; must come with {missing}.");
         return null;
     }
 
@@ -204,7 +204,12 @@ internal static class TlsRules
         catch (CertificateFileException wrong)
         {
             var key = keys[(int)wrong.File];
-            errors.Add($"{values.WhereFirst(key)}: {key.Label} is \"{values.Get(key)}\"; {wrong.Message}.");
+            var path = values.Get(key);
+
+            // The message of the system repeats the path.
+            errors.Add(ValueMistakes.LooksSecret(path)
+                ? $"{values.WhereFirst(key)}: {key.Label} must be the name of a PEM file that xcron can use."
+                : $"{values.WhereFirst(key)}: {key.Label} is \"{path}\"; {wrong.Message}.");
         }
     }
 }

@@ -25,6 +25,9 @@ internal sealed record Setting(string Path, RawValue Value, SettingOrigin Origin
         _ => key.Label,
     };
 
+    /// <summary>Whether this is a field of a table that stands where the value of the key must be.</summary>
+    public bool IsWithin(ConfigurationKey key) => Path.StartsWith($"{key.Path}.", StringComparison.Ordinal);
+
     /// <summary>The name in messages, such as "http_prot" or "[peer] slef".</summary>
     public string Label =>
         Path.LastIndexOf('.') is var dot and > 0 ? $"[{Path[..dot]}] {Path[(dot + 1)..]}" : Path;

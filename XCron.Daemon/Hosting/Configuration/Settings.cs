@@ -374,8 +374,8 @@ internal static class Settings
 
     public static readonly TypedKey<bool> Audit = Add("log.audit", false, ValueKinds.Flag(),
         "Whether to log every call that can change something, and every download of a backup or an export, at any log "
-        + "level. The log then has the path, the label of the API key, the client's address and the response, which "
-        + "contains the ids of the tasks.");
+        + "level. The log then has the path, the label of the API key, the client's address, and the codes, ids, names "
+        + "and counts of the response.");
 
     public static readonly TypedKey<bool> Runs = Add("log.runs", false, ValueKinds.Flag(),
         "Whether to log one line for each finished run, at the level info. One node of the cluster writes it.");
@@ -397,7 +397,7 @@ internal static class Settings
         return key;
     }
 
-    private static ValueKind<string> FilePath() => ValueKinds.Text(0, 1024);
+    private static ValueKind<string> FilePath() => ValueKinds.FilePath();
 
     private static ValueKind<int> Port() => ValueKinds.WholeNumber(1, 65535);
 }

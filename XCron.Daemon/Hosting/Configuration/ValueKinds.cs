@@ -28,6 +28,8 @@ internal static partial class ValueKinds
 
     private const int MaxLogUrlCharacters = 2048;
 
+    private const int MaxPathCharacters = 1024;
+
     private const string OrDuration = ", or a duration such as \"5s\"";
 
     private static readonly (string Name, LogLevel Level)[] Levels =
@@ -44,6 +46,16 @@ internal static partial class ValueKinds
             raw => raw.Text is { } text && text.Length >= minLength && text.Length <= maxLength
                 && !text.Any(char.IsControl) ? text : null,
             Quote);
+
+    /// <summary>The name of a file, or an empty text. Errors quote it, so a key in its place is refused.</summary>
+    public static ValueKind<string> FilePath()
+    {
+        var text = Text(0, MaxPathCharacters);
+        return text with
+        {
+            Read = raw => ValueMistakes.IsPem(raw.Text) ? Reading<string>.Refused("must be a file") : text.Read(raw),
+        };
+    }
 
     public static ValueKind<T> WholeNumber<T>(T min, T max)
         where T : struct, IBinaryInteger<T> =>

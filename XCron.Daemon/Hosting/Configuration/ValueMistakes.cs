@@ -17,6 +17,10 @@ internal enum Slip
 /// <summary>Recognises common mistakes in values. Its texts quote nothing, because a value can be secret.</summary>
 internal static partial class ValueMistakes
 {
+    public const string HasPem = "has the content of a PEM file. xcron takes only the name of such a file";
+
+    private const string PemStart = "-----BEGIN";
+
     private const string Escapes = "has a password with a character that must be escaped. Write / as %2F, # as %23, "
         + "? as %3F, @ as %40, % as %25, a comma as %2C and a space as %20";
 
@@ -28,6 +32,15 @@ internal static partial class ValueMistakes
         _ => Slip.None,
     };
 
+    /// <summary>Whether a message must not quote this value, whatever key it stands under.</summary>
+    public static bool LooksSecret(string written) => SignOfSecret().IsMatch(written);
+
+    /// <summary>Whether the content of a certificate or a key stands in place of the name of its file.</summary>
+    public static bool IsPem(string? text) => text?.Contains(PemStart, StringComparison.Ordinal) == true;
+
+    /// <summary>The text in quotes, for a message about a rule that it breaks.</summary>
+    public static string Quote(string text) => LooksSecret(text) ? "\"…\"" : $"\"{text}\"";
+
     /// <summary>Why the key has refused this value, as a text after its name. Null if nothing is known.</summary>
     public static string? CauseOf(ConfigurationKey key, Setting setting)
     {
@@ -36,6 +49,8 @@ internal static partial class ValueMistakes
 
         var value = setting.Value;
         var texts = (value.Items ?? []).Append(value).Select(static one => one.Text ?? "").ToList();
+        if (texts.Exists(IsPem))
+            return HasPem;
         if (key == Settings.AlertsTo && texts.Exists(WebAddressWithUser().IsMatch))
         {
             return "has an http address with a user and a password, which xcron does not send. Put a token into its "
@@ -45,6 +60,19 @@ internal static partial class ValueMistakes
         var takesPassword = key == Settings.AlertsTo || key == Settings.Proxy;
         return takesPassword && texts.Exists(UnescapedPassword().IsMatch) ? Escapes : null;
     }
+
+    [GeneratedRegex(
+        $"""
+        :.*@                            # a user and a password
+        | ://[^/"]*:(?!\d+([/",]|$))    # the same without a host
+        | [?\#]                         # a query
+        | (?<!s3)://[^/"]*/[^"]         # a path, which is the secret of a chat's address
+        | (secret|password|token|key)\w*\s*=
+        | whsec_ | {PemStart}
+        """,
+        RegexOptions.IgnorePatternWhitespace | RegexOptions.IgnoreCase | RegexOptions.Singleline
+        | RegexOptions.CultureInvariant)]
+    private static partial Regex SignOfSecret();
 
     [GeneratedRegex(@"^(\w+\+)?https?://[^/?#]*@")]
     private static partial Regex WebAddressWithUser();

@@ -8,7 +8,8 @@ internal static partial class TomlMistakes
     public static string Sentence(string message) =>
         Quoted().Replace(message, "…").TrimEnd('.').Replace("␤", "end of line") + ".";
 
-    /// <summary>Strings and long words that the parser quotes from the file. They can be secrets.</summary>
-    [GeneratedRegex("""(?<=["']).+(?=["'])|(?<=token `)[^`]{12,}""", RegexOptions.Singleline)]
+    /// <summary>Strings, words and numbers that the parser quotes from the file. Each can be a secret.</summary>
+    [GeneratedRegex(
+        """(?<=["']).+(?=["'])|(?<=(Unexpected token|found|parse [^`]+) `)[^`]*\w[^`]*""", RegexOptions.Singleline)]
     private static partial Regex Quoted();
 }
