@@ -1,23 +1,17 @@
-using System.Text;
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using System.Text.RegularExpressions;
 using Microsoft.AspNetCore.Http.Features;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Api.Http;
 
 /// <summary>
-/// Logs every call that can change something, with the client, the response, the names of the tasks and of the fields
-/// that changed, and every download of a backup or an export. The log is written before the response is sent.
+/// Logs every call that can change something, with the client, the <see cref="AuditFields"/> of the response, the names
+/// of the tasks and of the fields that changed, and every download of a backup or an export. The log is written before
+/// the response is sent.
 /// </summary>
-internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
+internal sealed class AuditTrail(ApiKeys keys, ILogger logger)
 {
     private const string NoKey = "no key";
-
-    private static readonly JsonDocumentOptions Deep = new() { MaxDepth = ResponseJson.MaxDepth };
 
     /// <summary>Null if the request is not written to an audit log.</summary>
     public static AuditNotes? NotesOf(HttpContext context) => context.Features.Get<AuditNotes>();
@@ -39,7 +33,7 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
         {
             // If there is no response, the client has left, and the change may have been made.
             context.Features.Set(sent);
-            var response = WithoutValues(call, Encoding.UTF8.GetString(answer.GetBuffer(), 0, (int)answer.Length));
+            var response = AuditFields.Of(call).Pick(answer.GetBuffer().AsMemory(0, (int)answer.Length));
             logger.Changed(
                 call.Path, CallerOf(context), context.Connection.RemoteIpAddress, requestId,
                 response + notes);
@@ -67,25 +61,4 @@ internal sealed partial class AuditTrail(ApiKeys keys, ILogger logger)
             await ResponseWriter.ErrorAsync(context, requestId, error);
         }
     }
-
-    /// <summary>Returns the response without messages, and without the values that apply has compared.</summary>
-    private static string WithoutValues(ApiCall call, string response)
-    {
-        if (call == ApiCalls.Apply && response.Length > 0 && JsonNode.Parse(response, null, Deep) is { } envelope)
-        {
-            foreach (var change in envelope["data"]?["changes"]?.AsArray() ?? [])
-            {
-                change!.AsObject().Remove("before");
-                change.AsObject().Remove("after");
-            }
-
-            response = envelope.ToJsonString();
-        }
-
-        return Message().Replace(response, "");
-    }
-
-    /// <summary>An error message quotes the wrong value, which can be a secret. So the log does not get it.</summary>
-    [GeneratedRegex(""","message":"(?:[^"\\]|\\.)*["](?:,"(?:field|form_message)":"(?:[^"\\]|\\.)*["])*""")]
-    private static partial Regex Message();
 }
