@@ -52,6 +52,36 @@ internal sealed partial class FormStoryTests() : StoryFixture(HttpStatusCode.OK)
         }
     }
 
+    /// <param name="hasClipboard">A page that came by http from another machine has none.</param>
+    [Test]
+    public async Task The_curl_line_masks_the_values_of_headers_and_copies_them([Values] bool hasClipboard)
+    {
+        var created = await Server.PostAsync("/xcron/createTask", $$"""
+            {"type":1,"format":"@yearly",
+             "callback":{"url":"{{Receiver.Url}}","headers":{"Authorization":"Bearer s3cret"} } }
+            """);
+        var id = created.GetProperty("data").GetProperty("task_id").GetString();
+        await Tab.Page.Context.GrantPermissionsAsync(["clipboard-write"]);
+        if (!hasClipboard)
+            await Tab.Page.AddInitScriptAsync("delete Navigator.prototype.clipboard");
+
+        foreach (var page in (string[])[$"/tasks/{id}", $"/new?from={id}"])
+        {
+            await Tab.GoToAsync(page);
+            await Expect(Tab.Page.Locator(".code pre")).ToContainTextAsync("\"Authorization\": \"***\"");
+            await Expect(Tab.Page.Locator("body")).Not.ToContainTextAsync("s3cret", new() { UseInnerText = true });
+            await Tab.Page.Locator(".code button").ClickAsync();
+            await Tab.SeesAsync("Copied");
+
+            await Tab.GoToAsync("/new");
+            await Tab.Page.Locator("#body").PressAsync("Control+v");
+            await Expect(Tab.Page.Locator("#body")).ToHaveValueAsync(RealHeader());
+        }
+    }
+
+    [GeneratedRegex("\"Authorization\": \"Bearer s3cret\"")]
+    private static partial Regex RealHeader();
+
     [Test]
     public async Task Only_the_choice_for_a_settlement_puts_a_task_in_order()
     {

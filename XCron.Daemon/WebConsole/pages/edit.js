@@ -5,7 +5,7 @@ import { h } from '../core/elements.js';
 import { duration, now, text, zone } from '../core/language.js';
 import { confirmLoss, say, sayFailure } from '../core/notices.js';
 import { navigate, redraw } from '../core/router.js';
-import { curlLine, drawCode } from '../parts/curl.js';
+import { drawCurl } from '../parts/curl.js';
 import { checkControls, choice, errorOf, input, reveal, select, textArea } from '../parts/form.js';
 import { Explained, partsOf, ScheduleForm, withFormat } from '../parts/schedule-form.js';
 import { applies, changesOf, moment, nameAt, requestOf, Unreadable, valuesOf } from '../parts/task-request.js';
@@ -131,7 +131,7 @@ export function open(id) {
   const drawRequest = () => {
     try {
       const { call, body } = request();
-      return drawCode(words.request, curlLine(call, body));
+      return drawCurl(words.request, call, body);
     } catch (failure) {
       return h('p', { class: 'error' }, explain(failure, form).message);
     }

@@ -8,7 +8,7 @@ import { navigate, redraw, release } from '../core/router.js';
 import { cancel, isPausedByRestore, pause, remove, resume, zoneOf } from '../parts/actions.js';
 import { drawRetryAll, openAttention } from '../parts/attention.js';
 import { backfill, openHistory, pauseWithNote, retry, runAgain, runNow } from '../parts/on-demand.js';
-import { curlLine, drawCode } from '../parts/curl.js';
+import { drawCurl } from '../parts/curl.js';
 import { drawAdvice } from '../parts/findings.js';
 import { drawAction, drawNextStep, drawLink } from '../parts/remedies.js';
 import { drawDurations, drawJobs, drawRunButton, drawRuns, Runs } from '../parts/run-list.js';
@@ -212,7 +212,7 @@ export function open(id) {
             task.type === Repeating && task.next_run_time && task.timezone && drawTimes(times, task.timezone),
             task.type === Repeating && !isManual(task) && may.operate && drawMakeUp(task),
             drawFacts(task),
-            drawCode(text.task.request, curlLine('createTask', requestOf(valuesOf(task), task))))),
+            drawCurl(text.task.request, 'createTask', requestOf(valuesOf(task), task)))),
       ];
     },
   };
