@@ -63,6 +63,12 @@ internal sealed class ArgumentTests
     [TestCase("looks like milliseconds", "runs", "--since", "1797513572000")]
     [TestCase("XCRON_URL has \"ftp://none\"", "status")]
     [TestCase("--url must not have a user or password", "status", "--url", "http://me:secret@a")]
+    [TestCase("--url must not have a user or password", "status", "--url", "http://me:secret,more@a")]
+    [TestCase("--url has \"http://a/?token=***\"", "status", "--url", "http://a/?token=secret")]
+    [TestCase("\"http://***@a\" is not a command", "http://me:secret@a")]
+    [TestCase("takes only options, not \"http://***@a\"", "status", "http://me:secret@a")]
+    [TestCase("s3://***@bucket: must be a directory", "backups", "s3://KEY:secret/x@bucket")]
+    [TestCase("https://***@a/b.gz: there is no such file", "restore", "--url", "[::1]:1", "https://me:secret@a/b.gz")]
     [TestCase("--proxy must not have a user or password", "status", "--url", "[::1]:1", "--proxy", "me:secret@b")]
     [TestCase("--proxy is not the URL of a proxy", "status", "--url", "[::1]:1", "--proxy", "ftp://b")]
     public async Task A_mistake_is_explained(string message, params string[] arguments)

@@ -91,6 +91,10 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
 
     private static string[] ReadNodes(string source, string list)
     {
+        // A password can have a comma, so this comes before the list is split.
+        if (list.Contains('@', StringComparison.Ordinal))
+            throw CommandException.Usage($"{source} must not have a user or password; put the key in {KeyVariable}");
+
         var urls = list.Split([',', ' ', '\n'], StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);
         return urls.Length > 0
             ? [.. urls.Select(url => ReadNode(source, url)).Distinct(StringComparer.Ordinal)]
@@ -99,15 +103,13 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
 
     private static string ReadNode(string source, string text)
     {
-        if (text.Contains('@', StringComparison.Ordinal))
-            throw CommandException.Usage($"{source} must not have a user or password; put the key in {KeyVariable}");
-
         var hasScheme = text.Contains("://", StringComparison.Ordinal);
         if (!Uri.TryCreate(hasScheme ? text : $"http://{text}", UriKind.Absolute, out var url)
             || url is not { Scheme: "http" or "https", Query: "", Fragment: "" })
         {
             throw CommandException.Usage(
-                $"{source} has \"{text}\"; must be a URL such as http://10.0.0.1:8000 or http://[fd00::1]:8000");
+                $"{source} has \"{UrlSecrets.Hide(text)}\"; must be a URL such as http://10.0.0.1:8000 or "
+                + "http://[fd00::1]:8000");
         }
 
         // The colons of an IPv6 address are not that of a port.

@@ -63,7 +63,8 @@ internal static partial class Mistakes
         {
             var names = command.Subcommands.Where(each => !each.Hidden).Select(each => each.Name);
             return Suggest(
-                $"\"{word}\" is not a command", word, command.Parents.Any() ? names : names.Append("recover"));
+                $"\"{UrlSecrets.Hide(word)}\" is not a command", word,
+                command.Parents.Any() ? names : names.Append("recover"));
         }
 
         if (option is not null)
@@ -75,7 +76,8 @@ internal static partial class Mistakes
                 : Suggest(message, option, names);
         }
 
-        return parsed.UnmatchedTokens is not [var extra, ..] ? null
+        var extra = parsed.UnmatchedTokens.Select(UrlSecrets.Hide).FirstOrDefault();
+        return extra is null ? null
             : command.Arguments.Count == 0 ? $"\"{HelpText.PathOf(command)}\" takes only options, not \"{extra}\""
             : $"\"{extra}\" is one argument too many. Put a value with spaces or * in quotes";
     }

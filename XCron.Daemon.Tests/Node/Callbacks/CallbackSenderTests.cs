@@ -176,7 +176,7 @@ internal sealed class CallbackSenderTests
     {
         var definition = Sample.OneShot($"{_target.Url}&token=in-the-query");
         definition.Headers.Add(new Header { Name = "Authorization", Value = "Bearer in-a-header" });
-        var location = $"https://a.test/\e?token=in-the-query&b=in-a-header&{new string('c', 300)}";
+        var location = $"https://a.test/\e?token=in-the-query&b=in-a-header&{new string('c', 300)}=1";
 
         var serving = _target.ServeAsync(2, $"HTTP/1.0 301 Moved\r\nLocation: {location}\r\n\r\n", token);
         var answer = await SendAsync(definition, token);

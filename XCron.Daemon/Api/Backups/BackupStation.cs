@@ -105,7 +105,7 @@ internal sealed class BackupStation(
         if (isWritten)
         {
             var (name, seconds) = (series.Newest!.ToString(), _time.GetElapsedTime(started).TotalSeconds);
-            logger.BackupWritten(name, options.To, seconds);
+            logger.BackupWritten(name, UrlSecrets.Hide(options.To), seconds);
             await series.PruneAsync(options.Keep, deadline);
         }
 
@@ -121,7 +121,8 @@ internal sealed class BackupStation(
         var cause = deadline.Token.IsCancellationRequested ? deadline.Cause
             : isOfStore ? Utf8Text.Cut(message, MaxErrorBytes)
             : $"{error.GetType().Name}; see the log of the node";
-        logger.BackupFailed(options.To, cause, isOfStore || deadline.Token.IsCancellationRequested ? null : error);
+        logger.BackupFailed(
+                UrlSecrets.Hide(options.To), cause, isOfStore || deadline.Token.IsCancellationRequested ? null : error);
         _figures = new BackupFigures
         {
             Newest = _attempt.IsCompleted ? _series?.Newest?.Time : _figures.Newest,

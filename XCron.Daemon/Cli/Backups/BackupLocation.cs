@@ -1,4 +1,5 @@
 using System.CommandLine;
+using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Shared.Stores;
@@ -33,12 +34,13 @@ internal sealed class BackupLocation
     public BackupLocation(Invocation cli, string path)
     {
         (_cli, _path) = (cli, path);
+        var shown = UrlSecrets.Hide(path);
         if (!BackupOptions.IsValid(path) && !Directory.Exists(path))
-            throw CommandException.Usage($"{path}: must be a directory, or a bucket such as s3://bucket/xcron/");
+            throw CommandException.Usage($"{shown}: must be a directory, or a bucket such as s3://bucket/xcron/");
         if (BackupOptions.IsBucket(path))
             _bucket = OptionsOf(cli, path);
         else if (!Directory.Exists(path))
-            throw CommandException.Usage($"{path}: there is no such directory");
+            throw CommandException.Usage($"{shown}: there is no such directory");
     }
 
     /// <summary>Opens a file, a file in a bucket, or the newest backup of a cluster in a directory or bucket.</summary>
@@ -50,7 +52,11 @@ internal sealed class BackupLocation
             ? slash > "s3://".Length && Path.GetExtension(path) is ".gz" or ".jsonl"
             : !Directory.Exists(path);
         if (isFile && cli.Get(Cluster) is not null)
-            throw CommandException.Usage($"{path}: is no directory or folder of a bucket, which --cluster needs");
+        {
+            throw CommandException.Usage(
+                $"{UrlSecrets.Hide(path)}: is no directory or folder of a bucket, which --cluster needs");
+        }
+
         if (isFile && !isBucket)
             return (path, path == "-" ? null : TextFile.Open(path));
 
@@ -105,9 +111,9 @@ internal sealed class BackupLocation
         if (!BackupOptions.AddressingStyles.Contains(options.S3AddressingStyle))
             throw CommandException.Usage($"{StyleVariable} must be auto, path or virtual");
         if (!OpenSsl.IsThere)
-            throw CommandException.Usage($"{path}: needs {OpenSsl.Missing}");
+            throw CommandException.Usage($"{UrlSecrets.Hide(path)}: needs {OpenSsl.Missing}");
         return options.FindMissing(Endpoint.Name, $"{ChainVariable}=true").FirstOrDefault() is { } missing
-            ? throw CommandException.Usage($"{path}: needs {missing}")
+            ? throw CommandException.Usage($"{UrlSecrets.Hide(path)}: needs {missing}")
             : options;
     }
 

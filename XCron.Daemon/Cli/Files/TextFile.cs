@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
 using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Basics.Formats.Text;
 
 namespace XCron.Daemon.Cli.Files;
 
@@ -40,7 +41,7 @@ internal static class TextFile
         }
         catch (Exception wrong) when (wrong is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            throw CommandException.Usage($"{path}: " + wrong switch
+            throw CommandException.Usage($"{UrlSecrets.Hide(path)}: " + wrong switch
             {
                 FileNotFoundException or DirectoryNotFoundException or ArgumentException => "there is no such file",
                 _ when Directory.Exists(path) => "is a directory; must be a file",

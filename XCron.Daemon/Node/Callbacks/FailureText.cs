@@ -22,8 +22,8 @@ internal static class FailureText
     public static string OfStatus(int status) => RunErrors.HttpStatus.With(status);
 
     /// <summary>
-    /// Names the Location. Errors reach logs and alerts, so whatever it repeats of the request's query and headers is
-    /// masked.
+    /// Names the Location. Errors reach logs and alerts, so its password, its query and whatever it repeats of the
+    /// request's query and headers are masked.
     /// </summary>
     public static string OfRedirect(int status, string location, HttpRequestMessage request)
     {
@@ -32,7 +32,7 @@ internal static class FailureText
             return error;
         var secrets = request.RequestUri!.Query.Split('&').Select(static pair => pair[(pair.IndexOf('=') + 1)..])
             .Concat(request.Headers.NonValidated.SelectMany(static header => SecretsOf(header.Key, $"{header.Value}")));
-        return Cut($"{error} (Location: {PlainText.Of(WithoutSecrets(location, secrets))})");
+        return Cut($"{error} (Location: {PlainText.Of(WithoutSecrets(UrlSecrets.Hide(location), secrets))})");
     }
 
     public static string Of(Exception exception, TimeSpan connectTimeout)
@@ -105,7 +105,7 @@ internal static class FailureText
     };
 
     /// <summary>A value without its name is often the order that the response is about, so most stay.</summary>
-    private static IEnumerable<string> SecretsOfQuery(string url) =>
+    public static IEnumerable<string> SecretsOfQuery(string url) =>
         from pair in url.Split('?', 2) is [_, var query] ? query.Split('&') : []
         let parts = pair.Split('=', 2)
         let isSecret = Array.Exists(SecretNames, name => parts[0].Contains(name, StringComparison.OrdinalIgnoreCase))

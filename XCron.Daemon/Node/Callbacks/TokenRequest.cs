@@ -89,7 +89,9 @@ internal sealed class TokenRequest(OAuthClient client)
             fields.GetValueOrDefault("error"), fields.GetValueOrDefault("error_description"),
         ];
         var why = string.Join(": ", words.OfType<string>());
-        why = FailureText.WithoutSecrets(secret is null ? why : why.Replace(secret, "***"), [secret ?? "", basic]);
+        why = FailureText.WithoutSecrets(
+            secret is null ? why : why.Replace(secret, "***"),
+            [secret ?? "", basic, .. FailureText.SecretsOfQuery(client.TokenUrl.AbsoluteUri)]);
         return Failed(PlainText.Of(why)) with
         {
             IsRefusal = response.StatusCode is HttpStatusCode.BadRequest or HttpStatusCode.Unauthorized,

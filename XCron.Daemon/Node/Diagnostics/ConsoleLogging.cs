@@ -18,6 +18,10 @@ internal static class ConsoleLogging
         logging.ClearProviders();
         logging.SetMinimumLevel(level);
         logging.AddFilter(DaemonTrace.AuditCategory, LogLevel.Information);
+
+        // They quote the query of each request, and a header that is malformed. Both can have a secret.
+        logging.AddFilter("Microsoft.AspNetCore.Hosting.Diagnostics", Higher(level));
+        logging.AddFilter("Microsoft.AspNetCore.Server.Kestrel.BadRequests", Higher(level));
         if (level > LogLevel.Debug)
         {
             logging.AddFilter("Microsoft", Higher(level));

@@ -44,7 +44,7 @@ internal sealed class CallbackUrls(Func<Uri, string?> refuseTarget)
     }
 
     private static string Named(ReadOnlySpan<byte> url) =>
-        url.IsEmpty ? "" : $" {Shown.Text(Encoding.UTF8.GetString(url))}";
+        url.IsEmpty ? "" : $" {Shown.Text(UrlSecrets.Hide(Encoding.UTF8.GetString(url)))}";
 
     private static int PlaceOf(ReadOnlySpan<byte> url)
     {
