@@ -2,6 +2,7 @@ using System.Net;
 using System.Text.Json;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Hosting;
@@ -26,19 +27,20 @@ internal sealed class InProcessNode : IAsyncDisposable
     private readonly SchedulerHost _host;
     private readonly WebApplication _server;
 
-    private InProcessNode(string[] settings)
+    private InProcessNode(string[] settings, Action<LoadedConfiguration>? prepare, ILoggerFactory loggers)
     {
+        prepare?.Invoke(_configuration);
         var ports = Ports.Free();
         _options = _configuration.Options(
         [
             "--bind", "127.0.0.1", "--http_port", $"{ports.Http}", "--monitor_port", $"{ports.Monitor}",
             "--peer_port", $"{ports.Peer}", "--raft_dir", Path.Join(Directory, "data"), .. settings,
         ]);
-        _tls = new TlsStation(null, null, _options.Tls.Callback, NullLoggerFactory.Instance, TimeProvider.System);
-        _host = new SchedulerHost(_options, NullLoggerFactory.Instance, _tls);
+        _tls = new TlsStation(null, null, _options.Tls.Callback, loggers, TimeProvider.System);
+        _host = new SchedulerHost(_options, loggers, _tls);
 
         var builder = WebApplication.CreateEmptyBuilder(new());
-        builder.Logging.ClearProviders();
+        builder.Services.AddSingleton(loggers);
         builder.WebHost.UseKestrelCore().ConfigureKestrel(kestrel =>
         {
             kestrel.RequestHeaderEncodingSelector = DaemonHost.EncodingOfHeader;
@@ -57,9 +59,12 @@ internal sealed class InProcessNode : IAsyncDisposable
     public string Address => _options.Self;
 
     /// <param name="settings">As on the command line of a server.</param>
-    public static async Task<InProcessNode> StartAsync(string[] settings)
+    /// <param name="prepare">Adds a file or variables.</param>
+    /// <param name="loggers">For the node and its web server. Null for no log.</param>
+    public static async Task<InProcessNode> StartAsync(
+        string[] settings, Action<LoadedConfiguration>? prepare = null, ILoggerFactory? loggers = null)
     {
-        var node = new InProcessNode(settings);
+        var node = new InProcessNode(settings, prepare, loggers ?? NullLoggerFactory.Instance);
         await node._server.StartAsync();
         await node._host.StartAsync(CancellationToken.None);
         var readiness = node._host.Scheduler.Readiness;
