@@ -40,7 +40,8 @@ internal sealed class DaemonTraceTests
     [TestCase(LogLevel.Information, "Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.Information, false)]
     [TestCase(LogLevel.Information, "Grpc.Net.Client", LogLevel.Warning, true)]
     [TestCase(LogLevel.Error, "Microsoft.AspNetCore.Server.Kestrel", LogLevel.Warning, false)]
-    [TestCase(LogLevel.Debug, "Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.Information, true)]
+    [TestCase(LogLevel.Debug, "Microsoft.AspNetCore.Server.Kestrel", LogLevel.Information, true)]
+    [TestCase(LogLevel.Debug, "Microsoft.AspNetCore.Hosting.Diagnostics", LogLevel.Information, false)]
     public void Levels_hold_for_the_daemon_and_libraries_are_quieter(
         LogLevel configured, string category, LogLevel level, bool isWritten)
     {
