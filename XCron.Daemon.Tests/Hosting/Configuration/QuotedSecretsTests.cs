@@ -55,6 +55,24 @@ internal sealed class QuotedSecretsTests
         Assert.That(TextOf(outcome), Does.Not.Contain(Mark).And.Not.Contain("4711"));
     }
 
+    [TestCase("--peer.shared_secret", "two", Mark)]
+    [TestCase("--auth.api_keys=a", Mark)]
+    [TestCase($"-peer.shared_secret={Mark}")]
+    [TestCase($"peer.shared_secret={Mark}")]
+    [TestCase($"--peer.shared_secret:{Mark}")]
+    [TestCase($"--peer.shared_secret {Mark}")]
+    [TestCase($"whsec_{Mark}")]
+    [TestCase("--tls.http_key", $"-----BEGIN PRIVATE KEY-----\n{Mark}")]
+    public void A_mistake_in_the_arguments_is_refused_without_the_secret(params string[] arguments)
+    {
+        using var configuration = new LoadedConfiguration();
+
+        var outcome = configuration.Load(arguments);
+
+        Assert.That(outcome, Is.InstanceOf<ConfigurationOutcome.Refused>());
+        Assert.That(TextOf(outcome), Does.Not.Contain(Mark));
+    }
+
     /// <summary>What a start, --check-conf and a reload say, with the value in each source and in each type.</summary>
     private static List<string> Outputs(string path, string value)
     {

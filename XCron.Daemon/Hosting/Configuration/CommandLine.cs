@@ -35,9 +35,11 @@ internal sealed record CommandLine
                 return new CommandLine { Ask = ask };
             if (argument == Check || Probes.ContainsKey(argument))
                 continue;
-            if (!argument.StartsWith("--", StringComparison.Ordinal) && argument.Split('=')[0] != "-conf")
+            var name = argument.Split('=')[0];
+            var isOption = name == "-conf" || (name.StartsWith("--", StringComparison.Ordinal) && IsPlainName(name));
+            if (!isOption)
             {
-                errors.Add(Unexpected(argument));
+                errors.Add(Unexpected(argument, settings.LastOrDefault()));
                 continue;
             }
 
@@ -81,15 +83,26 @@ internal sealed record CommandLine
         _ => null,
     };
 
-    private static string Unexpected(string argument)
+    private static bool IsPlainName(string name) =>
+        name.All(static sign => char.IsAsciiLetterOrDigit(sign) || sign is '-' or '_' or '.');
+
+    private static string Unexpected(string argument, Setting? previous)
     {
         // The address of a hook is a secret.
         if (argument.Contains("://", StringComparison.Ordinal))
             return "A URL stands where an option must be. Separate several values of an option by commas.";
 
-        var name = argument.TrimStart('-').Split('=')[0];
+        // The shell splits a secret at its spaces.
+        if (previous is not null && Configuration.Settings.Find(previous.Path) is { IsSecret: true } secret)
+            return $"option {secret.Option}: is followed by a word that is not an option. Put the value in quotes.";
+
+        var written = argument.Split('=')[0];
+        if (!IsPlainName(written) || ValueMistakes.LooksSecret(written))
+            return "A value stands where an option must be. Write --NAME VALUE or --NAME=VALUE.";
+
+        var name = written.TrimStart('-');
         var meant = argument.StartsWith('-') && NearMiss.Find(name) is { } key ? $"; did you mean {key.Option}?" : ".";
-        return $"\"{argument}\" is not an option{meant}";
+        return $"\"{written}\" is not an option{meant}";
     }
 }
 
