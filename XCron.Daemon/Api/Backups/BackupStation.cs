@@ -122,7 +122,7 @@ internal sealed class BackupStation(
             : isOfStore ? Utf8Text.Cut(message, MaxErrorBytes)
             : $"{error.GetType().Name}; see the log of the node";
         logger.BackupFailed(
-                UrlSecrets.Hide(options.To), cause, isOfStore || deadline.Token.IsCancellationRequested ? null : error);
+            UrlSecrets.Hide(options.To), cause, isOfStore || deadline.Token.IsCancellationRequested ? null : error);
         _figures = new BackupFigures
         {
             Newest = _attempt.IsCompleted ? _series?.Newest?.Time : _figures.Newest,
