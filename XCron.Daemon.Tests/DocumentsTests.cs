@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.EndToEnd;

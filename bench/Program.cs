@@ -1,9 +1,14 @@
 using System.Globalization;
 using bench;
-using bench.Demo;
+using bench.BullMq;
+using bench.Creates;
+using Demo;
 using bench.Layers;
 using bench.Limits;
+using bench.Operation;
 using bench.Raft;
+using bench.Recipes;
+using bench.Runs;
 using BenchmarkDotNet.Running;
 
 switch (args)

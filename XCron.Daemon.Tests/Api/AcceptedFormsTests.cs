@@ -3,8 +3,8 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Shared.Definitions;
-using XCron.Daemon.Tests.Basics.Formats.Times;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Tests.Contract.Times;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,6 +1,6 @@
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 

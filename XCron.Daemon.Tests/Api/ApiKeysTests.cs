@@ -4,7 +4,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Raft;
 

@@ -1,7 +1,7 @@
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations.Runs;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;

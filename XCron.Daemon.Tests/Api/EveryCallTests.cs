@@ -2,9 +2,9 @@ using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using Json.Schema;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Tests.Api;
 

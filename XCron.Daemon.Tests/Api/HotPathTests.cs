@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Api.Operations.Tasks;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Tests.Api;
 

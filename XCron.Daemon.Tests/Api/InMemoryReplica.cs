@@ -1,4 +1,4 @@
-using XCron.Daemon.State;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

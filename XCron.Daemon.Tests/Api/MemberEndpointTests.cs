@@ -1,6 +1,6 @@
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.State;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Api;

@@ -334,7 +334,7 @@ internal sealed class OpenApiTests
 
         Assert.That(CommonCodes.Concat(Contract.SelectMany(call => call.Codes)).Distinct(), Is.EquivalentTo(table));
         Assert.That(
-            typeof(Daemon.Basics.Contract.ApiCode).GetFields().Select(field => (int)field.GetRawConstantValue()!),
+            typeof(Daemon.Contract.ApiCode).GetFields().Select(field => (int)field.GetRawConstantValue()!),
             Is.EquivalentTo(table));
     }
 

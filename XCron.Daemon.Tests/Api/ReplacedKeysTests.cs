@@ -4,7 +4,7 @@ using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Raft.Tests.Cluster;
 
 namespace XCron.Daemon.Tests.Api;

@@ -1,6 +1,6 @@
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Tests.Node.Firing;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Tests.Api;
 

@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
 
 namespace XCron.Daemon.Tests.Api;
 

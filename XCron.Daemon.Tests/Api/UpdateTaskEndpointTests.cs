@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Tests.State;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Tests.Jobs;
 using static XCron.Daemon.Tests.Jobs.DayWorld;
 

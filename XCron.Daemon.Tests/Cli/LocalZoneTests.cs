@@ -1,6 +1,6 @@
 using System.Globalization;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Tests.Cli;
 

@@ -1,7 +1,7 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Tests.Cli;
 

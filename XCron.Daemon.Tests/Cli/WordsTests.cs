@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Tests.Cli;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Tests.Basics.Schedules;
+using XCron.Daemon.Tests.Schedules;
 using XCron.Daemon.Tests.Upgrades;
 
 namespace XCron.Daemon.Tests.EndToEnd;

@@ -2,11 +2,11 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Times;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Hosting.Configuration;
-using XCron.Daemon.Shared.Definitions;
-using XCron.Daemon.Tests.Basics.Formats.Times;
+using XCron.Daemon.Tests.Contract.Times;
 using XCron.Daemon.Tests.Hosting.Configuration;
 
 namespace XCron.Daemon.Tests.Fuzzing;

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 

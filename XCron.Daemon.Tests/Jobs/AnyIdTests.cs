@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 
 namespace XCron.Daemon.Tests.Jobs;

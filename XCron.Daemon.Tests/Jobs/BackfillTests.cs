@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.Tests.Api;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;

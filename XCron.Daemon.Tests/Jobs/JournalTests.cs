@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Api;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;

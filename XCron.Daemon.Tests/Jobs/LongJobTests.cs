@@ -1,5 +1,5 @@
 using System.Net;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 using static XCron.Daemon.Tests.Jobs.JobWorld;

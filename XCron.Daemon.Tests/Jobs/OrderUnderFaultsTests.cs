@@ -2,11 +2,12 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Planning.Repairs;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 

@@ -1,7 +1,8 @@
 using System.Net;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
 using XCron.Raft;

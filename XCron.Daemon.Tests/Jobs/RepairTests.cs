@@ -1,7 +1,7 @@
 using System.Net;
 using System.Text.Json;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
 
 namespace XCron.Daemon.Tests.Jobs;

@@ -1,8 +1,8 @@
 using System.Text;
 using System.Text.Json;
 using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;

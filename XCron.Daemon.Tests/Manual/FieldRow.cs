@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract.Json;
 
 namespace XCron.Daemon.Tests.Manual;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract.Json;
 
 namespace XCron.Daemon.Tests.Manual;
 

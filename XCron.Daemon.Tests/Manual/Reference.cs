@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli;
 using XCron.Daemon.Cli.Commands;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 
 namespace XCron.Daemon.Tests.Manual;

@@ -1,5 +1,5 @@
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 

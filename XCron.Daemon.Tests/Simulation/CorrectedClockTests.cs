@@ -1,5 +1,5 @@
 using XCron.Daemon.Node.Firing.Claiming;
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

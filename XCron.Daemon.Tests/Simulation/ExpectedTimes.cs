@@ -1,4 +1,4 @@
-using XCron.Daemon.Tests.Basics.Schedules;
+using XCron.Daemon.Tests.Schedules;
 
 namespace XCron.Daemon.Tests.Simulation;
 

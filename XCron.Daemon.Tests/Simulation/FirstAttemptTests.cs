@@ -1,4 +1,4 @@
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;

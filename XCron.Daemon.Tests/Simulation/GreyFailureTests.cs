@@ -1,8 +1,9 @@
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Simulation;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Net;
 using XCron.Daemon.Node.Firing;
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Daemon.Tests.State;

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Google.Protobuf;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;

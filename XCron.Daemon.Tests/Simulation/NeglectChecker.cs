@@ -1,5 +1,6 @@
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Tests.Simulation;
 

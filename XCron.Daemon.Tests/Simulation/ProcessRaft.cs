@@ -1,6 +1,5 @@
 using XCron.Daemon.Node.Cluster;
-using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Raft;
 using XCron.Raft.Cluster;
 using XCron.Raft.Cluster.Wire;

@@ -1,5 +1,5 @@
 using System.Globalization;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Tests.Simulation;

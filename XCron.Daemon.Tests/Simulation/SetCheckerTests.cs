@@ -1,6 +1,6 @@
 using System.Text.Json;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;

@@ -2,7 +2,7 @@ using System.Net;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Operations.Cluster;
 using XCron.Daemon.Api.Operations.Status;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Tests.Simulation;
 

@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

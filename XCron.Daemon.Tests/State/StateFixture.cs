@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;

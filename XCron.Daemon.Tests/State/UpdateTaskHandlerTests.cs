@@ -1,5 +1,5 @@
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.State.StateFixture;

@@ -1,8 +1,8 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
-using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.Tests.Api;
 using XCron.Daemon.Tests.Api.Operations.Backup;
 using XCron.Proto.Tasks;

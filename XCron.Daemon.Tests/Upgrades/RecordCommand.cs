@@ -1,6 +1,6 @@
 using System.IO.Compression;
 using System.Text.Json;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Platform;
 using XCron.Daemon.Tests.EndToEnd;
 
 namespace XCron.Daemon.Tests.Upgrades;

@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Platform;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Tests.Upgrades;

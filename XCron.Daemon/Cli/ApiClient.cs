@@ -2,8 +2,8 @@ using System.Net;
 using System.Net.Sockets;
 using System.Security.Authentication;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli;
 

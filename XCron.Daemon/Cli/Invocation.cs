@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli;
 

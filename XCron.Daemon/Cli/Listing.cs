@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli;
 

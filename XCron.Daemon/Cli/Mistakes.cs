@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli;
 

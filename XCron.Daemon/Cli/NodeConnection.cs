@@ -1,8 +1,8 @@
 using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Network;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Platform.Network;
 
 namespace XCron.Daemon.Cli;
 

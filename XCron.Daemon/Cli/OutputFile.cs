@@ -1,5 +1,5 @@
 using System.CommandLine;
-using XCron.Daemon.Basics.Files;
+using XCron.Daemon.Platform.Files;
 
 namespace XCron.Daemon.Cli;
 

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Platform;
 
 namespace XCron.Daemon.Cli;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Platform;
 
 namespace XCron.Daemon.Cli;
 

@@ -1,11 +1,11 @@
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Firing.Pipeline;
+using XCron.Daemon.Platform;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Cluster;
 using XCron.Raft;

@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Net;
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.Platform;
 using XCron.Daemon.State.Compatibility.Version01;
 using XCron.Raft;
 

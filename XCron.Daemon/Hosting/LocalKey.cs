@@ -1,6 +1,6 @@
 using XCron.Daemon.Api.Access;
-using XCron.Daemon.Basics.Files;
 using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Platform.Files;
 
 namespace XCron.Daemon.Hosting;
 

@@ -6,7 +6,7 @@ using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing;
-using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Tables;

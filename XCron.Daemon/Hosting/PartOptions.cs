@@ -2,15 +2,15 @@ using System.Text;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Platform;
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Platform.Timing;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Hosting;
 

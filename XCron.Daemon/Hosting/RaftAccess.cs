@@ -1,6 +1,5 @@
 using XCron.Daemon.Node.Cluster;
-using XCron.Daemon.State;
-using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Proto.Cluster;
 using XCron.Proto.History;
 using XCron.Raft;

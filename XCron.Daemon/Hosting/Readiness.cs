@@ -1,7 +1,7 @@
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Raft;

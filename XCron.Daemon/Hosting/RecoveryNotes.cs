@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;

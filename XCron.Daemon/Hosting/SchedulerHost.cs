@@ -2,7 +2,7 @@ using System.Net;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Tls;
 using XCron.Raft;

@@ -2,9 +2,9 @@ using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Platform;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

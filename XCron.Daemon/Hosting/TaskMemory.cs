@@ -1,9 +1,9 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Hosting;
 

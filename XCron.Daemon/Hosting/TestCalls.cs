@@ -4,7 +4,7 @@ using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Cluster;
-using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Firing.Pipeline;
 using XCron.Daemon.State;
 using XCron.Proto.Cluster;
 using XCron.Proto.Tasks;

@@ -3,7 +3,7 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Text;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.State;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Raft;
 
 namespace XCron.Daemon.Hosting;

@@ -3,7 +3,7 @@ using System.IO.Compression;
 using System.Reflection;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Platform;
 
 namespace XCron.Daemon.WebConsole;
 

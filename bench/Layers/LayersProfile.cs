@@ -1,4 +1,5 @@
 using System.Globalization;
+using bench.Harness;
 
 namespace bench.Layers;
 

@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing;
-using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Firing.Pipeline;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Machine;

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes new screenshots of the console, light and dark, while the demo shop of bench/Demo runs.
+# Takes new screenshots of the console, light and dark, while the demo shop of docs/examples/demo runs.
 # Needs the .NET SDK, the default ports, and: apt-get install chromium fonts-inter fonts-noto-cjk
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."

@@ -2,7 +2,7 @@ using System.Text;
 using Microsoft.AspNetCore.Http.Features;
 using XCron.Daemon.Api.Access;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.Node.Firing;
 

@@ -1,7 +1,7 @@
 using System.IO.Compression;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Api.Backups;
-using XCron.Daemon.Shared.Stores;
+using XCron.Daemon.BackupStores;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Raft;
 

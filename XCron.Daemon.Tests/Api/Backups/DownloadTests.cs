@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.Jobs;
 

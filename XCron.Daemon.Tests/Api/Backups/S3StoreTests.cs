@@ -1,4 +1,4 @@
-using XCron.Daemon.Shared.Stores;
+using XCron.Daemon.BackupStores;
 using XCron.Daemon.Tests.Node.Firing;
 
 namespace XCron.Daemon.Tests.Api.Backups;

@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Hosting.Configuration;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Tests.Hosting.Configuration;
 

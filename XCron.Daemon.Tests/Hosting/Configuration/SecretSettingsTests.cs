@@ -1,5 +1,5 @@
 using XCron.Daemon.Api.Access;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 
 namespace XCron.Daemon.Tests.Hosting.Configuration;

@@ -1,9 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Node.Alerts;

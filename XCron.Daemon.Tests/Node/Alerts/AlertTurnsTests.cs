@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.Tasks;

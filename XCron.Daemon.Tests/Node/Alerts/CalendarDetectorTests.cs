@@ -1,7 +1,7 @@
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Tests.Jobs;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Node.Alerts;

@@ -2,14 +2,14 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Daemon.Tests.Node.Firing;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Node.Alerts;

@@ -1,10 +1,10 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Teams;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.Tests.Node.Firing;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,12 +1,12 @@
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.Tests.Node.Firing;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,5 +1,5 @@
 using XCron.Daemon.Node.Cluster;
-using XCron.Daemon.Tests.Basics.Timing;
+using XCron.Daemon.Tests.Platform.Timing;
 using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Cluster;

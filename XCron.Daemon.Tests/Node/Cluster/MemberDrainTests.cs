@@ -1,6 +1,6 @@
 using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Daemon.Tests.State;
 using XCron.Raft;

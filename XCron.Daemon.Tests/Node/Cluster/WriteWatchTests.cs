@@ -1,6 +1,5 @@
 using XCron.Daemon.Node.Cluster;
-using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Raft;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using Google.Protobuf;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;

@@ -1,8 +1,8 @@
 using System.Net;
 using Google.Protobuf;
 using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;

@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Node.Firing.Station;
+using XCron.Daemon.Node.Firing.Pipeline;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.Tests.Api;
-using XCron.Daemon.Tests.Basics.Schedules;
+using XCron.Daemon.Tests.Schedules;
 using XCron.Daemon.Tests.State;
 using XCron.Proto.Tasks;
 using XCron.Raft;

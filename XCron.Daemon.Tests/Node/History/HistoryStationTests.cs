@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Proto.History;

@@ -2,8 +2,8 @@ using System.Buffers.Text;
 using System.Text.Json;
 using Microsoft.IdentityModel.JsonWebTokens;
 using Microsoft.IdentityModel.Tokens;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Access;
 

@@ -2,9 +2,9 @@ using System.IO.Compression;
 using System.IO.Pipelines;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.BackupStores;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.Shared.Stores;
+using XCron.Daemon.Platform;
 using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Backups;

@@ -1,7 +1,7 @@
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.BackupStores;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.Shared.Stores;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Backups;
 

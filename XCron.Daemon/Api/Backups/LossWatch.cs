@@ -1,7 +1,7 @@
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.BackupStores;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.Shared.Stores;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 

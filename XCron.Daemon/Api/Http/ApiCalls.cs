@@ -6,14 +6,15 @@ using XCron.Daemon.Api.Operations.Changes;
 using XCron.Daemon.Api.Operations.Cluster;
 using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Queues;
+using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Api.Operations.Tasks;
 using XCron.Daemon.Api.Operations.Teams;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Shared.Definitions;
-using XCron.Daemon.State;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning.Proposals;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -3,9 +3,9 @@ using Microsoft.AspNetCore.Connections;
 using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Teams;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 

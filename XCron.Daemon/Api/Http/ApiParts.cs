@@ -1,7 +1,9 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Cluster;
+using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Runs;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.Node.Overview;

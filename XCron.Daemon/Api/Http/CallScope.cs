@@ -1,9 +1,12 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Cluster;
+using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Overview;
 using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.State;
+using XCron.Daemon.Planning.Proposals;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,8 +1,8 @@
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Http;
 

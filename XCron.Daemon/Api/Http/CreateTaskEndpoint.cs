@@ -1,7 +1,10 @@
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Tasks;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,5 +1,5 @@
 using Microsoft.Net.Http.Headers;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Api.Http;
 

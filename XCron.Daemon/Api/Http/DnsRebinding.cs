@@ -1,6 +1,6 @@
 using System.Net;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Http;
 

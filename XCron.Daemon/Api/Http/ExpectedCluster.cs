@@ -1,5 +1,5 @@
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Api.Http;
 

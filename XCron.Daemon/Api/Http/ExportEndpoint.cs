@@ -2,8 +2,8 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,7 +1,8 @@
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.State.Machine;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 

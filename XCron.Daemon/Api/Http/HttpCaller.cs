@@ -1,6 +1,6 @@
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,7 +1,10 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Backup;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 

@@ -1,6 +1,6 @@
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,8 +1,8 @@
 using System.Buffers;
 using System.IO.Pipelines;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Input;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 

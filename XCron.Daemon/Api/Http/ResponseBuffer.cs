@@ -1,5 +1,5 @@
 using System.Buffers;
-using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Contract.Input;
 
 namespace XCron.Daemon.Api.Http;
 

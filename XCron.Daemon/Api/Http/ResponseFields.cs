@@ -1,10 +1,10 @@
 using System.ComponentModel;
 using System.Reflection;
 using System.Text.Json.Serialization.Metadata;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,12 +1,10 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Input;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
 using XCron.Daemon.State;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,5 +1,5 @@
 using Microsoft.AspNetCore.Http.Features;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Api.Http;
 

@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Api.Operations;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Operations;
 

@@ -1,10 +1,11 @@
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Operations;
 

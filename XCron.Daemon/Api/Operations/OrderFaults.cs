@@ -1,8 +1,9 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations;
 

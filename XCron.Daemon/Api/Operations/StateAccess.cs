@@ -1,3 +1,5 @@
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;

@@ -1,11 +1,12 @@
 using System.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations;

@@ -1,4 +1,5 @@
 using System.Text;
+using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations;

@@ -1,10 +1,10 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Cli.Apply;
 

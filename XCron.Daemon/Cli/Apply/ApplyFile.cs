@@ -2,10 +2,10 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Cli.Files;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Apply;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Apply;
 

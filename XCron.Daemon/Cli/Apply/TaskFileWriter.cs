@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Files;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Cli.Apply;
 

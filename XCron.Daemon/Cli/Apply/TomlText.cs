@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Apply;
 

@@ -1,10 +1,10 @@
 using System.IO.Compression;
 using System.IO.Pipelines;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Files;
-using XCron.Daemon.Basics.Formats.Input;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Platform.Files;
 
 namespace XCron.Daemon.Cli.Backups;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.BackupStores;
 using XCron.Daemon.Cli.Files;
-using XCron.Daemon.Shared.Stores;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Backups;
 

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
 
 namespace XCron.Daemon.Cli.Backups;
 

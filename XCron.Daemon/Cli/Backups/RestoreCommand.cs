@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Backups;
 

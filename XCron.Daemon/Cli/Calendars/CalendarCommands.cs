@@ -1,9 +1,9 @@
 using System.CommandLine;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Apply;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Calendars;
 

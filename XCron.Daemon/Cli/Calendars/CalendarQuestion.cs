@@ -1,5 +1,5 @@
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Calendars;
 

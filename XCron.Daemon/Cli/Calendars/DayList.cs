@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Calendars;
 

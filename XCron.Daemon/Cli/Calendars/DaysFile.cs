@@ -1,7 +1,7 @@
 using System.Text;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Files;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Calendars;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Calendars;
 

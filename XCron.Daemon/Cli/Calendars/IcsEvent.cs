@@ -2,8 +2,8 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using NodaTime;
 using NodaTime.TimeZones;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Files;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Calendars;
 

@@ -3,12 +3,12 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.Unicode;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Cli.Apply;
 using XCron.Daemon.Cli.Files;
 using XCron.Daemon.Cli.Output;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Calendars;
 

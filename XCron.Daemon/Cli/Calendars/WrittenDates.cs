@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Calendars;
 

@@ -2,9 +2,9 @@ using System.CommandLine;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Times;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Times;
 
 namespace XCron.Daemon.Cli.Commands;
 

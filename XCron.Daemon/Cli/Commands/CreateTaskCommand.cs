@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Times;
 using XCron.Daemon.Cli.Apply;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Times;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,6 +1,7 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,5 +1,5 @@
 using System.CommandLine;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,6 +1,6 @@
 using System.CommandLine;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Commands;
 

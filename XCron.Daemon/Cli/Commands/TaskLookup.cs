@@ -2,7 +2,7 @@ using System.CommandLine;
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Times;
+using XCron.Daemon.Contract.Times;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Text;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Apply;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,8 +1,8 @@
 using System.CommandLine;
 using System.Net.ServerSentEvents;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
 using XCron.Daemon.Cli.Output;
+using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 

@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Unicode;
-using XCron.Daemon.Basics.Formats.Input;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Contract.Input;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Files;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Output;
 

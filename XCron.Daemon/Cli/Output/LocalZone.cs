@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Cli.Output;
 

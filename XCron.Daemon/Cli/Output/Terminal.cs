@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Cli.Output;
 

@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Platform;
-using XCron.Daemon.Shared.Stores;
+using XCron.Daemon.BackupStores;
+using XCron.Daemon.Platform;
 using static XCron.Daemon.Hosting.Configuration.Settings;
 
 namespace XCron.Daemon.Hosting.Configuration;

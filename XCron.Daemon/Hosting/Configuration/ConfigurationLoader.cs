@@ -1,8 +1,8 @@
 using System.Net;
-using XCron.Daemon.Basics.Platform;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

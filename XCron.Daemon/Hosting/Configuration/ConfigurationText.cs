@@ -1,6 +1,6 @@
 using System.Text;
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Cli.Commands;
+using XCron.Daemon.Platform;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

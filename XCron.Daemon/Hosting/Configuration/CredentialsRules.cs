@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.Platform;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Hosting.Configuration;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

@@ -1,5 +1,5 @@
 using XCron.Daemon.Api.Access;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using static XCron.Daemon.Hosting.Configuration.Settings;
 

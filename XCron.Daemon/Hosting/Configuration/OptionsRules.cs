@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.Platform;
 using static XCron.Daemon.Hosting.Configuration.Settings;
 
 namespace XCron.Daemon.Hosting.Configuration;

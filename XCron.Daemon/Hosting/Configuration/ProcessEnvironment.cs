@@ -1,8 +1,8 @@
 using System.Collections;
 using System.Net;
 using System.Net.NetworkInformation;
-using XCron.Daemon.Basics.Platform;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

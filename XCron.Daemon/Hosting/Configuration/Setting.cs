@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 using Tomlyn;
 using Tomlyn.Parsing;
 using Tomlyn.Syntax;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Cli;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

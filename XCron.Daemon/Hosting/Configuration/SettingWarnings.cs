@@ -1,8 +1,8 @@
 using System.Text;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.History;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

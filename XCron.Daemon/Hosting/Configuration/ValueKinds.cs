@@ -4,11 +4,12 @@ using System.Numerics;
 using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Access;
-using XCron.Daemon.Basics.Formats.Times;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.BackupStores;
+using XCron.Daemon.Contract.Times;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Shared.Stores;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
 using XCron.Daemon.WebConsole;
 using XCron.Raft;
 

@@ -1,11 +1,11 @@
 using System.Net;
 using XCron.Daemon.Api.Access;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.BackupStores;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Tls;
-using XCron.Daemon.Shared.Stores;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Hosting.Configuration;
 

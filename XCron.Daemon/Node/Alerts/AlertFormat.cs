@@ -5,9 +5,9 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Node.Alerts;
 

@@ -1,12 +1,12 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;

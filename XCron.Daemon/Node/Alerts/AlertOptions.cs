@@ -1,4 +1,5 @@
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Node.Alerts;
 

@@ -1,5 +1,6 @@
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 

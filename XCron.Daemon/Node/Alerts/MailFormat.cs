@@ -1,8 +1,7 @@
 using System.Net;
 using System.Text;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Node.Alerts;
 

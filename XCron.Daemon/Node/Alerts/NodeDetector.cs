@@ -1,8 +1,9 @@
 using System.Globalization;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

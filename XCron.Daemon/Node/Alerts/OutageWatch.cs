@@ -1,5 +1,7 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;

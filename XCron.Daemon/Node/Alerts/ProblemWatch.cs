@@ -1,5 +1,4 @@
-using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 

@@ -1,8 +1,9 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;

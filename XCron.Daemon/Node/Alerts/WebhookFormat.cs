@@ -1,7 +1,8 @@
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;

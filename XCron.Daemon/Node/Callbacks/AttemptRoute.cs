@@ -1,5 +1,5 @@
 using System.Net;
-using XCron.Daemon.Basics.Network;
+using XCron.Daemon.Platform.Network;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 

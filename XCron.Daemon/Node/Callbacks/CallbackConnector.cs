@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Network;
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Platform.Network;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Callbacks;

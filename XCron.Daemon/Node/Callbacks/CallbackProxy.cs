@@ -2,7 +2,7 @@ using System.Buffers.Text;
 using System.Globalization;
 using System.Net;
 using System.Text;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Callbacks;
 

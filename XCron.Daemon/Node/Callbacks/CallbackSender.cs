@@ -1,10 +1,10 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.CompilerServices;
-using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Callbacks;

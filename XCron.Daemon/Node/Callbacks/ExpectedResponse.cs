@@ -1,9 +1,9 @@
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Callbacks;

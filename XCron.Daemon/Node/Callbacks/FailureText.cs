@@ -3,8 +3,8 @@ using System.Security.Authentication;
 using System.Security.Cryptography;
 using System.Text.Encodings.Web;
 using System.Text.Json;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Callbacks;

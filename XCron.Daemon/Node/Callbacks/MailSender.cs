@@ -6,9 +6,9 @@ using MailKit;
 using MailKit.Net.Smtp;
 using MailKit.Security;
 using MimeKit;
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.Platform;
 
 namespace XCron.Daemon.Node.Callbacks;
 

@@ -2,8 +2,8 @@ using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading.Channels;
-using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Callbacks;
 

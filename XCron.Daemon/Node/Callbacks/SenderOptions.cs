@@ -1,7 +1,7 @@
 using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Tls;
+using XCron.Daemon.Platform;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Callbacks;

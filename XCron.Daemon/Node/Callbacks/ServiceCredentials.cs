@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Callbacks;
 

@@ -1,6 +1,6 @@
 using System.Net.Sockets;
 using System.Security.Authentication;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Callbacks;
 

@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Callbacks;
 

@@ -1,6 +1,6 @@
 using System.Threading.Channels;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Platform.Timing;
 using XCron.Raft;
 
 namespace XCron.Daemon.Node.Cluster;

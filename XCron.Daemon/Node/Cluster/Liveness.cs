@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
 using XCron.Raft;
 

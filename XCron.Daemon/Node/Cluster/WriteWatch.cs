@@ -1,6 +1,4 @@
-using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 

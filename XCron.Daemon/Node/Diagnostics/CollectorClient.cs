@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
-using XCron.Daemon.Basics.Network;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Platform.Network;
 
 namespace XCron.Daemon.Node.Diagnostics;
 

@@ -1,6 +1,6 @@
 using System.Collections.Immutable;
 using System.Diagnostics.Metrics;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Platform;
 
 namespace XCron.Daemon.Node.Diagnostics;
 

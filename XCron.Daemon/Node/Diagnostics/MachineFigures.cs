@@ -1,5 +1,5 @@
 using System.Globalization;
-using XCron.Daemon.Basics.Files;
+using XCron.Daemon.Platform.Files;
 
 namespace XCron.Daemon.Node.Diagnostics;
 

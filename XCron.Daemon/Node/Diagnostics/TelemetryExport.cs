@@ -5,7 +5,7 @@ using OpenTelemetry.Logs;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Resources;
 using OpenTelemetry.Trace;
-using XCron.Daemon.Basics.Platform;
+using XCron.Daemon.Platform;
 
 namespace XCron.Daemon.Node.Diagnostics;
 

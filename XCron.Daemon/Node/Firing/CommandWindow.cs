@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Platform.Timing;
 
 namespace XCron.Daemon.Node.Firing;
 

@@ -1,4 +1,5 @@
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Node.Firing;
 

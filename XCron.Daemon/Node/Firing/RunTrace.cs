@@ -2,13 +2,13 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.CompilerServices;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Platform;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Platform;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing;

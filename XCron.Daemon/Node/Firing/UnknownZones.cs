@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;

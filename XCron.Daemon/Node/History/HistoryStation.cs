@@ -1,7 +1,8 @@
 using System.Collections.Concurrent;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Node.History;
 

@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Cluster;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;

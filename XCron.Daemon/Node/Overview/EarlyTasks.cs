@@ -1,5 +1,5 @@
+using XCron.Daemon.Planning;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;

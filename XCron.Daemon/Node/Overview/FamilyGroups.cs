@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Node.Overview;

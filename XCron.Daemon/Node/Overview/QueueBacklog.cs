@@ -1,7 +1,8 @@
 using System.Numerics;
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.StatusMessages;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;

@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Platform;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;

@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;

@@ -1,8 +1,8 @@
 using System.Text;
-using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;

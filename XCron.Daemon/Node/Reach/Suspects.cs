@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing;
+using XCron.Daemon.Platform.Timing;
 
 namespace XCron.Daemon.Node.Reach;
 

@@ -1,7 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
-using XCron.Daemon.Basics.Platform;
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Platform.Timing;
 
 namespace XCron.Daemon.Node.Tls;
 

@@ -31,7 +31,7 @@ internal static class UpdateTaskHandler
 
         EncodedDefinition definition = command.Definition;
         var name = definition.Utf8Name;
-        var proposed = command.ReplacesDue ? command.Plan ?? CalendarPlanner.Outdate(record.Plan) : record.Plan;
+        var proposed = command.ReplacesDue ? command.Plan ?? PlanRules.Outdate(record.Plan) : record.Plan;
         tables.Queues.TryFind(definition, out var queue);
         tables.Calendars.TryPlan(definition, proposed, out var plan);
         new Linking(tables).FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: false);

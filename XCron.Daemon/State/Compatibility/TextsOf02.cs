@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.State.Compatibility;
 

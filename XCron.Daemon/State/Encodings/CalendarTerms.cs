@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.State.Encodings;
 

@@ -2,8 +2,8 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Encodings;

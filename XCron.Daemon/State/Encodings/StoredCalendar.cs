@@ -1,8 +1,8 @@
 using System.Buffers.Binary;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Platform;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Encodings;

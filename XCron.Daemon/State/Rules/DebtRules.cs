@@ -29,6 +29,20 @@ internal static class DebtRules
         return ledger.Terms == terms ? task : ChangeTerms(task, ledger, terms);
     }
 
+    /// <summary>The times that a command lists, in its order.</summary>
+    public static IEnumerable<long> TimesOf(OwedTimes owed)
+    {
+        foreach (var even in owed.Times)
+        {
+            for (var index = 0; index <= Math.Min(even.More, Ledger.MaxDebts); index++)
+                yield return even.FirstMs + (index * even.StepMs);
+        }
+    }
+
+    /// <summary>Whether a change of the calendar replaces a debt, because no run has begun for it.</summary>
+    public static bool IsReplanned(TaskRecord task, Debt debt) =>
+        debt.State != DebtState.Dismissed && !task.Ledger!.IsOlder(debt) && IsUnused(task, debt);
+
     private static TaskRecord ChangeTerms(TaskRecord task, Ledger ledger, WatchTerms terms)
     {
         // The deadlines of a follower were set by its predecessor.
@@ -47,7 +61,7 @@ internal static class DebtRules
         if (owed.Older is { } older && older.FirstMs > Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs))
             ledger = OlderDebts.Add(ledger, debts, older);
         var account = new RecordAccount(task);
-        foreach (var timeMs in DebtPlanner.TimesOf(owed))
+        foreach (var timeMs in TimesOf(owed))
         {
             if (timeMs > ledger.OlderUntilMs)
                 Add(account, debts, new Debt(timeMs, timeMs + ledger.Terms.WithinMs));
@@ -95,9 +109,9 @@ internal static class DebtRules
     {
         if (task.Ledger is not { } ledger || owed is null)
             return task;
-        var named = DebtPlanner.TimesOf(owed).ToHashSet();
+        var named = TimesOf(owed).ToHashSet();
         var debts = ledger.Debts.RemoveAll(
-            debt => DebtPlanner.IsReplanned(task, debt) && !named.Contains(debt.ScheduledMs));
+            debt => IsReplanned(task, debt) && !named.Contains(debt.ScheduledMs));
         task = Name(task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, ChangedMs = nowMs } }, owed);
 
         // Otherwise an outstanding time that is replaced would look resolved until the next watch.

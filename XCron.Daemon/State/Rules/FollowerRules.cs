@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;

@@ -1,10 +1,10 @@
 using Google.Protobuf;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.State.Rules;
 

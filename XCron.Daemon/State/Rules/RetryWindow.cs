@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;

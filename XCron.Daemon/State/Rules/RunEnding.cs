@@ -1,7 +1,7 @@
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
@@ -141,7 +141,7 @@ internal static class RunEnding
         record.NextDueMs == 0 && nextDueMs > afterMs && nextDelayMs is >= 0 and <= int.MaxValue
             ? record with
             {
-                NextDueMs = nextDueMs, NextDelayMs = (int)nextDelayMs, Plan = CalendarPlanner.Outdate(record.Plan),
+                NextDueMs = nextDueMs, NextDelayMs = (int)nextDelayMs, Plan = PlanRules.Outdate(record.Plan),
             }
             : record;
 

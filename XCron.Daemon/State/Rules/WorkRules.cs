@@ -1,7 +1,7 @@
 using Google.Protobuf;
-using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.State.Rules;
 

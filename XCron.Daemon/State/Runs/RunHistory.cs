@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using XCron.Daemon.Basics.Formats.Text;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;

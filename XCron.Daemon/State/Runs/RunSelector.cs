@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
@@ -40,7 +40,7 @@ internal record RunSelector
         && HasUrlPrefix(url)
         && (name.Length > 0 ? name : url).Contains(Part, StringComparison.OrdinalIgnoreCase)
         && (Match is null || (type == TaskType.OneShot && NamePattern.Matches(Match, name, url)))
-        && (Family is null || (type == TaskType.OneShot && Basics.Contract.Family.Of(name, url) == Family));
+        && (Family is null || (type == TaskType.OneShot && Contract.Family.Of(name, url) == Family));
 
     /// <summary>Whether one of the scheduled times from the first to the last is within since and until.</summary>
     public bool Covers(long firstMs, long lastMs) => lastMs >= SinceMs && firstMs < UntilMs;

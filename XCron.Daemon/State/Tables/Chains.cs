@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
@@ -102,7 +102,7 @@ internal sealed class Chains(StateTables tables)
                 tables.ChangeFollower(step, step with { Revision = step.Revision + 1, Ledger = left });
         }
 
-        foreach (var timeMs in DebtPlanner.TimesOf(coming))
+        foreach (var timeMs in DebtRules.TimesOf(coming))
             NoteDismissed(task, timeMs, nowMs);
         PassOn();
     }
@@ -150,7 +150,7 @@ internal sealed class Chains(StateTables tables)
     {
         if (before.Followers.IsEmpty || !tables.Version.Has(Rule.LastingDismissals))
             return;
-        var times = ListedTimes(before).Union(named is null ? [] : DebtPlanner.TimesOf(named));
+        var times = ListedTimes(before).Union(named is null ? [] : DebtRules.TimesOf(named));
         NotePassed(before, times.Where(timeMs => timeMs <= lastMs), nowMs);
         PassOn();
     }

@@ -1,4 +1,3 @@
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
@@ -77,9 +76,4 @@ internal static class TaskReaders
 {
     public static TaskAccount AccountOf(this ITaskReader state, TaskRecord task) =>
         new(task, state.Failures, state.Version);
-
-    /// <summary>The zone of the first step of a chain. Null if it has none, or if this reader may not see it.</summary>
-    public static Zone? ZoneOf(this ITaskReader state, TaskRecord task) =>
-        (task.IsFollower ? state.Find(state.Order.FirstOf(task).Id) : task)?.Definition.Terms.Timezone is [_, ..] name
-        && ZoneCatalog.TryFind(name, out var zone) ? zone : null;
 }

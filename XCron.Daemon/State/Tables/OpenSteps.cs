@@ -1,5 +1,5 @@
 using System.Collections.Immutable;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.State.Tables;

@@ -78,21 +78,6 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         return task.Skips(task.NextDueMs) && (startMs == 0 || task.NextRunMs < startMs) ? task.NextRunMs : startMs;
     }
 
-    /// <summary>Why a due time has not succeeded.</summary>
-    public DebtCause CauseOf(TaskRecord task, Debt debt)
-    {
-        var cause = DebtCauses.Of(task, debt);
-        if (cause is DebtCause.Late or DebtCause.Queue or DebtCause.Retrying
-            && HoldOf(task, debt.ScheduledMs) is { } hold)
-            return hold.IsNeed ? DebtCause.Needs : DebtCause.EarlierRun;
-
-        // An extra run goes first, also between its attempts.
-        return cause == DebtCause.Late && task.IsInOrder && NextStart(task).Run is { IsRetrying: true } extra
-            && extra.ScheduledMs != debt.ScheduledMs
-                ? DebtCause.EarlierRun
-                : cause;
-    }
-
     /// <summary>For the applier, and one change. It allocates nothing for a task that cannot matter.</summary>
     public bool Refuses(TaskRecord? before, EncodedDefinition after) =>
         (before is { IsWatched: true } or { IsFollower: true } || state.Unlinked.Count > 0

@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;

@@ -1,7 +1,7 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Jobs;

@@ -1,6 +1,6 @@
 using System.Text.Json;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.State;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using XCron.Daemon.Api.Operations.Backup;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;

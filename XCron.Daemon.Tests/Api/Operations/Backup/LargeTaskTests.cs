@@ -1,5 +1,5 @@
 using System.Text;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 

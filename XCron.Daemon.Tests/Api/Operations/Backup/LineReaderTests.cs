@@ -1,6 +1,6 @@
 using System.IO.Pipelines;
 using System.Text;
-using XCron.Daemon.Basics.Formats.Input;
+using XCron.Daemon.Contract.Input;
 
 namespace XCron.Daemon.Tests.Api.Operations.Backup;
 

@@ -1,5 +1,6 @@
 using System.Net;
 using Google.Protobuf;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Runs;

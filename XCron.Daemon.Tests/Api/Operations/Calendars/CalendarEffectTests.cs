@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Api.Operations.Calendars;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.Tests.Jobs;
 using XCron.Proto.Tasks;

@@ -3,7 +3,7 @@ using System.Net;
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Tests.Jobs;

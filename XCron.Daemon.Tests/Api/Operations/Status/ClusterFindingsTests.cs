@@ -1,6 +1,6 @@
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Status;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Raft;

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using XCron.Daemon.Api.Http;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using static XCron.Daemon.Tests.Api.Operations.Teams.TeamHost;
 
 namespace XCron.Daemon.Tests.Api.Operations.Teams;

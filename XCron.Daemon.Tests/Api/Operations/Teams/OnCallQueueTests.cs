@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Store;
 using XCron.Raft;
 

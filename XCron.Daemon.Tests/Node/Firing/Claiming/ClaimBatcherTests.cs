@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Raft;
 

@@ -1,10 +1,11 @@
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,9 +1,9 @@
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Tests.State;

@@ -1,8 +1,8 @@
 using System.Net;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.Tests.Jobs;

@@ -1,7 +1,7 @@
-using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Platform.Timing;
 
 namespace XCron.Daemon.Tests.Node.Firing.Claiming;
 

@@ -1,8 +1,8 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,6 +1,6 @@
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

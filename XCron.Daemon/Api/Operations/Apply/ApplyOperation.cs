@@ -1,8 +1,11 @@
 using XCron.Daemon.Api.Operations.Calendars;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Apply;

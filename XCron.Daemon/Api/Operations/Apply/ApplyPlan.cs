@@ -2,14 +2,15 @@ using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Calendars;
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Node.Firing;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Platform;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Apply;

@@ -1,8 +1,9 @@
 using System.Text.RegularExpressions;
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Operations.Apply;
 

@@ -1,16 +1,20 @@
 using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Effects;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Tasks;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Apply;

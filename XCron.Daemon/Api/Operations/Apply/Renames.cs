@@ -1,6 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;

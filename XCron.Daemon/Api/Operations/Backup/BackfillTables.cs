@@ -1,6 +1,6 @@
 using System.Globalization;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;
 

@@ -1,7 +1,7 @@
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;

@@ -1,4 +1,6 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;

@@ -1,9 +1,12 @@
 using System.IO.Pipelines;
 using System.Text;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Input;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;

@@ -1,7 +1,10 @@
 using System.Diagnostics;
 using System.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;

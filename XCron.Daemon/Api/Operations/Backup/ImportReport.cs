@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;

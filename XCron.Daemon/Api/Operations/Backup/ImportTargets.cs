@@ -1,8 +1,10 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,10 +1,10 @@
 using System.Text;
 using System.Text.Json;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;

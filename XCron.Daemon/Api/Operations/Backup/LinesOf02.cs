@@ -1,7 +1,8 @@
 using System.Text;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Compatibility;
 using XCron.Proto.Tasks;

@@ -1,11 +1,13 @@
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Repairs;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Proto.Tasks;

@@ -1,7 +1,8 @@
 using System.Globalization;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 

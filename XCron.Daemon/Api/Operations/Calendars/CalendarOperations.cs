@@ -1,9 +1,11 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Shared.Definitions;
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Operations.Calendars;
 

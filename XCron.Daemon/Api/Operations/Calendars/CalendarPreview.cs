@@ -1,8 +1,9 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Calendars;
 

@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.State.Rules;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Calendars;

@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
 using Period = XCron.Daemon.Api.Operations.Calendars.ChangedDays.Period;
 
 namespace XCron.Daemon.Api.Operations.Calendars;

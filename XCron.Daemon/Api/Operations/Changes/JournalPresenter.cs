@@ -3,13 +3,13 @@ using System.Text.Json;
 using Google.Protobuf;
 using Google.Protobuf.Collections;
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
-using Values = System.Collections.Generic.OrderedDictionary<string, XCron.Daemon.Basics.Contract.RawJson>;
+using Values = System.Collections.Generic.OrderedDictionary<string, XCron.Daemon.Contract.RawJson>;
 
 namespace XCron.Daemon.Api.Operations.Changes;
 

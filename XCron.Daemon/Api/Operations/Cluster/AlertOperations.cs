@@ -1,17 +1,19 @@
 using XCron.Daemon.Api.Operations.Runs;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Repairs;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Cluster;

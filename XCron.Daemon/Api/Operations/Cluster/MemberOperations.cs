@@ -1,11 +1,13 @@
 using System.Diagnostics;
 using System.Globalization;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Formats.Text;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

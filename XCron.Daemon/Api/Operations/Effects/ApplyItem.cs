@@ -1,6 +1,6 @@
 using System.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 
 namespace XCron.Daemon.Api.Operations.Effects;
 

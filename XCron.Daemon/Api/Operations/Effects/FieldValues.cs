@@ -1,12 +1,12 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
-using Values = System.Collections.Generic.OrderedDictionary<string, XCron.Daemon.Basics.Contract.RawJson>;
+using Values = System.Collections.Generic.OrderedDictionary<string, XCron.Daemon.Contract.RawJson>;
 
 namespace XCron.Daemon.Api.Operations.Effects;
 

@@ -1,5 +1,6 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Effects;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Effects;

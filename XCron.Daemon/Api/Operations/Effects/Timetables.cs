@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Encodings;
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 

@@ -1,13 +1,16 @@
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

@@ -1,5 +1,5 @@
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 

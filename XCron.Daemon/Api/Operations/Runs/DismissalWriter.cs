@@ -1,6 +1,6 @@
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

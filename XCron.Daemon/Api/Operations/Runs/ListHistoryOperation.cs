@@ -1,11 +1,12 @@
 using System.Globalization;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.History;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.History;
 using XCron.Raft;
 

@@ -1,9 +1,11 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 

@@ -1,8 +1,9 @@
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
-using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

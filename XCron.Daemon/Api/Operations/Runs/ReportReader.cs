@@ -1,11 +1,11 @@
 using System.Text;
 using System.Text.Unicode;
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;

@@ -1,6 +1,7 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;

@@ -1,6 +1,5 @@
-using XCron.Daemon.Basics.Timing;
-using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Platform.Timing;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;

@@ -1,11 +1,12 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text.Errors;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;

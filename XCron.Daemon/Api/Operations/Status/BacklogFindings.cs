@@ -1,5 +1,6 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Status;
 

@@ -1,4 +1,5 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Status;
 

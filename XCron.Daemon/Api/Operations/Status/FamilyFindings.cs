@@ -1,8 +1,8 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Status;
 

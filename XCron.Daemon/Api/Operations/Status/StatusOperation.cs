@@ -1,11 +1,11 @@
 using XCron.Daemon.Api.Operations.Cluster;
 using XCron.Daemon.Api.Operations.Runs;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Messages;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Status;

@@ -1,4 +1,5 @@
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Proto.Tasks;

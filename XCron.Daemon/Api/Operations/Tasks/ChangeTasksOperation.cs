@@ -1,8 +1,12 @@
 using System.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Api.Pauses;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 

@@ -1,6 +1,7 @@
 using System.Buffers;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Commands;
 
 namespace XCron.Daemon.Api.Operations.Tasks;

@@ -1,6 +1,9 @@
 using System.Runtime.CompilerServices;
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;

@@ -1,9 +1,12 @@
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Contract;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;

@@ -1,12 +1,14 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning.Repairs;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -77,7 +79,7 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
     public void Keep(UpdateTask update, in TaskDraft task, in TaskDraft before)
     {
         (update.ReplacesDue, update.NextDueMs, update.NextDelayMs) = (true, record.NextDueMs, record.NextDelayMs);
-        update.Plan = task.IsSet(TaskFields.Calendar) ? CalendarPlanner.Outdate(record.Plan ?? new()) : null;
+        update.Plan = task.IsSet(TaskFields.Calendar) ? PlanRules.Outdate(record.Plan ?? new()) : null;
 
         // An earlier start_at does not make up for the times before the old one.
         if (update.Plan is { StartMs: not 0 } plan)

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;

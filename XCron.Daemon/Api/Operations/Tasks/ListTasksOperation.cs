@@ -1,10 +1,12 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using System.Buffers.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Input;
-using XCron.Daemon.Basics.Formats.Json;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Input;
+using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
+using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;

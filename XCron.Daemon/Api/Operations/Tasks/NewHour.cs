@@ -1,6 +1,7 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Repairs;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
@@ -8,6 +9,7 @@ using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -141,7 +143,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     private void Replan(UpdateTask update, TaskRecord after, Zone zone)
     {
         var planned = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
-        var plan = update.Plan = CalendarPlanner.Outdate(planned.Plan)!;
+        var plan = update.Plan = PlanRules.Outdate(planned.Plan)!;
         plan.FirstMark -= plan.FirstMark % SecondsPerDay;
         if (plan.StartMs != 0)
             plan.StartMs = zone.EndOf(zone.DateOf(plan.StartMs));

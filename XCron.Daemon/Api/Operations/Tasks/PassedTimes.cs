@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Shared.Definitions;
-using XCron.Daemon.State.Rules;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Store;
 using XCron.Proto.Tasks;
 

@@ -1,11 +1,13 @@
 using System.Globalization;
 using XCron.Daemon.Api.Operations.Calendars;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Json;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Encodings;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 

@@ -1,5 +1,7 @@
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;

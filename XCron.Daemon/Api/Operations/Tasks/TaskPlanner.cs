@@ -1,7 +1,8 @@
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;

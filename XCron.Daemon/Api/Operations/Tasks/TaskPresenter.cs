@@ -1,12 +1,13 @@
+using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Runs;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
 using XCron.Daemon.Node.Overview;
-using XCron.Daemon.Shared.Definitions;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 

@@ -1,11 +1,16 @@
 using XCron.Daemon.Api.Operations.Effects;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Memory;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 

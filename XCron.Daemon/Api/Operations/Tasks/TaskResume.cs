@@ -1,10 +1,13 @@
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
@@ -88,7 +91,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         if (terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 })
         {
             // A task may have been imported paused, with nothing left to do but an open run.
-            resume.Plan = CalendarPlanner.Outdate(record.Plan);
+            resume.Plan = PlanRules.Outdate(record.Plan);
             ReplaceDue(resume, DuePlanner.DueTimesOf(record, terms, schedule), nowMs, settings);
             return new(resume);
         }

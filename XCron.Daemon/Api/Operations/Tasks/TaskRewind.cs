@@ -1,6 +1,6 @@
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.State.Rules;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Planning;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;

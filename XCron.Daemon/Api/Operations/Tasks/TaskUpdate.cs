@@ -1,14 +1,17 @@
 using Google.Protobuf;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Messages.Errors;
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Shared.Definitions;
+using XCron.Daemon.Api.Operations.Requests;
+using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Repairs;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;

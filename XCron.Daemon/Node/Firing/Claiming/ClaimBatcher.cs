@@ -1,8 +1,9 @@
 using System.Runtime.InteropServices;
 using Google.Protobuf;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;

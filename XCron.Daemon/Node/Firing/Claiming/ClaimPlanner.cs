@@ -1,4 +1,5 @@
-using XCron.Daemon.Basics.Schedules;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;

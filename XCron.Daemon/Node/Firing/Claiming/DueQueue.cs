@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Platform.Timing;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Claiming;

@@ -1,8 +1,9 @@
 using Google.Protobuf;
-using XCron.Daemon.Basics.Schedules;
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Platform.Timing;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;

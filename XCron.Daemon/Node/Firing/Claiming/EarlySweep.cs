@@ -1,5 +1,6 @@
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;

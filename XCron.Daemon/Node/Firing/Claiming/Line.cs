@@ -1,5 +1,5 @@
-using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Platform.Timing;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Timing;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Platform.Timing;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;

@@ -1,5 +1,5 @@
-using XCron.Daemon.Node.Firing.Pacing;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;

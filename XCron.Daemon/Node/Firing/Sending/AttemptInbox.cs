@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 

@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using System.Text;
-using XCron.Daemon.Basics.Contract;
-using XCron.Daemon.Basics.Formats.Text;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.Node.Firing.Pacing;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Sending;

@@ -1,5 +1,6 @@
 using System.Net;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Planning;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;

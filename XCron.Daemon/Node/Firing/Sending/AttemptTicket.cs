@@ -1,5 +1,5 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Node.Firing.Pacing;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 
 namespace XCron.Daemon.Node.Firing.Sending;

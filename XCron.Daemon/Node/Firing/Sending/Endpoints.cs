@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
-using XCron.Daemon.Basics.Contract;
+using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Firing.Pacing;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;

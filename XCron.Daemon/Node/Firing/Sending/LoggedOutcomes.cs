@@ -1,4 +1,4 @@
-using XCron.Daemon.Node.Firing.Pacing;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;

@@ -1,4 +1,4 @@
-using XCron.Daemon.Node.Firing.Pacing;
+using XCron.Daemon.Node.Firing.Throttling;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 

@@ -1,6 +1,6 @@
-using XCron.Daemon.Basics.Timing;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Commands;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using XCron.Raft;

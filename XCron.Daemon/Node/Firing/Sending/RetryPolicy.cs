@@ -1,5 +1,6 @@
-using XCron.Daemon.Basics.Schedules;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;

@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
-using XCron.Daemon.Basics.Messages.Errors;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Sending;

@@ -1,0 +1,96 @@
+using XCron.Daemon.Node.Firing.Throttling;
+
+namespace XCron.Daemon.Tests.Node.Firing.Throttling;
+
+[FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
+internal sealed class BrakeTests
+{
+    private const int Places = 64;
+    private const int TimeoutMs = 1000;
+
+    private readonly Brake _brake = new(Places);
+    private readonly BegunRequest[] _requests;
+
+    public BrakeTests() =>
+        _requests = [.. Enumerable.Range(1, Places).Select(atOnce => _brake.Begin(Places, atOnce, 0))];
+
+    [Test]
+    public void Timeouts_alone_never_apply_it()
+    {
+        TimeOut(0, Places);
+
+        Assert.That(_brake.Limit, Is.EqualTo(Places));
+    }
+
+    [Test]
+    public void A_service_that_queues_gets_three_quarters_of_what_it_answers_within_one_timeout()
+    {
+        Succeed(0, 40, static number => 25 * (number + 1));
+
+        Assert.That(_brake.Limit, Is.EqualTo(30));
+    }
+
+    [Test]
+    public void A_service_that_is_always_slow_keeps_its_places()
+    {
+        Succeed(0, Places, static number => 850 + number);
+
+        Assert.That(_brake.Limit, Is.EqualTo(Places));
+    }
+
+    [Test]
+    public void One_slow_success_among_quick_ones_limits_nothing()
+    {
+        Succeed(1, Places, static _ => 10);
+        _brake.Succeeded(_requests[0], TimeoutMs, inFlight: 1, nowMs: 990);
+
+        Assert.That(_brake.Limit, Is.EqualTo(Places));
+    }
+
+    [Test]
+    public void Requests_that_time_out_in_a_queue_keep_their_places_until_successes_free_them()
+    {
+        _brake.Apply(TimeoutMs, 900);
+        TimeOut(0, Places);
+        var flooded = _brake.Limit;
+
+        _brake.Succeeded(_brake.Begin(Places, atOnce: 1, 5000), TimeoutMs, inFlight: 0, 5100);
+
+        Assert.That((flooded, _brake.Limit), Is.EqualTo((1, 2)));
+    }
+
+    [Test]
+    public void A_request_that_later_ones_have_overtaken_was_not_in_a_queue()
+    {
+        _brake.Apply(TimeoutMs, 0);
+        Succeed(Places - 1, Places, static _ => 10);
+
+        TimeOut(0, Places - 1);
+
+        Assert.That(_brake.Limit, Is.EqualTo(Places));
+    }
+
+    [TestCase(10_899, 1)]
+    [TestCase(10_900, Places)]
+    public void It_is_released_ten_timeouts_after_the_last_slow_success(int atMs, int expected)
+    {
+        _brake.Apply(TimeoutMs, 900);
+        TimeOut(0, Places);
+
+        _brake.Begin(Places, atOnce: 1, atMs);
+
+        Assert.That(_brake.Limit, Is.EqualTo(expected));
+    }
+
+    private void Succeed(int first, int end, Func<int, double> endMs)
+    {
+        for (var number = first; number < end; number++)
+            _brake.Succeeded(_requests[number], TimeoutMs, inFlight: Places - number - 1, endMs(number));
+    }
+
+    private void TimeOut(int first, int end)
+    {
+        foreach (var request in _requests[first..end])
+            _brake.TimedOut(request, TimeoutMs);
+    }
+}

@@ -1,0 +1,74 @@
+using System.Globalization;
+using System.Security.Cryptography;
+using System.Text;
+using System.Text.RegularExpressions;
+using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text.Errors;
+
+namespace XCron.Daemon.Tests.StatusMessages;
+
+internal sealed partial class StoredErrorsTests
+{
+    [Test]
+    public void No_error_is_reworded_without_its_translation()
+    {
+        var files = Directory.EnumerateFiles(
+            Path.Combine(DocumentsTests.Root, "XCron.Daemon"), "*.cs", SearchOption.AllDirectories);
+        var code = JoinedLiterals().Replace(
+            string.Concat(files.Where(static file => !file.EndsWith("StoredErrors.cs")).Select(File.ReadAllText)), "");
+
+        // The code puts some errors together from parts, so each pair of words is looked for.
+        var lost = from pattern in StoredErrors.Frozen.Select(static error => error.English)
+                   from part in pattern.Split('*', '#')
+                   let words = part.Split([' ', ';', ':', ','], StringSplitOptions.RemoveEmptyEntries)
+                   let pairs = words.Zip(words.Skip(1), static (one, next) => $"{one}[;:,]? {next}").ToList()
+                   where pairs.Count(pair => !Regex.IsMatch(code, Escape(pair))) > 1
+                   select pattern;
+
+        Assert.That(lost, Is.Empty);
+
+        static string Escape(string pair) => string.Join("[;:,]?", pair.Split("[;:,]?").Select(Regex.Escape));
+    }
+
+    [Test]
+    public void The_patterns_of_what_releases_have_stored_are_frozen()
+    {
+        var patterns = string.Join('\n', StoredErrors.Frozen.Select(static error => error.English));
+
+        Assert.That(
+            Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(patterns))),
+            Is.EqualTo("0a87cbd9f224a9507d53b95fd3d2b7eab3bba27bd813f5e6e95eba4ccac852ab"),
+            "Add an entry to RunErrors instead.");
+    }
+
+    [Test]
+    public void Each_entry_recognises_what_it_writes()
+    {
+        foreach (var entry in typeof(RunErrors).GetFields().Select(field => field.GetValue(null)).OfType<RunError>())
+        {
+            object[] values = [.. entry.Marks.Select(static (_, index) => 500 + index)];
+
+            Assert.That(
+                StoredErrors.InChinese(entry.With(values)),
+                Is.EqualTo(string.Format(CultureInfo.InvariantCulture, entry.Chinese, values)));
+        }
+    }
+
+    [TestCase("", null)]
+    [TestCase("HTTP 500", "http_500")]
+    [TestCase("HTTP 429; Retry-After was cut short", "http_429")]
+    [TestCase("HTTP 429; Retry-After ends after the last retry", "http_429")]
+    [TestCase("HTTP 302; redirects are not followed (Location: /login)", "http_302")]
+    [TestCase("timed out after 0.5 s", "timeout")]
+    [TestCase("connection refused", "connection_refused")]
+    [TestCase("order is 1001; expected 0", "expect")]
+    [TestCase("the job failed: order 1001", "job_failed")]
+    [TestCase("may have been sent: connection reset; not sent again", "in_doubt")]
+    [TestCase("the task was paused; 3 due times", "paused")]
+    [TestCase("something else", "other")]
+    public void A_kind_has_no_values(string error, string? kind) =>
+        Assert.That(StoredErrors.KindOf(error), Is.EqualTo(kind));
+
+    [GeneratedRegex("""\"\s*\+\s*\$?\"(?#two literals in a row)""")]
+    private static partial Regex JoinedLiterals();
+}

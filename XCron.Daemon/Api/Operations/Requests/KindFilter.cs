@@ -1,0 +1,48 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Definitions;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Requests;
+
+/// <summary>The filters type, family and match, which lists of tasks and lists of runs share.</summary>
+internal static class KindFilter
+{
+    public static readonly Field TypeField = new("type", FieldType.Integer, TaskFields.Type.Expected)
+    {
+        Range = ((int)TaskType.Periodic, (int)TaskType.OneShot),
+    };
+
+    public static readonly Field FamilyField =
+        new("family", FieldType.Text, Family.Expected) { Doc = "Only one-time tasks of this family." };
+
+    public static readonly Field MatchField = new("match", FieldType.Text, NamePattern.Expected)
+    {
+        Doc = "Only one-time tasks whose name matches, or whose URL does if they have no name.",
+    };
+
+    public static readonly Field MergeField = new("merge", FieldType.Text, "\"true\"")
+    {
+        Choices = ["true"],
+        Doc = "Joins families that call one endpoint, and whose names differ in one part. Such a row has match.",
+    };
+
+    /// <summary>Returns the error, or null.</summary>
+    public static ApiError? ReadMerge(QueryValues values, out bool merges)
+    {
+        merges = values[MergeField.Name] == "true";
+        return !merges && values[MergeField.Name] is { } given ? values.Refuse(MergeField.Name, given) : null;
+    }
+
+    /// <summary>Returns the error, or null.</summary>
+    public static ApiError? Read(QueryValues values, out TaskType? type, out string? family, out string? match)
+    {
+        type = values[TypeField.Name] switch { "1" => TaskType.Periodic, "2" => TaskType.OneShot, _ => null };
+        (family, match) = (values[FamilyField.Name], values[MatchField.Name]);
+        if (type is null && values[TypeField.Name] is { } given)
+            return values.Refuse(TypeField.Name, given) with { Code = ApiCode.BadType };
+        if (match is not null && !Family.IsValid(match))
+            return values.Refuse(MatchField.Name, match);
+        return family is null || Family.IsValid(family) ? null : values.Refuse(FamilyField.Name, family);
+    }
+}

@@ -1,0 +1,59 @@
+using System.Globalization;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Node.Overview;
+
+namespace XCron.Daemon.Api.Operations.Requests;
+
+/// <summary>The parameters from, to and step: a span of time, divided into equal steps.</summary>
+internal readonly record struct TimeSteps(long FromMs, long StepMs, int Count)
+{
+    private const int MostSteps = 1000;
+    private const long MsPerSecond = 1000;
+
+    private const string From = "from";
+    private const string To = "to";
+    private const string Step = "step";
+
+    public static readonly Field[] Fields =
+    [
+        Field.OfTime(From, "Rounded down to 10 seconds. timeline has the past for one day.") with { IsRequired = true },
+        new(To, FieldType.Text, $"a time later than from, by at most {MostSteps} steps")
+        {
+            IsRequired = true,
+            Doc = "timeline has future runs for 8 days.",
+        },
+        new(Step, FieldType.Integer, "an integer, a multiple of 10, 10 to 604800")
+        {
+            Range = (10, 604_800),
+            IsRequired = true,
+            Doc = "The length of a step in seconds.",
+        },
+    ];
+
+    /// <summary>The end of the last step, which is not included.</summary>
+    public long ToMs => FromMs + (StepMs * Count);
+
+    public static ApiError? Read(QueryValues query, long nowMs, out TimeSteps steps)
+    {
+        steps = default;
+        var (fromMs, toMs) = (0L, 0L);
+        if ((query.ReadTime(From, nowMs, ref fromMs) ?? query.ReadTime(To, nowMs, ref toMs)) is { } badTime)
+            return badTime;
+        if (!int.TryParse(query[Step], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
+            || seconds is < 10 or > 604_800 || seconds % 10 != 0)
+        {
+            return query.Refuse(Step, query[Step]!);
+        }
+
+        fromMs -= fromMs % OutcomeCounts.StepMs;
+        var stepMs = seconds * MsPerSecond;
+        if (toMs <= fromMs || toMs - fromMs > MostSteps * stepMs)
+            return query.Refuse(To, query[To]!);
+        steps = new TimeSteps(fromMs, stepMs, (int)((toMs - fromMs + stepMs - 1) / stepMs));
+        return null;
+    }
+
+    /// <summary>The end of the step that has this time.</summary>
+    public long EndOfStep(long timeMs) => timeMs - ((timeMs - FromMs) % StepMs) + StepMs;
+}

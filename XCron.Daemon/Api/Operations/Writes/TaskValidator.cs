@@ -1,0 +1,333 @@
+using System.Text;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Compatibility;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Api.Operations.Writes;
+
+/// <summary>
+/// Checks whether the fields of a task are consistent, and computes values for the command: the type, the time zone and
+/// the first due time.
+/// </summary>
+/// <param name="state">For calendars, names and the prefix.</param>
+/// <param name="settings">The limits and defaults.</param>
+/// <param name="calendars">Those that will exist when the task is stored, if they are not the present ones.</param>
+internal sealed class TaskValidator(StateAccess state, ApiSettings settings, CalendarTable? calendars = null)
+{
+    private static readonly TimeField[] Times = [.. TaskFields.All.OfType<TimeField>()];
+
+    private static readonly TaskField[] NotForOneShot =
+        Array.FindAll(TaskFields.All, static field => field.NotForOneShot is not null);
+
+    private static readonly (ObjectField Around, TaskField Field)[] RequiredInOptional =
+    [
+        .. from around in TaskFields.All.OfType<ObjectField>()
+           from field in around.Group.Flatten()
+           where field.IsRequired && !around.IsRequired
+           select (around, field),
+    ];
+
+    private static readonly ApiError NeedsNoZone = ApiError.BadRequest(TaskRefusals.NeedsNoZone);
+
+    private static readonly ApiError PeriodicIfPast = ApiError.BadRequest(
+        "if_past is \"run\", but a periodic task begins with its next run; leave it out, and use runTask with "
+        + "scheduled_time for a past one");
+
+    private readonly CallbackUrls _urls = new(settings.RefuseTarget);
+
+    private static readonly ApiError RenameOutsideApply =
+        ApiError.BadRequest("renamed_from is given, but only apply takes it; use apply, or rename with updateTask");
+
+    // The tasks of a batch mostly have the same schedule.
+    private readonly LastText _formats = new();
+    private readonly LastText _timezones = new();
+
+    public CalendarTable Calendars => calendars ?? state.Tasks.Calendars;
+
+    private long DefaultRetryForMs =>
+        settings.DefaultRetryFor != TimeSpan.Zero && state.Tasks.Version.Has(Rule.RetryWindows)
+            ? (long)settings.DefaultRetryFor.TotalMilliseconds
+            : 0;
+
+    /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
+    public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>
+        Complete(ref task, nowMs) ?? CheckNewFormat(in task) ?? state.Guard?.RefuseTask(task.Encode())
+        ?? CheckRepeatedBeforeUpgrade(in task);
+
+    /// <summary>Refuses the expressions that only tasks which already have them may keep.</summary>
+    public static ApiError? CheckNewFormat(in TaskDraft task) =>
+        !task.IsOneShot && ScheduleParser.RefuseIfNew(task.Text(TaskFields.Format)) is { } refusal
+            ? Refusal(refusal) with { MayBeRepeatedCreate = true }
+            : null;
+
+    /// <summary>Completes the fields of a task that may have existed before. Returns the error, or null.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="nowMs">Times before this have passed.</param>
+    /// <param name="delaysFromMs">From when a delay in start_at or end_at counts, if not from now.</param>
+    public ApiError? Complete(ref TaskDraft task, long nowMs, long? delaysFromMs = null)
+    {
+        if (!task.Has(TaskFields.Type))
+            return TaskFields.Type.Missing();
+        if (!task.Has(TaskFields.Format))
+            return TaskFields.Format.Missing();
+        CompleteType(ref task);
+        return CompleteTimes(ref task, delaysFromMs ?? nowMs) ?? CompleteSchedule(ref task, nowMs)
+            ?? CompleteRest(ref task);
+    }
+
+    /// <summary>A timestamp with type 1 is a one-time task, because a widely used load test sends this.</summary>
+    public static void CompleteType(ref TaskDraft task)
+    {
+        var format = task.Bytes(TaskFields.Format);
+        if (!OneShotTime.IsTimestamp(format))
+            return;
+        task.Set(TaskFields.Type, (long)TaskType.OneShot);
+        if (OneShotTime.Rewritten(format) is { } rewritten)
+            task.Set(TaskFields.Format, rewritten);
+    }
+
+    /// <summary>Reads the times that the request has. They are local times of the zone that the task names.</summary>
+    public static ApiError? CompleteTimes(ref TaskDraft task, long nowMs)
+    {
+        foreach (var field in Times)
+        {
+            if (task.Has(field) && field.Complete(ref task, nowMs, NamedZone(in task, nowMs)) is { } error)
+                return error;
+        }
+
+        return null;
+    }
+
+    /// <summary>The error for an invalid expression.</summary>
+    public static ApiError Refusal(ScheduleParse parse) => parse switch
+    {
+        ScheduleParse.UnknownTimezone unknown => new ApiError(ApiCode.UnknownTimezone, unknown.Text),
+        ScheduleParse.Refusal refusal => new ApiError(ApiCode.BadExpression, ScheduleRefusals.OfFormat(refusal.Text)),
+        _ => throw new System.Diagnostics.UnreachableException($"No refusal: {parse}."),
+    };
+
+    /// <summary>Do not silently ignore an option, so two different time zones are an error.</summary>
+    public static ApiError TwoZones(string given, string named) => ApiError.BadRequest(
+        TaskRefusals.TwoZones(Shown.Text(given), named));
+
+    /// <summary>Finds the first due time of a new task or a new schedule.</summary>
+    public ApiError? CompleteSchedule(ref TaskDraft task, long nowMs) =>
+        task.IsOneShot ? CompleteOneShot(ref task, nowMs) : CompletePeriodic(ref task, nowMs);
+
+    /// <summary>Checks everything that does not depend on the current time.</summary>
+    public ApiError? CompleteRest(ref TaskDraft task) =>
+        CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CheckUpdatedFollower(in task)
+        ?? ManualOptions.Check(in task) ?? CheckWatch(in task) ?? OrderOptions.Check(in task)
+        ?? (task.Has(TaskFields.RenamedFrom) ? RenameOutsideApply : null)
+        ?? CheckMustReport(in task) ?? RetryOptions.Complete(ref task, DefaultRetryForMs);
+
+    /// <summary>Checks the size of tasks that were not created by a single request.</summary>
+    public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
+
+    /// <summary>Refuses what a one-time task cannot have, and drops a zone that only repeats the offset.</summary>
+    public static ApiError? CheckOneShot(ref TaskDraft task)
+    {
+        if (task.Has(TaskFields.Timezone) && !OneShotTime.IsLocal(task.Bytes(TaskFields.Format)))
+        {
+            if (!OneShotTime.HasOffsetOf(task.Bytes(TaskFields.Format), task.Text(TaskFields.Timezone)))
+                return NeedsNoZone;
+            task.Reset(TaskFields.Timezone);
+        }
+
+        foreach (var field in NotForOneShot)
+        {
+            if (task.Has(field))
+            {
+                return ApiError.BadRequest(TaskRefusals.NotForOneTime(field.Path, field.NotForOneShot));
+            }
+        }
+
+        return null;
+    }
+
+    private static string? NamedZone(in TaskDraft task, long nowMs)
+    {
+        if (task.Has(TaskFields.Timezone))
+            return task.Text(TaskFields.Timezone);
+        var format = task.Text(TaskFields.Format);
+        return ScheduleParser.NamesTimezone(format)
+            ? (ScheduleParser.Parse(format, "UTC", nowMs) as ScheduleParse.Parsed)?.Timezone
+            : null;
+    }
+
+    /// <summary>
+    /// A node of 0.3 stores times that 0.2 cannot read, also before the cluster has its version. The repetition of such
+    /// a create must find its task, so it must not get as far as <c>VersionGuard</c>.
+    /// </summary>
+    private ApiError? CheckRepeatedBeforeUpgrade(in TaskDraft task) =>
+        !state.Tasks.Version.Has(Rule.MoreFormats) && task.IsSet(TaskFields.Name)
+        && TextsOf02.IsNewFormat(task.Text(TaskFields.Format))
+        && state.Tasks.FindByName(task.Text(TaskFields.Name)) is not null
+            ? UpgradeCheck.ErrorOf("this format", "the cluster version is 0.2") with { MayBeRepeatedCreate = true }
+            : null;
+
+    private ApiError? CompleteOneShot(ref TaskDraft task, long nowMs)
+    {
+        // The command does not show if_past, so VersionGuard cannot refuse it.
+        var runsIfPast = task.IsSet(TaskFields.IfPast);
+        if (runsIfPast && state.Tasks.Version is var version && !version.Has(Rule.ManualTasks))
+            return UpgradeCheck.ErrorOf(TaskFields.IfPast.Path, $"the cluster version is {version.Name()}");
+        var error = OneShotTime.Read(
+            task.Bytes(TaskFields.Format), task.Bytes(TaskFields.Timezone), nowMs, out var dueMs,
+            runsIfPast ? settings.CompletedRetention : null);
+        task.FirstDueMs = task.DueMs != 0 ? task.DueMs : dueMs;
+        task.MostDelayMs = task.Number(TaskFields.Jitter);
+        return error ?? CheckOneShot(ref task);
+    }
+
+    private ApiError? CompletePeriodic(ref TaskDraft task, long nowMs)
+    {
+        if (task.IsSet(TaskFields.IfPast))
+            return PeriodicIfPast;
+        var (startAtMs, endAtMs) = (task.Number(TaskFields.StartAt), task.Number(TaskFields.EndAt));
+        if (CheckWindow(startAtMs, endAtMs, nowMs) is { } error)
+            return error;
+        var timezone = task.Has(TaskFields.Timezone)
+            ? _timezones.Of(task.Bytes(TaskFields.Timezone))
+            : settings.DefaultTimezone;
+
+        // An interval keeps the phase of the known due time.
+        var knownMs = task.DueMs != 0 ? task.DueMs : task.KeptDueMs;
+        var startMs = knownMs != 0 ? knownMs : startAtMs != 0 ? startAtMs : nowMs;
+        var parse = ScheduleParser.Parse(_formats.Of(task.Bytes(TaskFields.Format)), timezone, startMs);
+        if (parse is not ScheduleParse.Parsed parsed)
+            return Refusal(parse);
+        if (!task.Has(TaskFields.Timezone))
+            task.Set(TaskFields.Timezone, Encoding.UTF8.GetBytes(parsed.Timezone));
+        else if (parsed.Timezone != timezone)
+            return TwoZones(timezone, parsed.Timezone);
+        if (TaskCalendar.Check(in task, parsed.Schedule, out var terms) is { } wrong)
+            return wrong;
+        if (parsed.Schedule is AfterSchedule)
+            return FollowerOptions.Check(in task);
+        if (parsed.Schedule is ManualSchedule)
+            return null;
+
+        // If this node does not have the calendar yet, the log decides whether it exists, and the owner makes the plan.
+        var planner = terms is { } work && Calendars.Find(work.Name) is { } calendar
+            ? new CalendarPlanner(parsed, work, calendar)
+            : null;
+        var fromMs = parsed.Schedule is IntervalSchedule ? Math.Max(nowMs, startMs) : nowMs;
+
+        // The exact jitter depends on the id of the task and is computed later.
+        var due = new DueTimes(
+            planner?.Schedule ?? parsed.Schedule, 0, startAtMs, endAtMs, task.Number(TaskFields.Jitter));
+        var isKept = task.KeptDueMs > nowMs && (endAtMs == 0 || task.KeptDueMs <= endAtMs);
+        task.FirstDueMs = task.DueMs != 0 || isKept ? knownMs : due.NextAfter(fromMs);
+        if (task.FirstDueMs == 0)
+            return NeverFires(endAtMs, terms is not null);
+        if (terms is not null && task.DueMs == 0)
+            task.Plan = planner?.Begin(fromMs, task.FirstDueMs) ?? new CalendarPlan { StartMs = fromMs };
+        task.MostDelayMs = due.MostDelayMs(task.FirstDueMs);
+        return null;
+    }
+
+    /// <summary>These two options move no runs, so an update that sets them does not check the schedule.</summary>
+    private static ApiError? CheckUpdatedFollower(in TaskDraft task) =>
+        task.IsUpdate && (task.Has(TaskFields.Misfire) || task.Has(TaskFields.Overlap))
+            ? FollowerOptions.Check(in task)
+            : null;
+
+    private static ApiError? CheckWatch(in TaskDraft task)
+    {
+        if (!task.IsSet(TaskFields.DoneWithin))
+        {
+            return task.IsSet(TaskFields.OnlyLatest) ? ApiError.BadRequest(TaskRefusals.OnlyLatestAlone) : null;
+        }
+
+        var format = task.Text(TaskFields.Format);
+        var why = ScheduleParser.ReadAfter(format) is not null
+            ? TaskRefusals.FollowerHasDoneWithin
+            : ScheduleParser.ReadDelayMs(format) != 0 ? TaskRefusals.DelayHasNoTimes
+            : null;
+        return why is null ? null : ApiError.BadRequest(TaskRefusals.NoDoneWithin(why));
+    }
+
+    /// <summary>These two options judge a response, which then decides nothing.</summary>
+    private static ApiError? CheckMustReport(in TaskDraft task)
+    {
+        var other = !task.IsSet(TaskFields.MustReport) ? null
+            : task.IsSet(TaskFields.OkStatus) ? TaskFields.OkStatus
+            : task.IsSet(TaskFields.Expect) ? (TaskField)TaskFields.Expect
+            : null;
+        return other is null ? null : ApiError.BadRequest(TaskRefusals.OnlyReportsCount(other.Path));
+    }
+
+    private static ApiError? CheckWindow(long startAtMs, long endAtMs, long nowMs)
+    {
+        if (endAtMs == 0)
+            return null;
+        if (endAtMs <= nowMs)
+        {
+            return ApiError.BadRequest(TaskRefusals.EndHasPassed(UnixTime.Format(endAtMs), UnixTime.Format(nowMs))) with
+            {
+                MayBeRepeatedCreate = true,
+            };
+        }
+
+        return startAtMs < endAtMs
+            ? null
+            : ApiError.BadRequest(TaskRefusals.StartAfterEnd(UnixTime.Format(startAtMs), UnixTime.Format(endAtMs)));
+    }
+
+    private static ApiError NeverFires(long endAtMs, bool hasCalendar) => new(
+        ApiCode.BadExpression,
+        Wording.Concat(
+            endAtMs == 0 ? ScheduleRefusals.NeverAgain : TaskRefusals.NotBeforeEnd(UnixTime.Format(endAtMs)),
+            hasCalendar ? TaskRefusals.OnWorkingDays : "",
+            endAtMs == 0 ? "" : TaskRefusals.UseLaterEnd))
+    {
+        MayBeRepeatedCreate = true,
+    };
+
+    private ApiError? CheckCallback(in TaskDraft task)
+    {
+        if (!task.Has(TaskFields.Url))
+            return TaskFields.Url.Missing() with { Code = ApiCode.BadUrl };
+        if (_urls.Check(task.Bytes(TaskFields.Url)) is { } error)
+            return error;
+        if (task.Has(TaskFields.Body) && task.Has(TaskFields.Text))
+            return ApiError.BadRequest("callback.body and callback.text are both given; leave one of them out");
+        if (!task.IsGet)
+            return null;
+        if (task.IsSet(TaskFields.Body))
+        {
+            TaskField given = StoredBody.IsText(task.Bytes(TaskFields.Body)) ? TaskFields.Text : TaskFields.Body;
+            return ApiError.BadRequest(TaskRefusals.GetWithBody(given.Path));
+        }
+
+        return TaskFields.Headers.DescribesBody(in task)
+            ? ApiError.BadRequest(TaskRefusals.GetWithContentHeader)
+            : null;
+    }
+
+    /// <summary>An optional object that is given must have its required fields.</summary>
+    private static ApiError? CheckObjects(in TaskDraft task)
+    {
+        foreach (var (around, field) in RequiredInOptional)
+        {
+            if (task.Has(around) && !task.Has(field) && !task.IsSet(field))
+                return field.Missing();
+        }
+
+        return null;
+    }
+
+    private static ApiError? CheckName(in TaskDraft task) => task.IsSet(TaskFields.Name) ? null
+        : task.IsSet(TaskFields.Set) ? ApiError.BadRequest(TaskRefusals.SetWithoutName)
+        : task.IsSet(TaskFields.IfExists) ? ApiError.BadRequest("if_exists is \"replace\", but name is not given")
+        : null;
+}

@@ -1,0 +1,98 @@
+using Google.Protobuf;
+using XCron.Daemon.Api.Operations;
+using XCron.Daemon.Api.Operations.Runs;
+using XCron.Daemon.Api.Operations.Tasks;
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Api.Pauses;
+
+/// <summary>
+/// Ends the pauses that have an until, each with an ordinary resume. One node does this for all tasks. It keeps nothing
+/// in memory, and the log refuses the resume of a task that was paused anew. So any node can take over at any time.
+/// </summary>
+/// <remarks>
+/// A dismissal does not end a run whose attempt is in progress, and during a pause the log does not let its owner end
+/// it. That rule is released. So this also dismisses such a run again when its attempt has ended.
+/// </remarks>
+/// <param name="state">Of a key without a prefix.</param>
+/// <param name="settings">For the resume.</param>
+/// <param name="hasTurn">Whether this node does it.</param>
+internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<bool> hasTurn)
+{
+    /// <summary>One small command follows another, so that claims and results pass between them.</summary>
+    private const int MaxTasks = 500;
+
+    public static Field Field { get; } = Field.OfTime(
+        "until",
+        "For a pause: when xcron resumes the task. It does not apply to a task that is paused without an end.");
+
+    public static bool Read(ref StrictJson json, FieldTable table, int field, long nowMs, out long untilMs) =>
+        json.Time(table, field, nowMs, out untilMs) && (untilMs > nowMs || json.Fail(ApiError.BadRequest(
+            ActionRefusals.PauseEndHasPassed(UnixTime.Format(untilMs)))));
+
+    /// <summary>Says which owed times fall into a pause. One of them is no surprise.</summary>
+    public static Wording[]? WarningsOf(TaskRecord? task, long untilMs, StateAccess state)
+    {
+        if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false }
+            || WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
+            return null;
+        var fate = task.IsInOrder ? ChangeWarnings.AllAreSent : ChangeWarnings.SomeAreSent;
+        return
+        [
+            ChangeWarnings.PauseHoldsBack(WaitingTimes.Name(times, task, state.Tasks), fate),
+        ];
+    }
+
+    /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
+    /// <exception cref="InvalidDataException">This machine does not have the time zone of a task.</exception>
+    public async Task TurnAsync()
+    {
+        var nowMs = state.NowMs;
+        var author =
+            new Author { TimeMs = nowMs, By = "xcron", Note = "end of the pause", Call = nowMs, IsBulk = true };
+        InvalidDataException? failure = null;
+        foreach (var ids in (hasTurn() ? state.Tasks.PauseEnds.Until(nowMs, int.MaxValue) : []).Chunk(MaxTasks))
+        {
+            var batch = new Batch();
+            foreach (var task in ids.Select(state.Tasks.Find).OfType<TaskRecord>())
+            {
+                try
+                {
+                    if (task.HeldAfterDismissal is { } run)
+                        await DismissalWriter.ProposeAsync(state, DismissalOf(task, run, nowMs));
+                    else if (task.Pause?.UntilMs is > 0 and var untilMs && untilMs <= nowMs)
+                        batch.Steps.Add(new TaskCommand { Resume = TaskResume.Make(task, state, settings).Command });
+                }
+                catch (InvalidDataException unplannable)
+                {
+                    failure = unplannable;
+                }
+            }
+
+            var command = new TaskCommand { Batch = batch, Author = author };
+            if (batch.Steps.Count > 0
+                && await state.Replica.ProposeAsync(command.ToByteArray()) is not ProposeOutcome.Applied)
+                return;
+        }
+
+        if (failure is not null)
+            throw failure;
+    }
+
+    private DismissRun DismissalOf(TaskRecord task, OpenRun run, long nowMs) => new()
+    {
+        TaskId = task.Id.Value,
+        Revision = task.Revision,
+        ScheduledMs = run.ScheduledMs,
+        NowMs = nowMs,
+        ExpireAtMs = settings.ExpireAtMs(nowMs),
+    };
+}

@@ -1,0 +1,39 @@
+namespace XCron.Daemon.BackupStores;
+
+/// <summary>Ends a backup that stalls or takes too long, because changed tasks are kept twice until it ends.</summary>
+internal sealed class BackupDeadline : IDisposable
+{
+    public static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(60);
+    public static readonly TimeSpan MaxDuration = TimeSpan.FromMinutes(30);
+
+    private readonly CancellationTokenSource _silence;
+    private readonly CancellationTokenSource _duration;
+    private readonly CancellationTokenSource _any;
+
+    public BackupDeadline(TimeProvider time, CancellationToken stopping)
+    {
+        (_silence, _duration) = (new(MaxSilence, time), new(MaxDuration, time));
+        _any = CancellationTokenSource.CreateLinkedTokenSource(_silence.Token, _duration.Token, stopping);
+        Token = _any.Token;
+    }
+
+    public CancellationToken Token { get; }
+
+    /// <summary>Which limit was reached.</summary>
+    public string Cause => _silence.IsCancellationRequested
+        ? $"the store has made no progress for {MaxSilence.TotalSeconds} s"
+        : $"the backup took more than {MaxDuration.TotalMinutes} minutes";
+
+    public void NoteProgress()
+    {
+        if (!Token.IsCancellationRequested)
+            _silence.CancelAfter(MaxSilence);
+    }
+
+    public void Dispose()
+    {
+        _any.Dispose();
+        _silence.Dispose();
+        _duration.Dispose();
+    }
+}

@@ -1,4 +1,0 @@
-namespace XCron.Daemon.Basics.Formats.Text;
-
-/// <summary>A header or a tag, in UTF-8.</summary>
-internal readonly record struct TextPair(byte[] Name, byte[] Value);

@@ -1,0 +1,154 @@
+namespace XCron.Daemon.Contract.Input;
+
+/// <summary>
+/// Splits UTF-8 text into JSON values, and keeps at most one in memory. Usually a value is a line. But jq spreads a
+/// value over several lines, and curl --data removes all line breaks. A damaged line does not affect the next one.
+/// </summary>
+internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
+{
+    private const int InitialBytes = 16 * 1024;
+
+    // Invariant: the bytes from _start to _end were read and not returned yet.
+    private byte[] _buffer = new byte[InitialBytes];
+    private int _start;
+    private int _end;
+    private bool _isAtEnd;
+    private long _lineBreaks;
+    private long _heldBytes;
+
+    private static ReadOnlySpan<byte> ByteOrderMark => [0xEF, 0xBB, 0xBF];
+
+    private ReadOnlySpan<byte> Unread => _buffer.AsSpan(_start, _end - _start);
+
+    /// <summary>Reads the next value, or null at the end. Its bytes are valid until the next call.</summary>
+    /// <exception cref="InsufficientMemoryException">Clients use all their memory.</exception>
+    public async ValueTask<Line?> NextAsync(CancellationToken cancellationToken)
+    {
+        for (SkipBlanks(); Unread.Length < ByteOrderMark.Length && !_isAtEnd; SkipBlanks())
+            await FillAsync(cancellationToken);
+        if (Unread.IsEmpty)
+            return null;
+
+        var (search, length, isTooLong) = (new EndSearch(), 0, false);
+        bool hasEnded;
+        while (!(hasEnded = search.Advance(Unread, ref length)) && !_isAtEnd)
+        {
+            if (isTooLong |= length > maxLineBytes)
+                (_start, length) = (_end, 0);
+            await FillAsync(cancellationToken);
+        }
+
+        var line = new Line(_lineBreaks + 1, _buffer.AsMemory(_start, length))
+        {
+            IsTooLong = isTooLong || length > maxLineBytes,
+            IsCutOff = !hasEnded && search.IsOpen,
+        };
+        _start += length;
+        _lineBreaks += search.LineBreaks;
+        return line;
+    }
+
+    public void Dispose() => ClientMemory.Release(_heldBytes);
+
+    /// <summary>Files that were joined can have a byte order mark before any line.</summary>
+    private void SkipBlanks()
+    {
+        while (true)
+        {
+            var blanks = Unread.Length - Unread.TrimStart(" \t\r\n"u8).Length;
+            _lineBreaks += Unread[..blanks].Count((byte)'\n');
+            _start += blanks;
+            if (!Unread.StartsWith(ByteOrderMark))
+                return;
+            _start += ByteOrderMark.Length;
+        }
+    }
+
+    private async ValueTask FillAsync(CancellationToken cancellationToken)
+    {
+        if (_start > 0)
+        {
+            Unread.CopyTo(_buffer);
+            (_start, _end) = (0, _end - _start);
+        }
+
+        if (_end == _buffer.Length)
+            Grow((int)Math.Min(2L * _end, maxLineBytes + 1L));
+        var read = await text.ReadAsync(_buffer.AsMemory(_end), cancellationToken);
+        _end += read;
+        _isAtEnd = read == 0;
+    }
+
+    /// <summary>A line is in memory three times: as text, as a task, and as a command.</summary>
+    private void Grow(int size)
+    {
+        var bytes = Math.Max(size, Math.Min(3L * size, ClientMemory.Most));
+        if (!ClientMemory.TryHold(bytes - _heldBytes))
+            throw new InsufficientMemoryException(ClientMemory.Refusal.Message);
+        _heldBytes = bytes;
+        Array.Resize(ref _buffer, size);
+    }
+
+    /// <param name="Number">The line in which the value begins, starting at 1.</param>
+    /// <param name="Bytes">The value.</param>
+    internal readonly record struct Line(long Number, ReadOnlyMemory<byte> Bytes)
+    {
+        /// <summary>Whether the value was skipped. The bytes are then only its end.</summary>
+        public bool IsTooLong { get; init; }
+
+        /// <summary>Whether the text ends inside the value.</summary>
+        public bool IsCutOff { get; init; }
+    }
+
+    /// <summary>Finds the end of a value by its brackets. A JSON reader could not go on after a damaged one.</summary>
+    private sealed class EndSearch
+    {
+        private long _depth;
+
+        // The depth around the expect that is being read, or 0. 0.4 wrote it with the line breaks of its user.
+        private long _expectDepth;
+        private bool _isInString;
+        private bool _isEscaped;
+        private byte _previous;
+
+        public long LineBreaks { get; private set; }
+
+        public bool IsOpen => _depth > 0;
+
+        /// <summary>Moves the position to the end of the value and returns true, or to the end of the bytes.</summary>
+        public bool Advance(ReadOnlySpan<byte> bytes, ref int position)
+        {
+            for (; position < bytes.Length; position++)
+            {
+                var next = bytes[position];
+                if (_depth <= _expectDepth)
+                    _expectDepth = 0;
+                if (EndsBefore(next))
+                    return true;
+                if (next == '{' && _expectDepth == 0 && !_isInString && bytes[..position].EndsWith("\"expect\":"u8))
+                    _expectDepth = _depth;
+                if (_isInString)
+                    (_isInString, _isEscaped) = (_isEscaped || next != '"', !_isEscaped && next == '\\');
+                else
+                    Pass(next);
+            }
+
+            return false;
+        }
+
+        /// <summary>An object that begins a line is a new value, because nested objects are indented.</summary>
+        private bool EndsBefore(byte next) => next == '\n'
+            ? _isInString || _depth <= 0
+            : next == '{' && !_isInString && _expectDepth == 0
+                && (_previous == '\n' || (_previous == '}' && _depth == 0));
+
+        private void Pass(byte next)
+        {
+            _isInString = next == '"';
+            _depth += next is (byte)'{' or (byte)'[' ? 1 : next is (byte)'}' or (byte)']' ? -1 : 0;
+            LineBreaks += next == '\n' ? 1 : 0;
+            if (_depth > 0 || next is not ((byte)' ' or (byte)'\t' or (byte)'\r'))
+                _previous = next;
+        }
+    }
+}

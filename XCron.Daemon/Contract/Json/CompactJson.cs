@@ -1,0 +1,20 @@
+namespace XCron.Daemon.Contract.Json;
+
+internal static class CompactJson
+{
+    /// <summary>Removes the white space between the tokens of valid JSON, and changes nothing else.</summary>
+    public static byte[] Of(ReadOnlySpan<byte> json)
+    {
+        var compact = new List<byte>(json.Length);
+        var (isInString, isEscaped) = (false, false);
+        foreach (var next in json)
+        {
+            if (isInString || next > ' ')
+                compact.Add(next);
+            isInString ^= next == '"' && !isEscaped;
+            isEscaped = next == '\\' && !isEscaped;
+        }
+
+        return [.. compact];
+    }
+}

@@ -1,0 +1,150 @@
+using System.Text;
+using XCron.Daemon.Contract.Times;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+
+namespace XCron.Daemon.Contract.Json;
+
+/// <summary>The allowed fields of an object in a request, and the errors for all others.</summary>
+internal sealed class FieldTable
+{
+    private const int MaxShownBytes = 64;
+
+    private readonly Field[] _fields;
+    private readonly string[] _taken;
+
+    /// <param name="prefix">The prefix of field names in messages, such as "callback.", or empty.</param>
+    /// <param name="fields">The fields. The number of a field is its position.</param>
+    public FieldTable(string prefix, Field[] fields)
+    {
+        Prefix = prefix;
+        _fields = fields;
+        Names = Array.ConvertAll(fields, static field => field.Name);
+        _taken = [.. fields.Where(static field => !field.IsRefused).Select(static field => field.Name)];
+    }
+
+    public string Prefix { get; }
+
+    /// <summary>The name of the component in the OpenAPI document. Null if the table is written inline.</summary>
+    public string? Schema { get; init; }
+
+    public static FieldTable Empty { get; } = new("", []);
+
+    public IReadOnlyList<Field> Fields => _fields;
+
+    /// <summary>The names by number. Do not modify the array.</summary>
+    public string[] Names { get; }
+
+    public string Path(int field) => Prefix + _fields[field].Name;
+
+    /// <summary>The allowed values, as a text after "must be".</summary>
+    public Wording Expected(int field) => _fields[field].Expected;
+
+    /// <summary>The number of the field of this name, or -1.</summary>
+    public int Find(ReadOnlySpan<byte> utf8Name)
+    {
+        for (var field = 0; field < _fields.Length; field++)
+        {
+            if (utf8Name.SequenceEqual(_fields[field].Utf8Name))
+                return field;
+        }
+
+        return -1;
+    }
+
+    public ApiError Duplicate(int field) => ApiError.BadRequest($"field \"{Path(field)}\" is given twice");
+
+    public ApiError Missing(int field) => ApiError.BadRequest(FieldRefusals.Missing(Path(field), Expected(field)));
+
+    /// <summary>The error for the first required field whose bit is not in <paramref name="seen"/>, or null.</summary>
+    public ApiError? FirstMissing(ulong seen)
+    {
+        for (var field = 0; field < _fields.Length; field++)
+        {
+            if (_fields[field].IsRequired && (seen & (1UL << field)) == 0)
+                return Missing(field);
+        }
+
+        return null;
+    }
+
+    public ApiError Unknown(ReadOnlySpan<byte> utf8Name)
+    {
+        var isCut = utf8Name.Length > MaxShownBytes;
+        var name = Encoding.UTF8.GetString(isCut ? utf8Name[..MaxShownBytes] : utf8Name);
+        var likely = isCut ? null : NearestName.Find(name, _taken);
+        var message = $"unknown field \"{Prefix}{name}{(isCut ? "…" : "")}\"";
+        return ApiError.BadRequest(likely is null
+            ? $"{message}; known are {string.Join(", ", _taken)}"
+            : $"{message}; did you mean \"{likely}\"?");
+    }
+}
+
+/// <summary>
+/// A field of a request body, a query parameter, or a field of a response. Used for reading, error messages and
+/// documentation.
+/// </summary>
+/// <param name="Name">The name in JSON.</param>
+/// <param name="Type">The type in JSON.</param>
+/// <param name="Expected">The allowed values, as a text after "must be". Empty in a response.</param>
+internal sealed record Field(string Name, FieldType Type, Wording Expected)
+{
+    public byte[] Utf8Name { get; } = Encoding.UTF8.GetBytes(Name);
+
+    /// <summary>A description. Empty if the name is enough.</summary>
+    public string Doc { get; init; } = "";
+
+    public bool IsRequired { get; init; }
+
+    /// <summary>Whether null resets the field to its default. Otherwise null means that the field is absent.</summary>
+    public bool IsNullable { get; init; }
+
+    /// <summary>Whether null is an error, because it resets the other fields and this one has no default.</summary>
+    public bool RefusesNull { get; init; }
+
+    /// <summary>Whether a text can also be given as a number, like an id or a time.</summary>
+    public bool TakesNumber { get; init; }
+
+    /// <summary>Whether a number of seconds can also be given as a text such as "2h".</summary>
+    public bool TakesDuration { get; init; }
+
+    /// <summary>For OpenAPI: the words that the field or its elements can be. Null for any text.</summary>
+    public IReadOnlyList<string>? Choices { get; init; }
+
+    /// <summary>For OpenAPI: the limits of the number, or of the elements.</summary>
+    public (double Least, double Most)? Range { get; init; }
+
+    /// <summary>
+    /// Whether the field is always rejected with a special message. It is not listed as an allowed field.
+    /// </summary>
+    public bool IsRefused { get; init; }
+
+    /// <summary>Whether a query parameter can be repeated.</summary>
+    public bool IsRepeated { get; init; }
+
+    /// <summary>
+    /// The fields of an object, or of the elements in an array. A function, so that the order of the tables does not
+    /// matter.
+    /// </summary>
+    public Func<FieldTable>? Fields { get; init; }
+
+    /// <summary>The type of all values in an object or array without <see cref="Fields"/>.</summary>
+    public FieldType? ValueType { get; init; }
+
+    /// <summary>A field for <see cref="TimeParser"/>.</summary>
+    public static Field OfTime(string name, string doc) =>
+        new(name, FieldType.Text, TimeParser.Expected) { Doc = doc, TakesNumber = true };
+}
+
+/// <summary>The JSON types of fields.</summary>
+internal enum FieldType
+{
+    Text,
+    Integer,
+    Number,
+    Boolean,
+    Object,
+    Array,
+    ObjectOrArray,
+    ObjectOrText,
+}

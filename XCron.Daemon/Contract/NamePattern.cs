@@ -1,0 +1,55 @@
+using System.Text;
+
+namespace XCron.Daemon.Contract;
+
+/// <summary>
+/// The filter match: * stands for any text without a slash. A task without a name goes by its URL, whose query counts
+/// only if the pattern has one.
+/// </summary>
+internal static class NamePattern
+{
+    public const string Expected =
+        "a pattern of 1 to 128 characters such as order/*/cancel, where * is any text without a /";
+
+    public static bool Matches(string pattern, string name, string url = "") =>
+        Matches(Encoding.UTF8.GetBytes(pattern), Encoding.UTF8.GetBytes(name.Length > 0 ? name : url));
+
+    /// <param name="pattern">In UTF-8.</param>
+    /// <param name="text">A name or a URL.</param>
+    public static bool Matches(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
+    {
+        if (!pattern.ContainsAny("?#"u8) && text.IndexOfAny("?#"u8) is >= 0 and var query)
+            text = text[..query];
+
+        var parts = text.Split((byte)'/');
+        foreach (var wanted in pattern.Split((byte)'/'))
+        {
+            if (!parts.MoveNext() || !MatchesPart(pattern[wanted], text[parts.Current]))
+                return false;
+        }
+
+        return !parts.MoveNext();
+    }
+
+    /// <summary>Each word between two stars is taken where it first occurs, so nothing is tried twice.</summary>
+    private static bool MatchesPart(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
+    {
+        var (firstStar, lastStar) = (pattern.IndexOf((byte)'*'), pattern.LastIndexOf((byte)'*'));
+        if (firstStar < 0)
+            return text.SequenceEqual(pattern);
+        if (!text.StartsWith(pattern[..firstStar]))
+            return false;
+
+        text = text[firstStar..];
+        var middle = pattern[firstStar..lastStar];
+        foreach (var word in middle.Split((byte)'*'))
+        {
+            var place = text.IndexOf(middle[word]);
+            if (place < 0)
+                return false;
+            text = text[(place + middle[word].Length)..];
+        }
+
+        return text.EndsWith(pattern[(lastStar + 1)..]);
+    }
+}

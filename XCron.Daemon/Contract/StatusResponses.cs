@@ -1,0 +1,363 @@
+using System.ComponentModel;
+
+namespace XCron.Daemon.Contract;
+
+/// <summary>The data of status.</summary>
+internal sealed record StatusResponse
+{
+    [Description("Whether there is no problem.")]
+    public required bool Ok { get; init; }
+
+    [Description("What needs a person: first the nodes, then the tasks. A consequence follows its cause.")]
+    public required IEnumerable<Finding> Problems { get; init; }
+
+    [Description("What is worth knowing, but can be right.")]
+    public required IEnumerable<Finding> Notices { get; init; }
+}
+
+/// <summary>A problem or a notice. <see cref="FindingKinds"/> says which fields each kind has.</summary>
+[Schema("Finding")]
+internal sealed record Finding
+{
+    [Description("Such as node_down, or the kind of an incident. Later versions add kinds.")]
+    public required string Kind { get; init; }
+
+    [Description("Up to three lines: what happened, the details, and what to do. In the language of Accept-Language.")]
+    public string? Message { get; init; }
+
+    [Description("What to do.")]
+    public NextStep? Next { get; init; }
+
+    [Description(OtherActions.Description)]
+    public IReadOnlyList<NextStep>? Actions { get; init; }
+
+    [Description("The kind of the problem that causes this one. It is then no problem of its own.")]
+    public string? CausedBy { get; init; }
+
+    [Description("The node, task, queue, calendar, family or alert address that it is about.")]
+    public string? Name { get; init; }
+
+    [Description("The family, if it is about one.")]
+    public string? Family { get; init; }
+
+    [Description("In place of family, if the item joins several: the value for the filter match.")]
+    public string? Match { get; init; }
+
+    [Description("Whether it only counts what the other items of its kind have no place for.")]
+    public bool Rest { get; init; }
+
+    [Description("For tasks and families: why the latest attempt failed, or why the run was skipped.")]
+    public string? Error { get; init; }
+
+    [Description(ResponseTexts.ErrorText)]
+    public string? ErrorText { get; init; }
+
+    [Description("For runs_retrying: whether xcron holds retries back, to spare the service.")]
+    public bool Sparing { get; init; }
+
+    [Description("For runs_paused: whether half of their retry.for or deadline has passed. For queue_backlog: "
+        + "whether runs will miss their deadline.")]
+    public bool RunningOut { get; init; }
+
+    [Description("For queue_backlog: about how many runs will miss their deadline at the recent rate.")]
+    public long AtRisk { get; init; }
+
+    [Description("For runs that were not sent before their deadline: the queue of the latest one.")]
+    public string? Queue { get; init; }
+
+    [Description("For link_broken: the node that cannot be reached.")]
+    public string? Peer { get; init; }
+
+    [Description("For runs_retrying and runs_waiting: the URL of one of the runs, without its query and with * for "
+        + "ids.")]
+    public string? Endpoint { get; init; }
+
+    [Description("The cause or error, the names of settings, or a number.")]
+    public string? Detail { get; init; }
+
+    [Description("When it began.")]
+    public Moment? Since { get; init; }
+
+    [Description("When an outage has ended, a certificate ends, the last backup of lost tasks was made, "
+        + "the last failed task was removed, or a backlog is expected to end.")]
+    public Moment? Until { get; init; }
+
+    [Description("For certificate_expiring: whether until has passed.")]
+    public bool Expired { get; init; }
+
+    [Description("How many tasks, times or runs it is about.")]
+    public long Count { get; init; }
+
+    [Description("Whether there may be more than count.")]
+    public bool More { get; init; }
+
+    [Description("The first tasks that it is about.")]
+    public IEnumerable<FoundTask>? Tasks { get; init; }
+
+    [Description("For times_waiting: the run that blocks the others.")]
+    public TaskTime? WaitsFor { get; init; }
+
+    [Description("For runs_outstanding, tasks_failing and runs_expired: the run to begin with.")]
+    public TaskTime? Run { get; init; }
+
+    [Description("For backfill_stopped: that backfill.")]
+    public BackfillProgress? Backfill { get; init; }
+
+    /// <summary>Of several problems of the kind that causes this one, it is the one about this task.</summary>
+    internal string? CauseTaskId { get; init; }
+
+    /// <summary>The family, also while only one of its tasks is concerned. So a second one is the same incident.
+    /// </summary>
+    internal string? FamilyKey { get; init; }
+}
+
+/// <summary>What to do about a problem.</summary>
+[Schema("NextStep")]
+internal sealed record NextStep
+{
+    [Description("Such as retry, resume or fix_service. Later versions add actions.")]
+    public required string Action { get; init; }
+
+    [Description("The same in words. In actions: its consequence.")]
+    public string? Text { get; init; }
+
+    [Description("What to type, if there is a command.")]
+    public string? Command { get; init; }
+
+    [Description("For an action on several one-time tasks: the fields of changeTasks that select them.")]
+    public ActionFilter? Filter { get; init; }
+}
+
+[Schema("ActionFilter")]
+internal sealed record ActionFilter
+{
+    [Description("The family of the tasks, such as order/*/cancel.")]
+    public string? Family { get; init; }
+
+    [Description("A pattern of their names, where * is any text without a /.")]
+    public string? Match { get; init; }
+
+    [Description("Their state, such as failed or retrying.")]
+    public string? State { get; init; }
+
+    [Description("It is failed if their last run has failed.")]
+    public string? LastRun { get; init; }
+
+    [Description("Their ids.")]
+    public IReadOnlyList<string>? TaskIds { get; init; }
+}
+
+/// <summary>The values of <see cref="NextStep.Action"/>. Scripts use these, so they never change.</summary>
+internal static class NextActions
+{
+    public const string Retry = "retry";
+    public const string Verify = "verify";
+    public const string Dismiss = "dismiss";
+    public const string Resume = "resume";
+    public const string ResumeQueue = "resume_queue";
+    public const string FixService = "fix_service";
+    public const string CheckWorker = "check_worker";
+    public const string Wait = "wait";
+    public const string Inspect = "inspect";
+    public const string CreateTask = "create_task";
+    public const string AskOwner = "ask_owner";
+    public const string ContinueBackfill = "continue_backfill";
+    public const string Rewind = "rewind";
+    public const string Restore = "restore";
+    public const string Upgrade = "upgrade";
+    public const string FixNode = "fix_node";
+    public const string Configure = "configure";
+    public const string FreeSpace = "free_space";
+    public const string RenewCertificate = "renew_certificate";
+}
+
+/// <summary>The values that only a list of actions has.</summary>
+internal static class OtherActions
+{
+    public const string Description =
+        "What a person can do about it, such as retry, try_now, dismiss, resume, retry_all, dismiss_all or resume_all. "
+        + "Each reaches only the runs that the item counts. xcron advises only the one in next.";
+
+    public const string TryNow = "try_now";
+    public const string RetryAll = "retry_all";
+    public const string DismissAll = "dismiss_all";
+    public const string ResumeAll = "resume_all";
+}
+
+/// <summary>The data of acceptLoss.</summary>
+internal sealed record AcceptLossResponse
+{
+    [Description("The cluster whose loss is accepted.")]
+    public required string Cluster { get; init; }
+}
+
+internal sealed record FoundTask
+{
+    [Description("The task's id.")]
+    public required string TaskId { get; init; }
+
+    [Description("The task's name.")]
+    public string? Name { get; init; }
+
+    [Description("The task's title.")]
+    public string? Title { get; init; }
+
+    [Description("What the task needs or follows, or the note of its pause.")]
+    public string? Detail { get; init; }
+
+    [Description("Since when it has been paused or held back.")]
+    public Moment? Since { get; init; }
+}
+
+/// <summary>
+/// Scripts use these, so they never change. An incident of a node or a calendar has the kind of the incident, with
+/// name, detail and since.
+/// </summary>
+internal static class FindingKinds
+{
+    public const string NoLeader = "no_leader";
+
+    /// <summary>With name and since.</summary>
+    public const string NodeDown = "node_down";
+
+    /// <summary>With name, and the cause as detail. A key with a prefix gets neither.</summary>
+    public const string NodeNotReady = "node_not_ready";
+
+    /// <summary>With the member's address as name, and who answers there as detail.</summary>
+    public const string Stranger = "stranger";
+
+    /// <summary>With the member's address as name, and the IP address of the other process as detail.</summary>
+    public const string NodeCloned = "node_cloned";
+
+    /// <summary>The empty variable in Detail overrides the API keys in the file of a member.</summary>
+    public const string KeysSwitchedOff = "keys_switched_off";
+
+    /// <summary>With the name of a member that needs no key, although others do.</summary>
+    public const string KeysMissing = "keys_missing";
+
+    /// <summary>A notice. It has a name if it is about only one node.</summary>
+    public const string PeerPortOpen = "peer_port_open";
+
+    /// <summary>With name, and what to do as detail.</summary>
+    public const string SecondCluster = "second_cluster";
+
+    /// <summary>A notice with name, and the line to add as detail.</summary>
+    public const string JoinMissing = "join_missing";
+
+    /// <summary>A notice with name.</summary>
+    public const string NodeDrained = "node_drained";
+
+    /// <summary>With name, peer, and the error as detail.</summary>
+    public const string LinkBroken = "link_broken";
+
+    /// <summary>With name, and the seconds as detail.</summary>
+    public const string ClockWrong = "clock_wrong";
+
+    /// <summary>With name, and the settings as detail. A notice until it is an incident.</summary>
+    public const string SettingsDiffer = "settings_differ";
+
+    /// <summary>With the address as name, and the error as detail.</summary>
+    public const string AlertsUndeliverable = "alerts_undeliverable";
+
+    /// <summary>With waits_for, and the tasks that wait with their count. A problem or a notice.</summary>
+    public const string TimesWaiting = "times_waiting";
+
+    /// <summary>For one task: with name, tasks, run, since, and the count of times.</summary>
+    public const string RunsOutstanding = "runs_outstanding";
+
+    /// <summary>With name, and the count of waiting runs.</summary>
+    public const string QueuePaused = "queue_paused";
+
+    /// <summary>With tasks and count.</summary>
+    public const string NeedsBroken = "needs_broken";
+
+    /// <summary>With tasks and count.</summary>
+    public const string PredecessorMissing = "predecessor_missing";
+
+    /// <summary>
+    /// For one task or one family: with name, tasks, count, since, error and run. If all tasks of a family may be
+    /// retried at once, the beginning of their names is the detail.
+    /// </summary>
+    public const string TasksFailing = "tasks_failing";
+
+    /// <summary>With the family as name, count, since, tasks, endpoint, and the last error as detail.</summary>
+    public const string RunsRetrying = "runs_retrying";
+
+    /// <summary>With family, count, since, tasks, and restore or queue as detail. A problem or a notice.</summary>
+    public const string RunsPaused = "runs_paused";
+
+    /// <summary>For one task or one family: with name, count, since and tasks. A problem or a notice.</summary>
+    public const string RunsExpired = "runs_expired";
+
+    /// <summary>
+    /// With the queue as name, count, since, until, at_risk, tasks, and the limit as detail. A problem or a notice.
+    /// </summary>
+    public const string QueueBacklog = "queue_backlog";
+
+    /// <summary>For one task or one family: with name, count, since, tasks, endpoint, and the limit as detail.
+    /// </summary>
+    public const string RunsWaiting = "runs_waiting";
+
+    /// <summary>For one task or one family: with name, count, since and tasks. A problem or a notice.</summary>
+    public const string ResponseCutOff = "response_cut_off";
+
+    /// <summary>For one periodic task: with name, count, since, tasks, error and run.</summary>
+    public const string RetryFailed = "retry_failed";
+
+    /// <summary>With the count of further items, and their kind as detail.</summary>
+    public const string More = "more";
+
+    /// <summary>A notice with count, since, until, and the latest tasks.</summary>
+    public const string FailuresDropped = "failures_dropped";
+
+    /// <summary>A notice with the node as name, and the cause as detail.</summary>
+    public const string HistoryFailing = "history_failing";
+
+    /// <summary>A notice with the node as name.</summary>
+    public const string HistoryCopying = "history_copying";
+
+    /// <summary>A notice with the node as name, and the end of the gap as until.</summary>
+    public const string HistoryGap = "history_gap";
+
+    /// <summary>A notice with the node as name, the setting as detail, and its oldest time as until.</summary>
+    public const string HistoryShort = "history_short";
+
+    /// <summary>A notice with tasks and count.</summary>
+    public const string TasksPaused = "tasks_paused";
+
+    /// <summary>A notice with tasks and count.</summary>
+    public const string TasksHeldBack = "tasks_held_back";
+
+    /// <summary>With the lost cluster as name, its newest backup as detail, and the time of that as until.</summary>
+    public const string DataLost = "data_lost";
+
+    /// <summary>With tasks and count.</summary>
+    public const string RestoreUnfinished = "restore_unfinished";
+
+    /// <summary>With the first task of each chain, and count.</summary>
+    public const string AheadOfClock = "ahead_of_clock";
+
+    /// <summary>With name, the setting as detail, until and expired. A notice at first.</summary>
+    public const string CertificateExpiring = "certificate_expiring";
+
+    /// <summary>With disk or memory as detail, and for a disk with name.</summary>
+    public const string WritesRefused = "writes_refused";
+
+    /// <summary>With since, and with name if only one node is concerned.</summary>
+    public const string WritesFailing = "writes_failing";
+
+    /// <summary>A notice with since and until, and with the count of runs or writes_failing as detail.</summary>
+    public const string Outage = "outage";
+
+    /// <summary>With backfill, its first task as tasks, and the count of times that are left.</summary>
+    public const string BackfillStopped = "backfill_stopped";
+
+    // These are kinds of incidents too.
+    public const string MemberGone = "member_gone";
+    public const string NodeCannotReach = "node_cannot_reach";
+    public const string RunsLate = "runs_late";
+    public const string DiskNearlyFull = "disk_nearly_full";
+    public const string BackupFailing = "backup_failing";
+    public const string MemoryNearlyFull = "memory_nearly_full";
+    public const string CalendarEnding = "calendar_ending";
+}

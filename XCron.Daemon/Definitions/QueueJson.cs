@@ -1,0 +1,44 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.Text.Errors;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Definitions;
+
+/// <summary>Reads a queue as setQueue and apply give it.</summary>
+internal static class QueueJson
+{
+    private static readonly ObjectReader<SetQueue> Reader = new ObjectReader<SetQueue>()
+        .Name(
+            new("name", FieldType.Text, Names.Expected) { IsRequired = true, TakesNumber = true },
+            static (queue, name) => queue.Name = name)
+        .Integer(
+            new("max_concurrent", FieldType.Integer, FieldRefusals.Count(QueueLimits.MostConcurrent))
+            {
+                Doc = "Limit of callbacks at the same time, for the whole cluster.",
+                IsNullable = true,
+            },
+            1, QueueLimits.MostConcurrent, static (queue, value) => queue.MaxConcurrent = value)
+        .Number(
+            new(
+                "max_per_second",
+                FieldType.Number,
+                FieldRefusals.Number(QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond))
+            {
+                Doc = "Limit of callbacks that start per second, for the whole cluster.",
+                IsNullable = true,
+            },
+            QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond, static (queue, value) => queue.MaxPerSecond = value)
+        .Flag(
+            "paused", "While a queue is paused, no callbacks start, and due runs wait.",
+            static (queue, value) => queue.Paused = value);
+
+    private static readonly ApiError NotDefault = ApiError.BadRequest(FieldRefusals.DefaultQueue(TaskQueue.Default));
+
+    public static FieldTable Fields => Reader.Fields;
+
+    /// <summary>Sets the fields that the body has. Returns the error, or null.</summary>
+    public static ApiError? ReadInto(ReadOnlyMemory<byte> body, SetQueue queue) =>
+        Reader.ReadDocument(body, queue) ?? (queue.Name == TaskQueue.Default ? NotDefault : null);
+}

@@ -1,0 +1,75 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Text.Errors;
+
+namespace XCron.Daemon.Definitions;
+
+/// <summary>A task either counts its attempts or has retry.for. It stores only the fields of one of the two.</summary>
+internal static class RetryOptions
+{
+    private static readonly NumberField[] Counting =
+        [TaskFields.MaxAttempts, TaskFields.MinBackoff, TaskFields.MaxBackoff];
+
+    /// <summary>Whether the request has a value for any field of retry.</summary>
+    public static bool AreGiven(in TaskDraft task) =>
+        task.Has(TaskFields.RetryFor) || FindCounting(in task) is not null;
+
+    /// <summary>Completes the fields of a create or an update. Returns the error, or null.</summary>
+    /// <param name="task">The task.</param>
+    /// <param name="defaultForMs">What a one-time task without retry gets, or 0.</param>
+    public static ApiError? Complete(ref TaskDraft task, long defaultForMs)
+    {
+        var counting = FindCounting(in task);
+        if (counting is not null && task.Has(TaskFields.RetryFor))
+        {
+            return ApiError.BadRequest(TaskRefusals.RetryForWithCount(counting.Path));
+        }
+
+        if (!task.IsOneShot && task.IsSet(TaskFields.RetryFor))
+        {
+            return ApiError.BadRequest(TaskRefusals.RetryForPeriodic);
+        }
+
+        if (counting is not null)
+            task.Set(TaskFields.RetryFor, 0);
+        else if (defaultForMs != 0 && task.IsOneShot && TakesDefault(in task))
+            task.Set(TaskFields.RetryFor, defaultForMs);
+
+        var hasRetryFor = task.IsSet(TaskFields.RetryFor);
+        foreach (var field in Counting)
+            task.Set(field, hasRetryFor ? 0 : field.Of(in task));
+        return CompleteBackoff(ref task);
+    }
+
+    private static bool TakesDefault(in TaskDraft task) =>
+        task.IsUpdate ? task.IsReset(TaskFields.Retry) : !AreGiven(in task);
+
+    private static NumberField? FindCounting(in TaskDraft task)
+    {
+        foreach (var field in Counting)
+        {
+            if (task.Has(field))
+                return field;
+        }
+
+        return null;
+    }
+
+    /// <summary>If a create gives only one limit, the default of the other one is adapted to it.</summary>
+    private static ApiError? CompleteBackoff(ref TaskDraft task)
+    {
+        var (minMs, maxMs) = (task.Number(TaskFields.MinBackoff), task.Number(TaskFields.MaxBackoff));
+        if (maxMs >= minMs)
+            return null;
+        if (task.IsUpdate || (task.Has(TaskFields.MinBackoff) && task.Has(TaskFields.MaxBackoff)))
+        {
+            return ApiError.BadRequest(
+                TaskRefusals.BackoffsReversed(SecondsField.Text(maxMs), SecondsField.Text(minMs)));
+        }
+
+        if (task.Has(TaskFields.MinBackoff))
+            task.Set(TaskFields.MaxBackoff, minMs);
+        else
+            task.Set(TaskFields.MinBackoff, maxMs);
+        return null;
+    }
+}

@@ -1,0 +1,63 @@
+using System.Text.Json;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+
+namespace XCron.Daemon.Definitions;
+
+/// <summary>Reads and writes the definition of a task as JSON.</summary>
+internal static class TaskJson
+{
+    /// <summary>A response has its own members for the type and the format, and paused is part of the state.</summary>
+    private static readonly TaskField[] Options =
+        [.. TaskFields.Task.Fields.ToArray().Except([TaskFields.Type, TaskFields.Format, TaskFields.Paused])];
+
+    /// <summary>The fields of a task among many, for the OpenAPI document.</summary>
+    public static FieldTable ItemFields => field ??=
+        new("", [.. TaskFields.Task.Create.Fields.Where(static one => one.Name != TaskFields.DryRun.Name)]);
+
+    /// <summary>For a task among many. Ignoring the field would store what its author only wanted to see.</summary>
+    public static ApiError DryRunOfItem { get; } = ApiError.BadRequest(
+        "dry_run is given for one task; must be given for the whole request, if that call takes it");
+
+    /// <summary>What <see cref="WriteOptions"/> writes.</summary>
+    public static FieldTable ShownOptions { get; } = FieldGroup.ShownTable(Options);
+
+    /// <summary>
+    /// Reads the current object, and checks the type and range of each field. If this returns false, the reader's
+    /// <c>Error</c> has the reason.
+    /// </summary>
+    public static bool Read(ref StrictJson json, ref TaskDraft task) => TaskFields.Task.Read(ref json, ref task);
+
+    /// <summary>Reads a document that is one task. Returns the error, or null.</summary>
+    public static ApiError? Read(ReadOnlyMemory<byte> document, ref TaskDraft task)
+    {
+        var json = new StrictJson(document);
+        return json.OpenDocument() && Read(ref json, ref task) && json.CloseDocument() ? null : json.Error;
+    }
+
+    /// <summary>Writes the callback and the options into the open object, for a query.</summary>
+    public static void WriteOptions(Utf8JsonWriter json, ReadOnlyMemory<byte> definition, bool showsSecrets) =>
+        FieldGroup.Write(
+            json, Options, TaskDraft.Decode(definition), showsSecrets ? TaskView.Query : TaskView.QueryWithoutSecrets);
+
+    /// <summary>Writes the fields of a create that gives the same definition into the open object.</summary>
+    public static void WriteCreate(Utf8JsonWriter json, ReadOnlyMemory<byte> definition, bool withBody)
+    {
+        // An update of 0.3 could give a follower options that it ignores, and that a create refuses.
+        var task = TaskDraft.Decode(definition);
+        while (FollowerOptions.FindIgnored(in task) is { } ignored)
+            task.Reset(ignored);
+        FieldGroup.Write(json, TaskFields.Task.Fields, task, withBody ? TaskView.Export : TaskView.ExportWithoutBody);
+    }
+}
+
+/// <summary>For whom a task is written.</summary>
+internal enum TaskView
+{
+    Query,
+    QueryWithoutSecrets,
+    Export,
+
+    /// <summary>The line has the body in another place.</summary>
+    ExportWithoutBody,
+}

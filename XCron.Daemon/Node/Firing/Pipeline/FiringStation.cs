@@ -1,0 +1,398 @@
+using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing.Claiming;
+using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Node.Firing.Pipeline;
+
+/// <summary>
+/// Runs the tasks in the shards of this session. The timing loop finds due tasks, claims are proposed, granted attempts
+/// are sent, and their results are recorded. Register this as an observer of the state before starting it. A
+/// simulation calls <see cref="TurnTiming"/> instead of <see cref="StartTiming"/>, and then there is no thread.
+/// </summary>
+internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposable
+{
+    /// <summary>How long to wait for the recording of results after the deadline for callbacks.</summary>
+    private static readonly TimeSpan RecordLimit = TimeSpan.FromSeconds(2);
+
+    private readonly ITaskReader _tasks;
+    private readonly OwnerSession _self;
+    private readonly ILogger _logger;
+    private readonly Func<Func<Task>, Task> _start;
+    private readonly DueQueue _due = new();
+    private readonly TimingInbox _timingInbox;
+    private readonly AttemptInbox _attempts;
+    private readonly LoggedOutcomes _outcomes;
+    private readonly FailureFlood _flood;
+    private readonly CallbackSender _sender;
+    private readonly DueRewind _rewind;
+    private readonly CancellationTokenSource _stopping = new();
+    private readonly CancellationTokenSource _aborting;
+    private readonly TaskCompletionSource _failure = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly long _startMs;
+    private readonly bool _logsRuns;
+    private Task _timingRunning = Task.CompletedTask;
+    private Task _claimsRunning = Task.CompletedTask;
+    private Task _dispatcherRunning = Task.CompletedTask;
+    private Task _resultsRunning = Task.CompletedTask;
+    private Task _rewindRunning = Task.CompletedTask;
+    private bool _isStarted;
+
+    // Written by the applier, taken by the alerts.
+    private long _lateAtStartMs;
+
+    /// <param name="tasks">The state.</param>
+    /// <param name="replica">Where claims and results go.</param>
+    /// <param name="maySend">Whether this session may send callbacks now.</param>
+    /// <param name="self">This process.</param>
+    /// <param name="options">The limits.</param>
+    /// <param name="time">The clock for due times and waits.</param>
+    /// <param name="metrics">Where figures go.</param>
+    /// <param name="logger">Where traces go.</param>
+    /// <param name="seed">The seed for the jitter and the order of retries.</param>
+    /// <param name="handler">What sends the requests; by default the one for real targets. Disposed with this.</param>
+    /// <param name="start">Starts background work and returns its task; by default on the thread pool.</param>
+    /// <param name="longestSleepMs">See <see cref="TimingLoop.LongestSleepMs"/>.</param>
+    public FiringStation(
+        ITaskReader tasks,
+        IReplica replica,
+        Func<bool> maySend,
+        OwnerSession self,
+        FiringOptions options,
+        TimeProvider time,
+        IFiringMetrics metrics,
+        ILogger logger,
+        int seed,
+        HttpMessageHandler? handler = null,
+        Func<Func<Task>, Task>? start = null,
+        int longestSleepMs = TimingLoop.MaxSleepMs)
+    {
+        (_tasks, _self, _logger) = (tasks, self, logger);
+        _logsRuns = options.LogsRuns;
+        _startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        _start = start ?? Task.Run;
+        _aborting = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
+        var seeds = new Random(seed);
+        _timingInbox = new TimingInbox(self);
+        Endpoints = new(options.MaxPerHost, time)
+        {
+            HasRoom = _timingInbox.Nudge, Accounts = options.Sender.Accounts, SparesServices = options.SparesServices,
+        };
+        _attempts = new AttemptInbox(Endpoints, time);
+        _outcomes = new LoggedOutcomes(tasks, self, _attempts);
+        _flood = new FailureFlood(time, logger);
+        _rewind = new DueRewind(tasks, replica, () => maySend() && !IsTimeDisputed(), self, time, logger);
+        Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _attempts, time, logger)
+        {
+            LongestSleepMs = longestSleepMs,
+            Seed = seed,
+            ClockSetBack = _rewind.ClockSetBack,
+        };
+        Claims = new ClaimBatcher(
+            tasks, replica, maySend, self, options, _due, _timingInbox, time,
+            new Random(seeds.Next()), metrics, logger)
+        {
+            Outage = Timing.Outage,
+            FreePlaces = () => Math.Min(options.MaxPerHost, options.MaxConcurrent / 4)
+                - Math.Max(0, _attempts.OpenCount - Results!.Waiting),
+        };
+        Results = new ResultBatcher(
+            tasks, replica, self, options, _attempts, time, new Random(seeds.Next()), metrics, logger)
+        {
+            Overdue = () => Timing.OverdueCount,
+        };
+        _sender = new CallbackSender(
+            handler ?? CallbackSender.CreateHandler(options.Sender, time, logger), options.Sender, time, logger);
+        var check = new SendCheck(tasks, replica, maySend, self, time);
+        var results = new AttemptResults(tasks, new RetryPolicy(new Random(seeds.Next())), options, time);
+        Maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics, logger);
+        Dispatcher = new AttemptDispatcher(tasks, check, _attempts, Maker, options, time, logger, _start);
+    }
+
+    /// <summary>While this is true, no schedule is moved back: the clock may have been set back by mistake.</summary>
+    public Func<bool> IsTimeDisputed { get; init; } = static () => false;
+
+    public Endpoints Endpoints { get; }
+
+    public AttemptMaker Maker { get; }
+
+    public TimingLoop Timing { get; }
+
+    public ClaimBatcher Claims { get; }
+
+    public AttemptDispatcher Dispatcher { get; }
+
+    public ResultBatcher Results { get; }
+
+    /// <summary>Fails if a loop of firing throws. The node must then stop. Otherwise never completes.</summary>
+    public Task Failure => _failure.Task;
+
+    public FiringFigures Figures => new(
+        Timing.ArmedCount,
+        Timing.OverdueCount,
+        Dispatcher.Waiting,
+        Dispatcher.InFlight,
+        Results.Waiting,
+        Timing.LastTurn);
+
+    /// <summary>The reason why some tasks cannot run on this node, or null.</summary>
+    public string? WhyNotAllRun => Timing.Zones.Why();
+
+    /// <summary>How long the oldest unsent run has been due.</summary>
+    public long OldestOverdueMs => Math.Max(Timing.OldestOverdueMs, Dispatcher.OldestWaitingMs());
+
+    /// <summary>Whether this session has granted attempts or unrecorded results.</summary>
+    public bool IsBusy =>
+        // Granted attempts are either already known here, or part of a replaced state that has not been read yet. The
+        // count is read again at the end, because the attempts of that state may have been added in between.
+        _attempts.OpenCount > 0 || _timingInbox.ReplacedExpected > Timing.ReplacedDone || _attempts.OpenCount > 0;
+
+    /// <summary>Whether this machine lacks file descriptors, ports, threads or time zone data.</summary>
+    public bool IsShort => Dispatcher.WasShort || ShortageException.OfNow() is not null || WhyNotAllRun is not null;
+
+    /// <summary>
+    /// How late the runs were that this process has made up for since the last call, right after its start. After an
+    /// outage they can be hours late, and still be sent before anybody has looked at <see cref="OldestOverdueMs"/>.
+    /// </summary>
+    public long TakeLateAtStartMs() => Interlocked.Exchange(ref _lateAtStartMs, 0);
+
+    /// <summary>This session may send again. Continue with postponed attempts and with due tasks.</summary>
+    public void GoOn()
+    {
+        Timing.Outage.EndsNow();
+        _due.Nudge();
+        Dispatcher.LookSoon();
+    }
+
+    /// <summary>Sends a callback once, like an attempt, but without a task. Nothing is recorded.</summary>
+    public Task<CallbackAnswer> SendTestAsync(
+        TaskId id, TaskDefinition definition, long nowMs, CancellationToken cancellationToken)
+    {
+        var run = new OpenRun
+        {
+            State = RunState.Claimed, Sequence = 1, ScheduledMs = nowMs, Attempt = 1, IsByHand = true,
+        };
+        var record = new TaskRecord
+        {
+            Id = id,
+            CreateTimeMs = nowMs,
+            DefinitionBytes = [],
+            Revision = 1,
+            Phase = TaskPhase.Scheduled,
+            Run = run,
+        };
+        return _sender.SendTestAsync(record, definition, RunTrace.Parent(null, id, 1), cancellationToken);
+    }
+
+    /// <inheritdoc cref="CallbackSender.SendAsync(Notice, CancellationToken)"/>
+    public Task<CallbackAnswer> SendAsync(Notice notice, CancellationToken cancellationToken) =>
+        _sender.SendAsync(notice, cancellationToken);
+
+    /// <inheritdoc cref="CallbackSender.ProbeAsync"/>
+    public Task<string?> ProbeAsync(Service service, TimeSpan limit, CancellationToken cancellationToken) =>
+        _sender.ProbeAsync(service, limit, cancellationToken);
+
+    /// <summary>Starts the loops for claims, attempts and results.</summary>
+    public void StartLoops()
+    {
+        _logger.Started(_self.Node, _self.Incarnation);
+        _isStarted = true;
+        Claims.UnderWay.FailedLate += failure => Fail("claims", failure);
+        Results.UnderWay.FailedLate += failure => Fail("results", failure);
+        _resultsRunning = _start(() => GuardAsync("results", () => Results.RunAsync(_aborting.Token)));
+        _rewindRunning = _start(() => GuardAsync("rewind", () => _rewind.RunAsync(_stopping.Token)));
+        _dispatcherRunning = _start(() => GuardAsync("attempts", () => Dispatcher.RunAsync(_stopping.Token)));
+        _claimsRunning = _start(() => GuardAsync("claims", () => Claims.RunAsync(_stopping.Token)));
+    }
+
+    /// <summary>Starts the timing loop on its own thread, so that tasks are on time even if the pool is busy.</summary>
+    public void StartTiming()
+    {
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        _timingRunning = ended.Task;
+        new Thread(() => RunTiming(ended)) { IsBackground = true, Name = "xcron timing" }.Start();
+    }
+
+    /// <summary>One turn of the timing loop. The first one reads all tasks in the shards of this session.</summary>
+    /// <returns>How long to sleep, or null if firing is stopping.</returns>
+    public int? TurnTiming()
+    {
+        if (_stopping.IsCancellationRequested)
+            return null;
+        var sleepMs = Timing.RunOnce();
+        Dispatcher.Heartbeat();
+        _flood.Report();
+        return sleepMs;
+    }
+
+    /// <summary>
+    /// Stops claiming and starting runs, waits for attempts in progress, and records results. At the deadline, aborts
+    /// the rest. Those runs stay claimed by this session, so the next owner of their shards sends them again.
+    /// </summary>
+    public async Task StopAsync(CancellationToken deadline)
+    {
+        if (!_isStarted)
+            return;
+        _isStarted = false;
+        await using var abort = deadline.UnsafeRegister(
+            static state => ((CancellationTokenSource)state!).CancelAfter(RecordLimit), _aborting);
+        EndLoops();
+        await _timingRunning;
+        await _claimsRunning;
+        await _dispatcherRunning;
+        await _rewindRunning;
+        var cutOff = await Dispatcher.StopAsync(deadline);
+        Results.Complete();
+        await _resultsRunning;
+        _flood.Report(isLast: true);
+        if (cutOff + Results.Waiting > 0)
+            _logger.CutOff(cutOff, Results.Waiting);
+    }
+
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync(new CancellationToken(canceled: true));
+        Dispose();
+    }
+
+    /// <summary>Only if this was not started, or has stopped.</summary>
+    public void Dispose()
+    {
+        _sender.Dispose();
+        Dispatcher.Dispose();
+        _timingInbox.Dispose();
+        _stopping.Dispose();
+        _aborting.Dispose();
+    }
+
+    public void TaskChanged(TaskId id, TaskRecord? record)
+    {
+        _timingInbox.TaskChanged(id, record);
+        if (record?.Plan is not null && _tasks.Calendars.IsOutdated(record))
+            _timingInbox.Nudge();
+    }
+
+    public void WaitsChanged(TaskId[] tasks) => _timingInbox.Rearm(tasks);
+
+    public void HoldChanged(TaskId? holder) => _timingInbox.HoldChanged(holder);
+
+    public void CalendarChanged(string name) => _timingInbox.Rearm(_tasks.Calendars.TasksOf(name));
+
+    /// <summary>A node that owned only the old queue must look at the task too.</summary>
+    public void TaskMoved(TaskId id) => _timingInbox.TaskChanged(id, null);
+
+    public void AttemptGranted(OwnerSession session, TaskRecord record)
+    {
+        const long CatchingUpMs = 60_000;
+        var run = record.Run!;
+        _rewind.Gaps.NoteClaim(run.ClaimedMs);
+        if (session != _self)
+            return;
+
+        _attempts.Offer(record, run);
+
+        // A run that has waited for a pause or for another run is not late because of the outage.
+        var lateMs = _startMs - Math.Max(Math.Max(run.NotBeforeMs, record.CreateTimeMs), Timing.FirstMissedMs);
+        if (lateMs > Volatile.Read(ref _lateAtStartMs) && run is { Attempt: 1, IsFromSchedule: true }
+            && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false })
+            Volatile.Write(ref _lateAtStartMs, lateMs);
+    }
+
+    /// <summary>
+    /// All nodes see this at the same point in the log. The sender reports it, or else the owner of the task. While the
+    /// last node stops, there is no owner.
+    /// </summary>
+    public void RunEnded(TaskRecord before, FinishedRun run)
+    {
+        var owners = _tasks.Ownership;
+        var open = before.Runs.Find(run.Sequence);
+        if (open is not null)
+            _outcomes.RunEnded(before, open, run);
+        if ((open is not null && owners.IsAlive(open.ClaimedBy) ? open.ClaimedBy : owners.Of(before)) != _self)
+            return;
+        if (_logsRuns)
+            RunTrace.Log(before, run, _logger);
+        if (open is not null)
+            RunTrace.Ended(before, open, run, _flood, _logger);
+    }
+
+    public void AttemptFailed(TaskId task, FinishedRun attempt) => _outcomes.AttemptFailed(task, attempt);
+
+    public void OwnersChanged()
+    {
+        _timingInbox.OwnersChanged();
+        _rewind.OwnersChanged();
+        Dispatcher.LookSoon();
+    }
+
+    /// <summary>The new limits may allow more runs.</summary>
+    public void QueueChanged() => _timingInbox.Nudge();
+
+    public void DeadlinesJudged(long nowMs) => _rewind.DeadlinesJudged(nowMs);
+
+    public void VersionRaised() => _rewind.VersionRaised();
+
+    public void Restoring() => Timing.Outage.EndsNow();
+
+    public void StateReplacing() => _timingInbox.ExpectReload();
+
+    public void StateReplaced()
+    {
+        _timingInbox.Reload();
+        _rewind.StateReplaced();
+        Dispatcher.LookSoon();
+    }
+
+    /// <summary>Not with CancelAsync, which uses the thread pool also in a simulation.</summary>
+    private void EndLoops()
+    {
+        _stopping.Cancel();
+        _timingInbox.Nudge();
+    }
+
+    private void RunTiming(TaskCompletionSource ended)
+    {
+        try
+        {
+            while (TurnTiming() is { } sleepMs)
+            {
+                if (sleepMs > 0)
+                    _timingInbox.Sleep(sleepMs);
+            }
+        }
+        catch (Exception exception)
+        {
+            Fail("timing", exception);
+        }
+
+        ended.SetResult();
+    }
+
+    private async Task GuardAsync(string loop, Func<Task> run)
+    {
+        try
+        {
+            await run();
+        }
+        catch (OperationCanceledException)
+            when (_stopping.IsCancellationRequested || _aborting.IsCancellationRequested)
+        {
+            // The normal end. If there is no time left, abort first.
+        }
+        catch (Exception exception)
+        {
+            Fail(loop, exception);
+        }
+    }
+
+    private void Fail(string loop, Exception exception)
+    {
+        _logger.LoopFailed(exception, loop);
+        _failure.TrySetException(exception);
+    }
+}

@@ -1,0 +1,113 @@
+using Google.Protobuf;
+using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Planning;
+using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.Node.Firing.Pipeline;
+
+/// <summary>
+/// Notices when the file of a time zone changes. A task's next due time was computed with the old rules, so it is moved
+/// to the same local time by the new ones. Otherwise the task could run an hour early, and again at the right time.
+/// Every node does this when its own file changes, and skips the tasks that another node has already moved.
+/// </summary>
+internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvider time, ILogger logger)
+{
+    private const int MaxProposals = 256;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
+
+    // The old rules of the zones that may still have tasks to move.
+    private readonly Dictionary<string, (ZoneClock Old, Zone Zone)> _changed = new(StringComparer.Ordinal);
+
+    public async Task RunAsync(CancellationToken stopping)
+    {
+        while (true)
+        {
+            await Task.Delay(Interval, time, stopping);
+            await LookAsync(ZoneCatalog.InUse, stopping);
+        }
+    }
+
+    /// <summary>Reloads the zones. Tasks that cannot be moved now are tried again in the next call.</summary>
+    public async Task LookAsync(IEnumerable<Zone> zones, CancellationToken stopping)
+    {
+        foreach (var zone in zones)
+        {
+            var old = zone.Clock;
+            if (!zone.Reload())
+                continue;
+            logger.ZoneChanged(zone.Timezone);
+            _changed.TryAdd(zone.Timezone, (old, zone));
+        }
+
+        if (_changed.Count == 0)
+            return;
+        var areMoved = true;
+        foreach (var ids in FindTasks().Chunk(MaxProposals))
+        {
+            stopping.ThrowIfCancellationRequested();
+            areMoved &= !(await Task.WhenAll(ids.Select(TryMoveAsync))).Contains(false);
+        }
+
+        if (areMoved)
+            _changed.Clear();
+    }
+
+    /// <summary>Returns the tasks whose next due time shows another local time than before.</summary>
+    private List<TaskId> FindTasks()
+    {
+        List<TaskId> found = [];
+        using var scan = new TaskScan(tasks);
+        while (scan.MoveNext())
+        {
+            var task = new TaskFrame(scan.Frame);
+            if (task.NextDueMs != 0 && task.Definition.Type == TaskType.Periodic
+                && _changed.TryGetValue(task.Definition.Terms.Timezone, out var change)
+                && change.Old.At(task.NextDueMs / 1000).Offset != change.Zone.Clock.At(task.NextDueMs / 1000).Offset)
+            {
+                found.Add(task.Id);
+            }
+        }
+
+        return found;
+    }
+
+    private async Task<bool> TryMoveAsync(TaskId id) =>
+        tasks.Find(id) is not { } record || MoveOf(record) is not { } move
+        || await replica.ProposeAsync(TaskCommands.EncodeUpdate(move))
+            is ProposeOutcome.Applied { Result.Code: not ResultCode.Changed };
+
+    private UpdateTask? MoveOf(TaskRecord record)
+    {
+        var terms = record.Definition.Terms;
+        if (record.NextDueMs == 0 || ScheduleParser.CountsFromStart(terms.Format)
+            || !_changed.TryGetValue(terms.Timezone, out var change)
+            || new ScheduleCache().Find(terms, record.NextDueMs) is not { } schedule
+            || schedule.NextAfter(record.NextDueMs - 1) == record.NextDueMs)
+        {
+            return null;
+        }
+
+        var planned = record.NextDueMs / 1000;
+        var sameLocalTime = change.Zone.FirstReached(planned + change.Old.At(planned).Offset);
+        var due = new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
+        var (dueMs, delayMs) = due.NextRunAfter(sameLocalTime * 1000 - 1);
+
+        // If the right time has passed, the run is better late than never.
+        return dueMs <= time.GetUtcNow().ToUnixTimeMilliseconds() ? null : new UpdateTask
+        {
+            TaskId = record.Id.Value,
+            Revision = record.Revision,
+            Definition = ByteString.CopyFrom(record.DefinitionBytes),
+            ReplacesDue = true,
+            NextDueMs = dueMs,
+            NextDelayMs = delayMs,
+        };
+    }
+}

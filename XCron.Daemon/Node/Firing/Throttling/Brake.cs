@@ -1,0 +1,106 @@
+namespace XCron.Daemon.Node.Firing.Throttling;
+
+/// <summary>
+/// How many requests may go at once to a service that queues them. Such a service refuses nothing. Once its requests
+/// time out, it works for nobody, so the limit must fall before that. Only a slow success can apply the brake. Times
+/// are the caller's milliseconds since its start, and never go back. Not thread-safe.
+/// </summary>
+/// <param name="maxAtOnce">The places of the host, until a request brings another number.</param>
+internal sealed class Brake(int maxAtOnce)
+{
+    /// <summary>The limit keeps responses within this share of their timeout.</summary>
+    public const double ShareOfTimeout = 0.75;
+
+    /// <summary>The brake is released this many timeouts after the last slow success.</summary>
+    private const int HoldsForTimeouts = 10;
+
+    /// <summary>A response that takes this many times as long as the fastest one has probably waited.</summary>
+    private const double DelayFactor = 1.8;
+
+    /// <summary>Fewer successes during one request say too little about the rate of the service.</summary>
+    private const int EnoughSuccesses = 5;
+
+    private readonly SteadySlowness _steady = new();
+    private int _maxAtOnce = maxAtOnce;
+    private double _appliedUntilMs;
+    private double _fastestMs = double.MaxValue;
+    private long _begun;
+    private long _successes;
+
+    // The highest number of a request that has succeeded.
+    private long _newestSuccess = -1;
+
+    /// <summary>From 1 to the places of the host.</summary>
+    public int Limit { get; private set; } = maxAtOnce;
+
+    /// <summary>The same, but the maximum while it limits nothing, because the places of a host can rise.</summary>
+    public int Allowed => Limit < _maxAtOnce ? Limit : int.MaxValue;
+
+    public bool LimitsAt(double nowMs) => IsApplied(nowMs) && Limit < _maxAtOnce;
+
+    public bool IsMuchSlowerThanFastest(double tookMs) => tookMs > DelayFactor * _fastestMs;
+
+    /// <summary>Whether a later request has succeeded.</summary>
+    public bool IsOvertaken(in BegunRequest request) => request.Number <= _newestSuccess;
+
+    /// <param name="places">Those of the host. A queue can raise them.</param>
+    /// <param name="atOnce">How many requests are in flight, with this one.</param>
+    /// <param name="nowMs">When it begins.</param>
+    public BegunRequest Begin(int places, int atOnce, double nowMs)
+    {
+        Limit = LimitsAt(nowMs) ? Math.Min(Limit, places) : places;
+        _maxAtOnce = places;
+        return new BegunRequest(_begun++, _successes, nowMs, atOnce);
+    }
+
+    /// <summary>A success has come close to its timeout, on any node.</summary>
+    public void Apply(long timeoutMs, double nowMs) => _appliedUntilMs = nowMs + (HoldsForTimeouts * timeoutMs);
+
+    /// <param name="request">A request of this node.</param>
+    /// <param name="timeoutMs">Its time limit.</param>
+    /// <param name="inFlight">How many others are in flight.</param>
+    /// <param name="nowMs">When it has ended.</param>
+    public void Succeeded(in BegunRequest request, long timeoutMs, int inFlight, double nowMs)
+    {
+        var tookMs = nowMs - request.StartMs;
+        _successes++;
+        _newestSuccess = Math.Max(_newestSuccess, request.Number);
+        _fastestMs = Math.Min(_fastestMs, tookMs);
+
+        var hasWaited = tookMs > timeoutMs / 4.0 && IsMuchSlowerThanFastest(tookMs)
+            && !_steady.Explains(request, tookMs, isBraked: LimitsAt(nowMs));
+        if (!hasWaited || tookMs < ShareOfTimeout * timeoutMs)
+            Limit = Math.Min(Limit + 1, _maxAtOnce);
+
+        // By Little's law, more requests at once than the service answers within one timeout would time out.
+        var successesMeanwhile = _successes - request.SuccessesBefore;
+        var perTimeout = (double)successesMeanwhile * timeoutMs / tookMs;
+        var isFillingUp = successesMeanwhile >= EnoughSuccesses && inFlight >= perTimeout / 2;
+        if (hasWaited && isFillingUp)
+        {
+            Apply(timeoutMs, nowMs);
+            Limit = Math.Clamp((int)(ShareOfTimeout * perTimeout), 1, Limit);
+        }
+    }
+
+    /// <summary>
+    /// A request that has timed out in a queue is still ahead of all later ones, so it keeps its place. If a later one
+    /// has succeeded, it had a reason of its own.
+    /// </summary>
+    public void TimedOut(in BegunRequest request, double nowMs)
+    {
+        if (!IsApplied(nowMs) || IsOvertaken(request))
+            return;
+        Limit = Math.Max(1, Limit - 1);
+        _steady.Forget(request, nowMs);
+    }
+
+    private bool IsApplied(double nowMs) => nowMs < _appliedUntilMs;
+}
+
+/// <summary>A request in flight.</summary>
+/// <param name="Number">How many began before it.</param>
+/// <param name="SuccessesBefore">How many had succeeded by then.</param>
+/// <param name="StartMs">When it began.</param>
+/// <param name="AtOnce">How many were then in flight, with this one.</param>
+internal readonly record struct BegunRequest(long Number, long SuccessesBefore, double StartMs, int AtOnce);

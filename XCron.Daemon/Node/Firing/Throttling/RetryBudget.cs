@@ -1,0 +1,127 @@
+namespace XCron.Daemon.Node.Firing.Throttling;
+
+/// <summary>
+/// How many retries may go to an endpoint. It only has to spare a service that is dead or says that it is full. So a
+/// success earns many retries, and only those that the service could not take are expensive. Times are the caller's
+/// milliseconds since its start, and never go back. Not thread-safe.
+/// </summary>
+internal sealed class RetryBudget
+{
+    /// <summary>So many last attempts are free in any second.</summary>
+    public const int MaxExtraPerSecond = 20;
+
+    private const int PerSuccess = 50;
+    private const int MaxBalance = 5000;
+    private const int UsualCost = 1;
+    private const int CostIfNotTaken = 20;
+    private const int SecondMs = 1000;
+
+    /// <summary>
+    /// The last of the balance is spent one retry after another. A small service would refuse them if they came
+    /// together, and then have nothing to do.
+    /// </summary>
+    private const int Reserve = 8 * CostIfNotTaken;
+
+    private const int ReserveGapMs = 20;
+
+    /// <summary>The next retry of the reserve waits this long for those before it to end.</summary>
+    private const int ReserveGapIfBusyMs = 100;
+
+    private const int MaxExcuses = 8;
+
+    // When the free last attempts of the last second were allowed.
+    private readonly Queue<double> _extraMs = new();
+    private int _balance;
+    private double _lastPaidMs = double.MinValue;
+
+    // The latest second whose free retry was taken.
+    private long _second = -1;
+
+    // The retries that have left their lines and have no response yet. Each paid one has left the higher cost.
+    private int _paid;
+    private int _free;
+
+    // How many of the next retries that are not taken have only the usual cost.
+    private int _excuses;
+
+    private double ReserveFromMs => _lastPaidMs + (_paid > 0 ? ReserveGapIfBusyMs : ReserveGapMs);
+
+    /// <summary>How long it is until it allows another retry, if it earns nothing.</summary>
+    public int WaitMs(double nowMs) => _balance >= CostIfNotTaken && nowMs < ReserveFromMs
+        ? (int)Math.Ceiling(ReserveFromMs - nowMs)
+        : SecondMs - (int)(nowMs % SecondMs);
+
+    /// <summary>A run has succeeded, or has got a final answer.</summary>
+    public void Earn() => Add(PerSuccess);
+
+    /// <summary>The service is overloaded, so its earlier successes no longer count.</summary>
+    public void Forfeit() => _balance = 0;
+
+    /// <summary>Allows as many of the wanted retries as it can, and returns their number.</summary>
+    public int Take(int wanted, double nowMs)
+    {
+        var second = (long)(nowMs / SecondMs);
+        var free = wanted > 0 && second > _second ? 1 : 0;
+        if (free > 0)
+            _second = second;
+        var fromReserve = nowMs >= ReserveFromMs && _balance >= CostIfNotTaken ? 1 : 0;
+        var paid = Math.Min(wanted - free, Math.Max(fromReserve, (_balance - Reserve) / CostIfNotTaken));
+        if (paid > 0)
+            _lastPaidMs = nowMs;
+        _balance -= paid * CostIfNotTaken;
+        _paid += paid;
+        _free += free;
+        return free + paid;
+    }
+
+    /// <summary>The same for last attempts, of which more are free.</summary>
+    public int TakeForLastAttempts(int wanted, double nowMs)
+    {
+        while (_extraMs.TryPeek(out var atMs) && atMs <= nowMs - SecondMs)
+            _extraMs.Dequeue();
+        var extra = Math.Min(wanted, MaxExtraPerSecond - _extraMs.Count);
+        for (var count = 0; count < extra; count++)
+            _extraMs.Enqueue(nowMs);
+        _free += extra;
+        return extra + Take(wanted - extra, nowMs);
+    }
+
+    /// <summary>The request of a retry has ended.</summary>
+    /// <param name="wasTaken">False if the service was full or out of reach, or has not answered.</param>
+    public void Settle(bool wasTaken)
+    {
+        var isExcused = !wasTaken && _excuses > 0;
+        _excuses -= isExcused ? 1 : 0;
+        End(wasTaken || isExcused ? UsualCost : CostIfNotTaken);
+    }
+
+    /// <summary>
+    /// The service had room for a retry, which has failed and so earns nothing. That excuses one that it cannot take.
+    /// Otherwise, bad items and a bad instance together would use up what the good items earn.
+    /// </summary>
+    public void NoteFailure() => _excuses = Math.Min(_excuses + 1, MaxExcuses);
+
+    /// <summary>Refunds the retries that have ended without a request, as when their claims were refused.</summary>
+    /// <param name="underWay">How many are being claimed, wait for a place, or are in flight.</param>
+    public void RefundUnsent(int underWay)
+    {
+        while (_paid + _free > underWay)
+            End(cost: 0);
+    }
+
+    /// <summary>A retry does not know whether it was free, so the first ones that end count as the free ones.</summary>
+    private void End(int cost)
+    {
+        if (_free > 0)
+        {
+            _free--;
+        }
+        else if (_paid > 0)
+        {
+            _paid--;
+            Add(CostIfNotTaken - cost);
+        }
+    }
+
+    private void Add(int amount) => _balance = Math.Min(_balance + amount, MaxBalance);
+}

@@ -1,0 +1,58 @@
+namespace XCron.Daemon.Node.Firing.Throttling;
+
+/// <summary>
+/// How many slots of a queue its retries may hold. They have a quarter, and earn the others by succeeding. This learns
+/// from the log, so it also sees long jobs. Thread-safe.
+/// </summary>
+internal sealed class RetrySlots(TimeProvider time)
+{
+    /// <summary>A failure that takes less leaves its slot before anybody misses it.</summary>
+    public const long SlowMs = 200;
+
+    /// <summary>A slow failure costs one slot. So a backlog keeps them all while a fifth of it succeeds.</summary>
+    private const int PerSuccess = 4;
+
+    private const long MinMemoryMs = 10_000;
+
+    private readonly Lock _lock = new();
+    private readonly long _start = time.GetTimestamp();
+    private int _earned;
+    private double _failsSlowlyUntilMs;
+    private double _restsUntilMs;
+
+    private double NowMs => time.GetElapsedTime(_start).TotalMilliseconds;
+
+    public static int QuarterOf(int slots) => Math.Max(1, slots / 4);
+
+    /// <param name="slots">The queue's max_concurrent.</param>
+    /// <param name="hasFirstAttempts">Whether some are due, or will be within seconds.</param>
+    public int Limit(int slots, bool hasFirstAttempts)
+    {
+        lock (_lock)
+        {
+            // A single slot cannot be divided, so slow retries get a quarter of its time.
+            if (hasFirstAttempts && slots == 1 && NowMs < _restsUntilMs)
+                return 0;
+            return QuarterOf(slots) + (hasFirstAttempts && NowMs < _failsSlowlyUntilMs ? 0 : _earned);
+        }
+    }
+
+    /// <summary>A retry has succeeded, or has got a final answer.</summary>
+    public void Earn(int slots)
+    {
+        lock (_lock)
+            _earned = Math.Min(_earned + PerSuccess, slots - QuarterOf(slots));
+    }
+
+    /// <summary>An attempt has failed after at least <see cref="SlowMs"/>, and will be retried.</summary>
+    public void NoteSlowFailure(long tookMs, bool wasRetry)
+    {
+        lock (_lock)
+        {
+            _earned = Math.Max(0, _earned - 1);
+            _failsSlowlyUntilMs = NowMs + Math.Max(MinMemoryMs, 2 * tookMs);
+            if (wasRetry)
+                _restsUntilMs = NowMs + (3 * tookMs);
+        }
+    }
+}

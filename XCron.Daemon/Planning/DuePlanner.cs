@@ -1,0 +1,210 @@
+using XCron.Daemon.Schedules;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Planning;
+
+/// <summary>
+/// Completes a claim for a due time. After an outage or a pause, the misfire setting decides which due time to use.
+/// Also computes the next due time, and whether it is too late to run. The cost does not depend on the number of missed
+/// times.
+/// </summary>
+/// <param name="misfireThreshold">How late a run can start before it counts as missed.</param>
+/// <param name="expireAtMs">When to remove a task that finishes at a given time.</param>
+internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> expireAtMs)
+{
+    /// <summary>The highest number of missed runs that misfire = fire_all makes up for.</summary>
+    private const int MadeUpFor = 1000;
+
+    private readonly long _thresholdMs = (long)misfireThreshold.TotalMilliseconds;
+
+    public ClaimRun Consume(
+        ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    {
+        claim.ScheduledMs = record.NextDueMs;
+        if (terms.Type == TaskType.OneShot)
+        {
+            return IsPastDeadline(record.NextRunMs, terms, nowMs)
+                ? Skip(claim, SkipReason.Deadline, missed: 1, nowMs)
+                : claim;
+        }
+
+        var due = DueTimesOf(record, terms, schedule);
+        var sendsEveryTime = IsSentHoweverLate(record, record.NextDueMs);
+        var latestMs = sendsEveryTime ? record.NextDueMs : due.LatestBegun(record.NextDueMs, nowMs);
+        if (IsPastEnd(terms, nowMs) && !sendsEveryTime)
+            return SkipUpTo(claim, record, due, latestMs, SkipReason.End, nowMs);
+
+        switch (sendsEveryTime ? Misfire.FireOnce : terms.Misfire)
+        {
+            case Misfire.Skip when nowMs - record.NextRunMs > _thresholdMs:
+                return SkipUpTo(claim, record, due, latestMs, SkipReason.Misfire, nowMs);
+            case Misfire.FireOnce or Misfire.Skip when !sendsEveryTime && record.Taken is not null
+                && record.IsTaken(schedule!.LatestAtOrBefore(nowMs, latestMs)):
+                return SkipUpTo(claim, record, due, latestMs, SkipReason.Superseded, nowMs);
+            case Misfire.FireOnce or Misfire.Skip:
+                claim.ScheduledMs = latestMs;
+                break;
+            case Misfire.FireAll:
+                claim.ScheduledMs = due.OldestKept(record.NextDueMs, latestMs, MadeUpFor);
+                break;
+            default:
+                throw new InvalidDataException($"misfire is {(int)terms.Misfire}, which this version does not know.");
+        }
+
+        if (record.Skips(claim.ScheduledMs))
+            return SkipUpTo(claim, record, due, claim.ScheduledMs, SkipReason.Dismissed, nowMs);
+
+        // The latest missed time can be one that ran early, while the clock was ahead.
+        if (claim.ScheduledMs != record.NextDueMs && claim.ScheduledMs <= record.RunSequence
+            && new RecordAccount(record).Remembers(claim.ScheduledMs))
+        {
+            var lastMs = due.LatestBegun(record.NextDueMs, claim.ScheduledMs - 1);
+            return SkipUpTo(claim, record, due, lastMs, SkipReason.Misfire, nowMs);
+        }
+
+        claim.DelayMs = DelayOf(claim.ScheduledMs, record, due);
+        if (!sendsEveryTime && IsPastDeadline(claim.ScheduledMs + claim.DelayMs, terms, nowMs))
+        {
+            // Later due times may still be in time. With fire_all, they follow after this one.
+            var lostMs = terms.Misfire == Misfire.FireAll
+                ? due.LatestBegun(claim.ScheduledMs, nowMs - terms.DeadlineMs - 1)
+                : claim.ScheduledMs;
+            return SkipUpTo(claim, record, due, lostMs, SkipReason.Deadline, nowMs);
+        }
+
+        claim.Missed = due.Count(record.NextDueMs, claim.ScheduledMs);
+        claim.MissedUntilMs = claim.Missed == 0 ? 0 : due.Latest(record.NextDueMs, claim.ScheduledMs - 1);
+        MoveOn(claim, record, due, terms);
+        return claim;
+    }
+
+    /// <summary>
+    /// Skips all times that became due during the current run, because of overlap = skip or because another run is
+    /// already waiting.
+    /// </summary>
+    public ClaimRun SkipOverlapped(
+        ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    {
+        if (terms.Type == TaskType.OneShot)
+            return claim;
+        var due = DueTimesOf(record, terms, schedule);
+        return SkipUpTo(claim, record, due, due.LatestBegun(record.NextDueMs, nowMs), SkipReason.Overlap, nowMs);
+    }
+
+    /// <summary>The due time that waited for the previous run is next, unless it is too late.</summary>
+    public ClaimRun ServeQueued(
+        ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
+    {
+        claim.Action = ClaimAction.StartQueued;
+        if (terms.JitterMs != 0 && terms.Type == TaskType.Periodic)
+            claim.DelayMs = DueTimesOf(record, terms, schedule).DelayMs(record.QueuedDueMs);
+        var runMs = record.QueuedDueMs + claim.DelayMs;
+        var isPastDeadline = IsPastDeadline(runMs, terms, nowMs);
+        var isMissed = IsMissed(runMs, record, terms, nowMs);
+        var isPastEnd = IsPastEnd(terms, nowMs);
+        if (IsSentHoweverLate(record, record.QueuedDueMs) || (!isPastDeadline && !isPastEnd && !isMissed))
+            return claim;
+
+        claim.Action = ClaimAction.SkipQueued;
+        claim.Reason = isPastDeadline ? SkipReason.Deadline : isPastEnd ? SkipReason.End : SkipReason.Misfire;
+        claim.DelayMs = 0;
+        if (record.NextDueMs == 0 && terms.Type == TaskType.Periodic && terms.MaxRuns != 0)
+        {
+            // This may have been the last of max_runs. Only actual runs count, so another due time replaces it.
+            var due = DueTimesOf(record, terms, schedule);
+            (claim.NextDueMs, claim.NextDelayMs) = due.NextRunAfter(new RecordAccount(record).LastDueMs);
+        }
+
+        claim.ExpireAtMs = expireAtMs(nowMs);
+        return claim;
+    }
+
+    /// <summary>
+    /// The due time that replaces a run which was dropped before it started. This is needed if max_runs counted the
+    /// dropped run and there is no other due time left. 0 if none is needed or available.
+    /// </summary>
+    public static (long DueMs, long DelayMs) Replacement(
+        TaskRecord record, OpenRun run, in ScheduleTerms terms, ISchedule? schedule)
+    {
+        // Before this is recorded, the next due time can be claimed as the last one.
+        return run.IsByHand || schedule is null
+            ? (0, 0)
+            : DueTimesOf(record, terms, schedule).NextRunAfter(
+                Math.Max(new RecordAccount(record).LastDueMs, record.NextDueMs));
+    }
+
+    /// <summary>The next due time that has not run already, as it has if the clock was ahead.</summary>
+    public static (long DueMs, long DelayMs) NextRunAfter(TaskRecord record, DueTimes due, long afterMs)
+    {
+        var next = due.NextRunAfter(afterMs);
+        while (next.DueMs != 0 && next.DueMs <= record.RunSequence && new RecordAccount(record).Remembers(next.DueMs))
+            next = due.NextRunAfter(next.DueMs);
+        return next;
+    }
+
+    public static DueTimes DueTimesOf(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule)
+    {
+        if (schedule is null)
+            throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
+        if (record.Taken is { } taken)
+            schedule = new UntakenSchedule(schedule, taken);
+        return new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
+    }
+
+    /// <summary>The record contains the delay of the next run. The definition may have changed since.</summary>
+    private static long DelayOf(long dueMs, TaskRecord record, DueTimes due) =>
+        dueMs == record.NextDueMs ? record.NextDelayMs : due.DelayMs(dueMs);
+
+    private static void MoveOn(ClaimRun claim, TaskRecord record, DueTimes due, in ScheduleTerms terms)
+    {
+        // CountedRuns does not include this run yet.
+        if (terms.MaxRuns == 0 || record.CountedRuns + 1 < terms.MaxRuns)
+            (claim.NextDueMs, claim.NextDelayMs) = NextRunAfter(record, due, claim.ScheduledMs);
+    }
+
+    private static bool IsSentHoweverLate(TaskRecord record, long dueMs) =>
+        record.Ordering.SendsEveryTime || record.IsDelayedByBackfill(dueMs);
+
+    private static bool IsPastDeadline(long runMs, in ScheduleTerms terms, long nowMs) =>
+        terms.DeadlineMs != 0 && nowMs - runMs > terms.DeadlineMs;
+
+    /// <summary>
+    /// Whether a queued run could not start for too long after the previous run had ended, because no node could run it
+    /// or the task was paused. The duration of the previous run does not count.
+    /// </summary>
+    private bool IsMissed(long runMs, TaskRecord record, in ScheduleTerms terms, long nowMs)
+    {
+        var isLeft = nowMs - Math.Max(runMs, record.LastRun?.EndMs ?? 0) > _thresholdMs;
+        var isLaterOneDue = record.NextDueMs != 0 && record.NextRunMs <= nowMs;
+        return isLeft && terms.Type == TaskType.Periodic
+            && (terms.Misfire == Misfire.Skip || (terms.Misfire == Misfire.FireOnce && isLaterOneDue));
+    }
+
+    /// <summary>A run that was due before end_at can still start late, within the misfire threshold.</summary>
+    private bool IsPastEnd(in ScheduleTerms terms, long nowMs) =>
+        terms.EndAtMs != 0 && nowMs - terms.EndAtMs > _thresholdMs;
+
+    private ClaimRun SkipUpTo(
+        ClaimRun claim, TaskRecord record, DueTimes due, long lastMs, SkipReason reason, long nowMs)
+    {
+        claim.ScheduledMs = record.NextDueMs;
+        claim.MissedUntilMs = lastMs;
+        (claim.NextDueMs, claim.NextDelayMs) = NextRunAfter(record, due, lastMs);
+        return Skip(claim, reason, 1 + due.Count(record.NextDueMs, lastMs), nowMs);
+    }
+
+    private ClaimRun Skip(ClaimRun claim, SkipReason reason, long missed, long nowMs)
+    {
+        claim.Action = ClaimAction.SkipDue;
+        claim.Reason = reason;
+        claim.DelayMs = 0;
+        claim.Missed = missed;
+        if (claim.NextDueMs == 0)
+            claim.ExpireAtMs = expireAtMs(nowMs);
+        return claim;
+    }
+}

@@ -1,0 +1,130 @@
+using System.Globalization;
+using System.Text.Json;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Planning.Repairs;
+
+/// <summary>Says why a due time has not succeeded. The cause changes with the task, so it is not stored.</summary>
+internal static class DebtCauses
+{
+    /// <summary>How many of the oldest times a description names, beside the newest.</summary>
+    private const int MaxNamed = 4;
+
+    /// <summary>Like <see cref="Of"/>, but also knows what a time waits for in its order.</summary>
+    public static DebtCause CauseOf(this Order order, TaskRecord task, Debt debt)
+    {
+        var cause = Of(task, debt);
+        if (cause is DebtCause.Late or DebtCause.Queue or DebtCause.Retrying
+            && order.HoldOf(task, debt.ScheduledMs) is { } hold)
+            return hold.IsNeed ? DebtCause.Needs : DebtCause.EarlierRun;
+
+        // An extra run goes first, also between its attempts.
+        return cause == DebtCause.Late && task.IsInOrder && order.NextStart(task).Run is { IsRetrying: true } extra
+            && extra.ScheduledMs != debt.ScheduledMs
+                ? DebtCause.EarlierRun
+                : cause;
+    }
+
+    public static DebtCause Of(TaskRecord task, Debt debt) => task.Runs.FindAt(debt.ScheduledMs) is { } run
+        ? run.IsHeldBy(task.Phase == TaskPhase.Paused) ? DebtCause.Paused : run.State switch
+        {
+            RunState.NotBegun or RunState.GivenBack => OfWaiting(task, isPaused: false, run),
+            RunState.Claimed => run.Failures > 0 ? DebtCause.Retrying : DebtCause.Running,
+            RunState.AwaitingRetry => DebtCause.Retrying,
+            RunState.Accepted => DebtCause.Running,
+            RunState.Stopping => DebtCause.Cancelled,
+        }
+        : debt.Status switch
+        {
+            RunStatus.Failed => DebtCause.Failed,
+            RunStatus.Skipped => DebtCause.Skipped,
+            RunStatus.Cancelled => DebtCause.Cancelled,
+            _ => OfWaiting(task, task.Phase == TaskPhase.Paused, null),
+        };
+
+    /// <summary>Since when an open run keeps later ones from starting; the maximum if it does not.</summary>
+    public static long HeldBackSinceMs(TaskRecord task)
+    {
+        OpenRun[] runs = [.. task.Runs];
+        if (OfWaiting(task, isPaused: false, null) != DebtCause.EarlierRun)
+            return long.MaxValue;
+
+        // With overlap = skip nothing waits, but the history has what was skipped since the run began.
+        var beganMs = runs.Where(static run => run.IsUnderWay).Min(static run => run.ScheduledMs + run.DelayMs);
+        long[] times =
+        [
+            task.QueuedDueMs, task.NextRunMs,
+            .. runs.Where(static run => run.State == RunState.NotBegun).Select(static run => run.RetryAtMs),
+            .. new RecordAccount(task).Rows
+                .TakeWhile(run => run.Status == RunStatus.Skipped && run.ScheduledMs > beganMs)
+                .Select(static run => run.ScheduledMs),
+        ];
+        return times.Where(static timeMs => timeMs != 0).DefaultIfEmpty(long.MaxValue).Min();
+    }
+
+    /// <summary>The word in the API and in webhooks.</summary>
+    public static string Name(this DebtCause cause) => JsonNamingPolicy.SnakeCaseLower.ConvertName(cause.ToString());
+
+    /// <summary>
+    /// The outstanding times of a task with their causes, for the field detail. Empty if it has none.
+    /// </summary>
+    public static Wording Describe(TaskRecord task, Func<TaskRecord, Debt, DebtCause> causeOf, Zone zone)
+    {
+        if (task.Ledger is not { } ledger)
+            return "";
+        Debt[] debts = [.. ledger.Outstanding];
+        Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
+        var text = Wording.Join("; ", "；", named.GroupBy(debt => causeOf(task, debt)).Select(same => new Wording(
+            "{0} ({1})", "{0}（{1}）",
+            string.Join(", ", same.Select(debt => Format(debt.ScheduledMs, zone))), InWords(same.Key))));
+        var more = ledger.CountOutstanding().Count - named.Length;
+        return more <= 0 ? text : new("{0}; and {1} more", "{0}；另有 {1} 次", text, more);
+    }
+
+    public static string Format(long unixMs, Zone zone) =>
+        zone.ToLocal(unixMs).ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture);
+
+    private static DebtCause OfWaiting(TaskRecord task, bool isPaused, OpenRun? own)
+    {
+        var others = task.Runs.CountUnderWay() - (own is { IsUnderWay: true } ? 1 : 0);
+        return isPaused ? DebtCause.Paused
+            : others >= (task.Definition.Overlap == Overlap.Allow ? OpenRuns.Most : 1)
+                ? DebtCause.EarlierRun
+            : task.Queue is { Limits.AreNone: false } ? DebtCause.Queue
+            : DebtCause.Late;
+    }
+
+    private static Wording InWords(DebtCause cause) => cause switch
+    {
+        DebtCause.Paused => new("the task is paused", "任务已暂停"),
+        DebtCause.Queue => new("waiting for its queue", "等待队列"),
+        DebtCause.EarlierRun => new("waiting for an earlier run", "等待之前的执行"),
+        DebtCause.Needs => new("waiting for a task that it needs", "等待所依赖的任务"),
+        DebtCause.Running => new("still running", "执行中"),
+        DebtCause.Retrying => new("still retrying", "重试中"),
+        DebtCause.Failed => new("failed", "失败"),
+        DebtCause.Skipped => new("skipped", "已跳过"),
+        DebtCause.Cancelled => new("cancelled", "已取消"),
+        DebtCause.Late => new("no node has started it yet", "尚无节点开始执行"),
+    };
+}
+
+internal enum DebtCause
+{
+    Paused,
+    Queue,
+    EarlierRun,
+    Needs,
+    Running,
+    Retrying,
+    Failed,
+    Skipped,
+    Cancelled,
+    Late,
+}

@@ -1,0 +1,249 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.State;
+using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Planning.Repairs;
+
+/// <summary>
+/// Says what may be done about a time of a task, and why not. Calls, dry runs, lists and advice all ask here. It knows
+/// days and deadlines, chooses the command, and asks <see cref="ManualRunCheck"/> what the log would do with it. It
+/// needs time zones, so the applier does not use it. Not thread-safe.
+/// </summary>
+internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long nowMs)
+{
+    private static readonly RepairVerdict Known = new(RepairOutcome.Known);
+
+    private static readonly RepairVerdict Forgotten =
+        Refusal(RepairOutcome.Settled, ActionRefusals.Forgotten, ApiReason.TimeSettled);
+
+    private static readonly RepairVerdict InDoubt =
+        Refusal(RepairOutcome.InDoubt, ActionRefusals.MayBeDone, ApiReason.RunInDoubt);
+
+    private static readonly RepairVerdict TooEarly =
+        Refusal(RepairOutcome.Refused, ActionRefusals.EarlierStepOpen, ApiReason.EarlierTimeOpen);
+
+    public TaskAccount Account => account;
+
+    public NearbyRuns Nearby => field ??= new(tasks, account, nowMs);
+
+    private TaskRecord Task => account.Task;
+
+    /// <summary>For a retry or a repetition. Its run waits for its turn.</summary>
+    /// <param name="time">One of the task's times.</param>
+    /// <param name="ask">Who asks, and for what.</param>
+    /// <param name="opening">How many runs of the task the call has opened since it read the account.</param>
+    /// <param name="isMeant">False for the latest run of the time if the caller has seen an earlier one.</param>
+    public RepairVerdict Of(TimeAccount time, RepairAsk ask, int opening = 0, Predicate<RunAccount>? isMeant = null)
+    {
+        if (ask.UnlessSettled && time.IsForgotten)
+            return Forgotten;
+        if (ask.UnlessSettled && time.IsSettled)
+            return RefusedByLog(ResultCode.Settled);
+        if (time.IsBodyForgotten)
+            return RefusedByLog(ResultCode.BodyForgotten);
+        if (IsLeftToSchedule(time))
+            return RefusedByLog(IsHeldBack(time) ? ResultCode.EarlierTimeOpen : ResultCode.StillDue);
+        if (time.Latest is null && IsLeftToEarlierStep(time.ScheduledMs))
+            return TooEarly;
+
+        var isOtherRun = time.Latest is { } latest && isMeant?.Invoke(latest) == false;
+        if (isOtherRun || new RepairCommands(tasks, account, nowMs, ask).For(time) is not { } command)
+            return Known;
+
+        var ofLog = command.Run is { } run
+            ? tasks.ManualRuns.Of(account, run, opening)
+            : tasks.ManualRuns.Of(account, command.Retry, opening);
+        if (ofLog is ManualRunVerdict.Known)
+            return Known;
+        if (ofLog is ManualRunVerdict.Refused { Code: not ResultCode.TooManyRuns and var code })
+            return RefusedByLog(code);
+
+        var verdict = Weigh(time, ask);
+        if (verdict.Error is not null)
+            return verdict;
+
+        var lacksRoom = verdict.Outcome == RepairOutcome.Opens && !HasRoom(time.ScheduledMs, opening);
+        return lacksRoom ? RefusedByLog(ResultCode.TooManyRuns) : verdict with { Command = command };
+    }
+
+    /// <summary>For runTask with a time, which gives a run only to a time that has had none.</summary>
+    public RepairVerdict OfFirstRun(RunTask command)
+    {
+        var time = account.At(command.ScheduledMs);
+        var isRemembered = account.Remembers(command.ScheduledMs);
+
+        // The runs of a one-time task are not known by their times.
+        var hasSucceeded = !account.IsOneTime && time is { Standing: Standing.Succeeded, HasOwnBody: false };
+        if (hasSucceeded && !isRemembered)
+            return Known;
+        if (!isRemembered && IsLeftToEarlierStep(command.ScheduledMs))
+            return TooEarly;
+
+        var hasNothingToWeigh = isRemembered || account.IsOneTime || command.Extra;
+        var verdict = hasNothingToWeigh ? new(RepairOutcome.Opens) : Weigh(time, new(RepairAsker.ByName));
+        return verdict.Error is null ? verdict with { Command = new() { Run = command } } : verdict;
+    }
+
+    /// <summary>For runTask with again. A person has asked for the work a second time, so days do not count.</summary>
+    public RepairVerdict OfRepetition(RunTask command, RunAccount repeated) =>
+        IsLeftToEarlierStep(repeated.ScheduledMs) ? TooEarly : new(RepairOutcome.Opens)
+        {
+            Command = new() { Run = command },
+            Warnings = FindDeadline(account.At(repeated.ScheduledMs)) is { } late ? [late.Text] : [],
+        };
+
+    /// <summary>Whether the task can open a run for this time, after so many others.</summary>
+    public bool HasRoom(long timeMs, int opening) => tasks.ManualRuns.HasRoom(Task, timeMs, opening);
+
+    public static RepairVerdict RefusedByLog(long code)
+    {
+        var outcome = code switch
+        {
+            ResultCode.Settled => RepairOutcome.Settled,
+            ResultCode.TooManyRuns => RepairOutcome.NoRoom,
+            ResultCode.InBackfill => RepairOutcome.LeftToBackfill,
+            _ => RepairOutcome.Refused,
+        };
+        return new(outcome) { Code = code };
+    }
+
+    private static RepairVerdict Refusal(RepairOutcome outcome, Wording why, string reason) =>
+        new(outcome) { Error = new(ApiCode.Conflict, why, reason) };
+
+    /// <summary>Whether the schedule has yet to use the time.</summary>
+    private bool IsLeftToSchedule(TimeAccount time)
+    {
+        var hasNoRun = time is { Latest: null, HasOwnBody: false };
+        var hasLostItsRun = time is { IsDueAgain: true, Standing: not Standing.Succeeded };
+        var isToCome = Task.IsStillDue(time.ScheduledMs) || time.ScheduledMs > nowMs;
+        return (hasNoRun || hasLostItsRun) && isToCome;
+    }
+
+    private bool IsHeldBack(TimeAccount time) => tasks.Order.HoldOf(Task, time.ScheduledMs) is not null;
+
+    /// <summary>Whether a step before a task in order is still to do this time.</summary>
+    private bool IsLeftToEarlierStep(long timeMs) => Task.IsInOrder && tasks.Order.Up(Task).Skip(1).Any(step =>
+        step.NextDueMs == timeMs
+        || step.Runs.FindAt(timeMs) is { HasOwnBody: false }
+        || new RecordAccount(step).Owes(timeMs));
+
+    /// <summary>For a time that the log would send: the reasons against it, and what they mean for who asks.</summary>
+    private RepairVerdict Weigh(TimeAccount time, RepairAsk ask)
+    {
+        var opens = time.Latest is not { IsOpen: true };
+        var ofSameDay = opens ? Nearby.OfSameDay(time) : null;
+        if (ofSameDay is { Standing: Standing.Succeeded })
+        {
+            var why = ActionRefusals.DayIsDone(Show(ofSameDay.ScheduledMs));
+            return Refusal(RepairOutcome.DayIsDone, why, ApiReason.TimeSettled);
+        }
+
+        var isChosen = ask.Asker == RepairAsker.ByName || ask.AcceptsDoubt;
+        if (opens && !isChosen && Repair.IsInDoubt(Task, time, ask.KeepsIds))
+            return InDoubt;
+
+        Doubt?[] found = [opens ? FindOtherRun(time, ofSameDay) : null, FindDeadline(time)];
+        var doubts = FindActs(time, ask).Concat(found.OfType<Doubt>()).ToList();
+        var stop = doubts.Find(doubt =>
+            ask.Asker == RepairAsker.Advice || (ask.Asker == RepairAsker.Bulk && doubt.StopsBulk));
+        if (stop is not null)
+            return new(stop.Outcome) { Error = new(ApiCode.Conflict, ActionRefusals.OnlyByName(stop.Text)) };
+
+        Wording?[] warnings = [WhyNotNeeded(time), .. doubts.Select(static doubt => doubt.Text)];
+        return new(opens ? RepairOutcome.Opens : RepairOutcome.Hastens) { Warnings = [.. warnings.OfType<Wording>()] };
+    }
+
+    /// <summary>What people have done about a time that still needs a success. xcron cannot know what it was for.
+    /// </summary>
+    private IEnumerable<Doubt> FindActs(TimeAccount time, RepairAsk ask)
+    {
+        if (!time.IsUnsettled)
+            yield break;
+
+        var followsFailure = Task.Definition.After?.When == AfterWhen.Fails;
+        var stopsBulk = !ask.NamesTask && (Task.IsInOrder || followsFailure);
+        if (Task.IsPausedByPerson)
+            yield return new(RepairOutcome.PausedByPerson, RunWarnings.PausedByPerson, stopsBulk);
+        if (Nearby.FindSuccessByHand(time) is { } byHandMs)
+            yield return new(RepairOutcome.RunByHand, RunWarnings.RunByHand(Show(byHandMs)), stopsBulk);
+        if (Nearby.FindDismissedOfSameDay(time) is { } dismissedMs)
+            yield return new(RepairOutcome.DayIsDismissed, RunWarnings.DayIsDismissed(Show(dismissedMs)), stopsBulk);
+        if (followsFailure && PredecessorAt(time)
+                is { Standing: Standing.Succeeded or Standing.Dismissed } or { Latest.Open.IsByHand: true })
+            yield return new(RepairOutcome.PredecessorRepaired, RunWarnings.PredecessorRepaired, stopsBulk);
+    }
+
+    private Doubt? FindOtherRun(TimeAccount time, TimeAccount? ofSameDay)
+    {
+        if (ofSameDay is not null)
+            return new(RepairOutcome.DayHasOtherRun, RunWarnings.DayHasOtherRun(Show(ofSameDay.ScheduledMs)), true);
+
+        return string.Join(", ", Nearby.Unmatched(time).Select(Show)) is not "" and var times
+            ? new(RepairOutcome.RunIsNearby, RunWarnings.RunsNearby(times), StopsBulk: Task.IsWatched)
+            : null;
+    }
+
+    /// <summary>Tasks in order and backfills have no deadline, and counted attempts have one only for the first.
+    /// </summary>
+    private Doubt? FindDeadline(TimeAccount time)
+    {
+        var open = time.Latest?.Open;
+        var isOfBackfill = time.Latest?.Marks.HasFlag(RunMarks.Backfill) == true;
+        var isLaterAttempt = open is not null && !Task.RetriesForTime;
+        if (Task.Definition.DeadlineMs == 0 || Task.Ordering.SendsEveryTime || isOfBackfill || isLaterAttempt)
+            return null;
+
+        var deadlineMs = open is null ? DueMsOf(time) + Task.Definition.DeadlineMs : RetryWindow.DeadlineOf(Task, open);
+        var stopsBulk = Task.RetriesForTime || Task.KeptUntilMs != 0;
+        return nowMs > deadlineMs
+            ? new(RepairOutcome.PastDeadline, RunWarnings.PastDeadline(Show(deadlineMs)), stopsBulk)
+            : null;
+    }
+
+    /// <summary>A follower is due when its predecessor ends. If that is forgotten, its own attempt stands in.</summary>
+    private long DueMsOf(TimeAccount time)
+    {
+        if (time.Latest?.Ended is not { AfterRun.Length: > 0 } run)
+            return time.ScheduledMs;
+
+        var triedMs = run.StartMs != 0 ? run.StartMs : run.EndMs;
+        return Math.Max(time.ScheduledMs, Math.Min(triedMs, PredecessorAt(time)?.Latest?.Ended?.EndMs ?? triedMs));
+    }
+
+    /// <summary>Null if the time is known to need a success.</summary>
+    private Wording? WhyNotNeeded(TimeAccount time)
+    {
+        if (time.Standing == Standing.Dismissed)
+            return RunWarnings.WasDismissed;
+        if (time is { IsUnsettled: false, Latest: null } && PredecessorOwes(time))
+            return RunWarnings.PredecessorOpen;
+
+        var storesTimes = Task.Settled is not null;
+        var isBeforeHistory = time.Standing == Standing.Unknown && time.ScheduledMs <= account.ForgottenUntilMs;
+        if (time.IsForgotten || (isBeforeHistory && !storesTimes))
+            return RunWarnings.NoLongerKept;
+        if (time.Standing != Standing.NotOwed)
+            return null;
+
+        return storesTimes && time.Result is null ? RunWarnings.NotOwed : RunWarnings.NotNeeded;
+    }
+
+    private bool PredecessorOwes(TimeAccount time) =>
+        Task.Definition.After?.When == AfterWhen.Succeeds && PredecessorAt(time) is { IsUnsettled: true };
+
+    private TimeAccount? PredecessorAt(TimeAccount time) =>
+        tasks.Find(Task.Predecessor) is { } earlier ? tasks.AccountOf(earlier).At(time.ScheduledMs) : null;
+
+    private string Show(long timeMs) => DebtCauses.Format(timeMs, tasks.ZoneOf(Task) ?? Zone.Utc);
+
+    /// <summary>A reason against a run that a person may still want.</summary>
+    private sealed record Doubt(RepairOutcome Outcome, Wording Text, bool StopsBulk);
+}

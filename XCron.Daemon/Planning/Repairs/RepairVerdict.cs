@@ -1,0 +1,100 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.State;
+using XCron.Daemon.Text;
+using XCron.Proto.Tasks;
+
+namespace XCron.Daemon.Planning.Repairs;
+
+/// <summary>What may be done about one time of a task. <see cref="RepairCheck"/> decides it.</summary>
+internal sealed record RepairVerdict(RepairOutcome Outcome)
+{
+    /// <summary>What does it. Null if nothing is to be done.</summary>
+    public TaskCommand? Command { get; init; }
+
+    /// <summary>How many times the command is about. Only a dismissal can have several.</summary>
+    public long Runs { get; init; } = 1;
+
+    /// <summary>What a person should know before the command is sent.</summary>
+    public IReadOnlyList<Wording> Warnings { get; init; } = [];
+
+    /// <summary>Why the time is refused. If the log would refuse it, the API makes this from <see cref="Code"/>.
+    /// </summary>
+    public ApiError? Error { get; init; }
+
+    /// <summary>The <see cref="ResultCode"/> with which the log would refuse the time.</summary>
+    public long Code { get; init; }
+}
+
+/// <summary>The first three have a command. All after <see cref="Known"/> are refusals.</summary>
+internal enum RepairOutcome
+{
+    /// <summary>The time gets an open run.</summary>
+    Opens,
+
+    /// <summary>Its open run gets the next attempt now.</summary>
+    Hastens,
+
+    Dismisses,
+
+    /// <summary>Nothing changes, because the time has succeeded or has a run that the caller has not seen.</summary>
+    Known,
+
+    Settled,
+
+    /// <summary>Its day has succeeded at another hour.</summary>
+    DayIsDone,
+
+    /// <summary>A run at another hour stands for its day, and has not succeeded yet.</summary>
+    DayHasOtherRun,
+
+    /// <summary>A run of another schedule may be for the same period.</summary>
+    RunIsNearby,
+
+    InDoubt,
+    PastDeadline,
+
+    // A person has acted, and may have done the work or made it needless.
+    PausedByPerson,
+    RunByHand,
+    DayIsDismissed,
+    PredecessorRepaired,
+
+    LeftToBackfill,
+    NoRoom,
+    NoMemory,
+    Refused,
+}
+
+/// <summary>How a repair is asked for.</summary>
+internal sealed record RepairAsk(RepairAsker Asker)
+{
+    public static RepairAsk Advice { get; } = new(RepairAsker.Advice) { UnlessSettled = true };
+
+    public static RepairAsk InBulk { get; } = new(RepairAsker.Bulk) { UnlessSettled = true };
+
+    public static RepairAsk AllOfTask { get; } = InBulk with { NamesTask = true };
+
+    /// <summary>Whether a person has named the task, although not its runs.</summary>
+    public bool NamesTask { get; init; }
+
+    /// <summary>Whether a success or a dismissal stops the call, also one that comes first in the log.</summary>
+    public bool UnlessSettled { get; init; }
+
+    /// <summary>Whether a person has chosen runs by their error, and so knows that their work may be done.</summary>
+    public bool AcceptsDoubt { get; init; }
+
+    /// <summary>False to repeat failed runs under new ids.</summary>
+    public bool KeepsIds { get; init; } = true;
+}
+
+internal enum RepairAsker
+{
+    /// <summary>A person has named the run or its time. A doubt is a warning.</summary>
+    ByName,
+
+    /// <summary>A filter has found the run. Most doubts leave it out.</summary>
+    Bulk,
+
+    /// <summary>xcron asks what it can advise. Any doubt is a refusal.</summary>
+    Advice,
+}

@@ -1,0 +1,80 @@
+using XCron.Daemon.Schedules;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+
+namespace XCron.Daemon.Planning;
+
+/// <summary>
+/// A cache of parsed schedules, because many tasks share few expressions. For one loop. Not thread-safe.
+/// </summary>
+internal sealed class ScheduleCache
+{
+    private const int MaxSchedules = 4096;
+    private readonly Dictionary<(string Format, string Timezone), ISchedule> _schedules = [];
+    private readonly Dictionary<(string, string, CalendarTerms?, long? Hash), CalendarPlanner> _planners = [];
+
+    /// <summary>Returns the schedule, or null if this node cannot parse it.</summary>
+    /// <param name="terms">The task's.</param>
+    /// <param name="nextDueMs">The next due time of the task. Intervals count from there, so that they keep their phase
+    /// after an update.</param>
+    public ISchedule? Find(in ScheduleTerms terms, long nextDueMs)
+    {
+        // All schedules except intervals are the same for every task.
+        if (ScheduleParser.CountsFromStart(terms.Format))
+            return Parse(terms, nextDueMs);
+        var key = (terms.Format, terms.Timezone);
+        if (_schedules.TryGetValue(key, out var schedule))
+            return schedule;
+        if (_schedules.Count >= MaxSchedules)
+            _schedules.Clear();
+
+        // A missing time zone can be installed at any time, so failures are not kept.
+        schedule = Parse(terms, nextDueMs);
+        if (schedule is not null)
+            _schedules.Add(key, schedule);
+        return schedule;
+    }
+
+    /// <summary>Like <see cref="CalendarPlanner.Of"/>.</summary>
+    public CalendarPlanner? FindPlanner(TaskRecord task, in ScheduleTerms terms, CalendarTable calendars)
+    {
+        var work = task.Definition.Calendar;
+        var key = (terms.Format, terms.Timezone, work, calendars.Of(task)?.Hash);
+        if (_planners.TryGetValue(key, out var planner))
+            return planner;
+        if (_planners.Count >= MaxSchedules)
+            _planners.Clear();
+
+        // The calendar can change between the two reads, so the planner says which version it has.
+        planner = CalendarPlanner.Of(task, calendars);
+        if (planner is not null && planner.Hash == key.Hash && !ScheduleParser.CountsFromStart(terms.Format))
+            _planners.Add(key, planner);
+        return planner;
+    }
+
+    /// <summary>Like <see cref="Find"/>, by the task's calendar as it is now.</summary>
+    public ISchedule? FindWithCalendar(TaskRecord task, CalendarTable calendars, long nextDueMs) => task.Plan is null
+        ? Find(task.Definition.Terms, nextDueMs)
+        : FindPlanner(task, task.Definition.Terms, calendars)?.Schedule;
+
+    /// <summary>
+    /// The due times of a periodic task by its calendar as it is now, also those before its next one. Null if this node
+    /// cannot compute them.
+    /// </summary>
+    public DueTimes? FindDueTimes(TaskRecord task, CalendarTable calendars)
+    {
+        var terms = task.Definition.Terms;
+        var schedule = FindWithCalendar(task, calendars, task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs);
+        return schedule is null
+            ? null
+            : DuePlanner.DueTimesOf(task, terms, schedule is IntervalSchedule every ? every.Backdate() : schedule);
+    }
+
+    private static ISchedule? Parse(in ScheduleTerms terms, long startMs) =>
+        (ScheduleParser.Parse(terms.Format, terms.Timezone, startMs) as ScheduleParse.Parsed)?.Schedule switch
+        {
+            // No later due time is known until the run has ended.
+            DelaySchedule delay => new WindowedSchedule(delay, 0, Math.Max(1, startMs)),
+            var other => other,
+        };
+}

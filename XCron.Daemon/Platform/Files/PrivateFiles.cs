@@ -1,0 +1,49 @@
+using System.Runtime.Versioning;
+using System.Security.AccessControl;
+using System.Security.Principal;
+
+namespace XCron.Daemon.Platform.Files;
+
+/// <summary>Creates files and folders that only this user and the machine's administrators can read.</summary>
+internal static class PrivateFiles
+{
+    private const UnixFileMode OwnersFile = UnixFileMode.UserRead | UnixFileMode.UserWrite;
+
+    /// <summary>Opens a file for writing that must not exist yet. It has no buffer unless one is asked for.</summary>
+    public static FileStream Create(string path, FileOptions options = FileOptions.None, int bufferBytes = 1)
+    {
+        if (OperatingSystem.IsWindows())
+        {
+            return new FileInfo(path).Create(
+                FileMode.CreateNew, FileSystemRights.Write, FileShare.Read, bufferBytes, options,
+                Closed(new FileSecurity(), inheritance: ""));
+        }
+
+        return new FileStream(path, new FileStreamOptions
+        {
+            Mode = FileMode.CreateNew,
+            Access = FileAccess.Write,
+            Options = options,
+            BufferSize = bufferBytes,
+            UnixCreateMode = OwnersFile,
+        });
+    }
+
+    /// <summary>A folder that exists stays as it is.</summary>
+    public static DirectoryInfo CreateFolder(string path) => OperatingSystem.IsWindows()
+        ? Closed(new DirectorySecurity(), inheritance: "OICI").CreateDirectory(path)
+        : Directory.CreateDirectory(path, OwnersFile | UnixFileMode.UserExecute);
+
+    /// <summary>On a share, the owner (OW) is another account than the user of this process.</summary>
+    [SupportedOSPlatform("windows")]
+    private static T Closed<T>(T security, string inheritance)
+        where T : FileSystemSecurity
+    {
+        using var user = WindowsIdentity.GetCurrent();
+        string[] allowed = [$"{user.User}", "OW", "SY", "BA"];
+        security.SetSecurityDescriptorSddlForm(
+            "D:P" + string.Concat(allowed.Select(who => $"(A;{inheritance};FA;;;{who})")),
+            AccessControlSections.Access);
+        return security;
+    }
+}

@@ -1,0 +1,83 @@
+namespace XCron.Daemon.Platform.Timing;
+
+/// <summary>
+/// The machine's time, but a jump forward is accepted only after it has lasted for a while. Until then, time continues
+/// as before the jump. Otherwise, if somebody set the clock one hour ahead by mistake and corrected it within seconds,
+/// all runs of that hour would start. Jumps backward are accepted at once, and so is a correction of such a jump within
+/// 10 s. Thread-safe.
+/// </summary>
+internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
+{
+    /// <summary>Shorter jumps do little harm and are accepted at once.</summary>
+    public static readonly TimeSpan LeastStep = TimeSpan.FromSeconds(10);
+
+    /// <summary>
+    /// How long a jump must last. Tasks that are due because of the new time start at most this much late.
+    /// </summary>
+    public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
+
+    // The largest difference between the wall clock and the monotonic clock when nobody sets the wall clock.
+    private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(100);
+
+    // Replaced as a whole by any thread that notices a jump.
+    private volatile Reading _believed = new(machine.GetUtcNow(), machine.GetTimestamp());
+
+    // The times right before the last large jumps that were accepted. Written by any thread that notices such a jump.
+    private volatile Reading? _beforeSetBack;
+    private volatile Reading? _beforeSetAhead;
+
+    /// <summary>Whether the clock has jumped forward and the new time is not accepted yet.</summary>
+    public bool IsInDoubt => machine.GetUtcNow() - GetUtcNow() > Tolerance;
+
+    public override long TimestampFrequency => machine.TimestampFrequency;
+
+    public override TimeZoneInfo LocalTimeZone => machine.LocalTimeZone;
+
+    public override DateTimeOffset GetUtcNow()
+    {
+        var believed = _believed;
+        var wall = machine.GetUtcNow();
+        var now = machine.GetTimestamp();
+        var expected = At(believed, now);
+        var ahead = wall - expected;
+        if (ahead >= LeastStep && !IsCorrection(wall, now))
+        {
+            // Each further jump has to last too.
+            if (believed.Doubted is not { } doubted || (wall - At(doubted, now)).Duration() >= LeastStep)
+            {
+                _believed = believed with { Doubted = new Reading(wall, now) };
+                return expected;
+            }
+
+            if (machine.GetElapsedTime(doubted.Timestamp, now) < Patience)
+                return expected;
+            _beforeSetAhead = new Reading(expected, now);
+        }
+        else if (ahead <= -LeastStep)
+        {
+            // If this jump is itself a correction, a jump back to the wrong time is none.
+            var isCorrection = _beforeSetAhead is { } before && (wall - At(before, now)).Duration() < LeastStep;
+            _beforeSetBack = isCorrection ? null : new Reading(expected, now);
+        }
+
+        if (believed.Doubted is not null || ahead.Duration() > Tolerance)
+            _believed = new Reading(wall, now);
+        return wall;
+    }
+
+    public override long GetTimestamp() => machine.GetTimestamp();
+
+    public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+        machine.CreateTimer(callback, state, dueTime, period);
+
+    private DateTimeOffset At(Reading reading, long timestamp) =>
+        reading.Wall + machine.GetElapsedTime(reading.Timestamp, timestamp);
+
+    private bool IsCorrection(DateTimeOffset wall, long now) => _beforeSetBack is { } before
+        && machine.GetElapsedTime(before.Timestamp, now) < Patience && wall - At(before, now) < LeastStep;
+
+    /// <param name="Wall">The wall clock.</param>
+    /// <param name="Timestamp">The monotonic clock at that moment.</param>
+    /// <param name="Doubted">The first reading after a jump that is not accepted yet.</param>
+    private sealed record Reading(DateTimeOffset Wall, long Timestamp, Reading? Doubted = null);
+}

@@ -1,0 +1,154 @@
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+
+namespace XCron.Daemon.Schedules;
+
+/// <summary>
+/// The meanings of six or seven fields without a wrapper, if xcron's is not the only one. xcron never guesses which of
+/// them the author had in mind: it warns or refuses, and says how to write each.
+/// </summary>
+/// <param name="Verdict">What happens to the expression.</param>
+/// <param name="Cause">The first sentences of the message.</param>
+/// <param name="Readings">Each has other times. That of xcron is first, if it has one.</param>
+internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<Reading> Readings)
+{
+    public Wording Text => Wording.Sentences([Cause, .. Readings.Select(AdviceFor)]);
+
+    public ScheduleParse.BadExpression Refusal => new("expression", Text);
+
+    public Wording Warning => ScheduleRefusals.OfFormat(Text);
+
+    /// <param name="expression">The expression.</param>
+    /// <param name="zonePrefix">The word before it that names a time zone; empty for none.</param>
+    public static Ambiguity? Of(BareExpression expression, ReadOnlySpan<char> zonePrefix)
+    {
+        if (expression.Words.Length is not (6 or 7) || Judge(expression) is not { } found)
+            return null;
+        var prefix = zonePrefix.IsEmpty ? "" : $"{zonePrefix} ";
+        return found with { Readings = [.. found.Readings.Select(one => one with { Format = prefix + one.Format })] };
+    }
+
+    /// <summary>Only such words can be <see cref="Verdict.RefusedIfNew"/>.</summary>
+    private static bool LookLikeAws(string[] words) =>
+        words.Length == 6 && (words[CrontabLine.Hour] == "?" || words[CrontabLine.Month] == "?");
+
+    private Wording AdviceFor(Reading reading, int index)
+    {
+        var words = new Wording(
+            "{0}", "{1}",
+            reading.Fields.Describe(Language.English).TrimEnd('.'), reading.Fields.Describe(Language.Chinese));
+        return index == 0 && Verdict != Verdict.Refused && reading.Dialect != Dialect.Aws
+            ? ScheduleRefusals.OwnReading(words, reading.Format)
+            : ScheduleRefusals.OtherReading(words, reading.Dialect.Name, reading.Format);
+    }
+
+    private static Ambiguity? Judge(BareExpression expression)
+    {
+        var words = expression.Words;
+        if (expression.Line is not { } own)
+        {
+            return OtherReadings(words, own: null) switch
+            {
+                [] => null,
+                [var only] when only.Dialect == Dialect.Aws =>
+                    new(Verdict.Refused, ScheduleRefusals.FromAws(ScheduleRefusals.AwsOrder), [only]),
+                var readings => new(Verdict.Refused, expression.Refusal!.Text, readings),
+            };
+        }
+
+        if (LookLikeAws(words))
+        {
+            return Found(
+                own.HasNewSyntax ? Verdict.Refused : Verdict.RefusedIfNew,
+                ScheduleRefusals.ProbablyAws(words[CrontabLine.Hour] == "?", ScheduleRefusals.AwsOrder),
+                OtherReadings(words, own));
+        }
+
+        if (own.HasNewSyntax && own.HasNumberedWeekday)
+        {
+            // Whoever writes * for Quartz's ? may still count the days as Quartz does.
+            var asQuartz = words[CrontabLine.DayOfMonth] == "*" ? With(words, CrontabLine.DayOfMonth, "?") : words;
+            return Found(Verdict.Refused, ScheduleRefusals.NumberedWeekday, OtherReadings(asQuartz, own));
+        }
+
+        return OtherReadings(words, own) is [_, ..] others
+            ? Found(Verdict.Warning, ScheduleRefusals.Ambiguous, others)
+            : null;
+
+        Ambiguity Found(Verdict verdict, Wording what, List<Reading> readings) =>
+            new(verdict, ScheduleRefusals.OfExpression(what),
+                own.Fields.EverMatch ? [OwnReading(words, own), .. readings] : readings);
+    }
+
+    /// <summary>Returns the readings of the dialects that accept the words and run at other times than xcron.</summary>
+    private static List<Reading> OtherReadings(string[] words, CrontabLine? own)
+    {
+        List<Reading> readings = [];
+        foreach (var dialect in Dialect.Wrapped)
+        {
+            // Without a "?", these would read all fields only to refuse them.
+            if ((!dialect.IsLikeQuartz || words.Contains("?"))
+                && CrontabLine.Read(words, dialect, out _)?.Fields is { } fields
+                && own?.Fields.HasTimesOf(fields) != true
+                && !readings.Exists(earlier => earlier.Fields.HasTimesOf(fields))
+                && fields.EverMatch)
+            {
+                readings.Add(new Reading(dialect, dialect.Wrap(words), fields));
+            }
+        }
+
+        return readings;
+    }
+
+    /// <summary>Returns xcron's reading, written so that it has no other one, if that is possible.</summary>
+    private static Reading OwnReading(string[] written, CrontabLine own)
+    {
+        string[] words =
+        [
+            .. written.Select(static (word, index) =>
+                word == "?" && index is not (CrontabLine.DayOfMonth or CrontabLine.DayOfWeek) ? "*" : word),
+        ];
+        if (!IsClear(words) && CrontabLine.Read(words, Dialect.Spring, out _)?.Fields.HasTimesOf(own.Fields) == true)
+            return new Reading(Dialect.Spring, Dialect.Spring.Wrap(words), own.Fields);
+
+        string[][] forms = [words, With(words, CrontabLine.DayOfWeek, WeekdayNames(own.Fields)), words[1..6]];
+        return new Reading(Dialect.Cron, string.Join(' ', forms.FirstOrDefault(IsClear, words)), own.Fields);
+
+        bool IsClear(string[] form) =>
+            CrontabLine.Read(form, Dialect.Cron, out _) is { } line && line.Fields.HasTimesOf(own.Fields)
+            && (form.Length == 5
+                || (!(line.HasNewSyntax && line.HasNumberedWeekday) && OtherReadings(form, line) is []));
+    }
+
+    private static string WeekdayNames(CrontabFields fields)
+    {
+        var names = FieldSpec.DayOfWeek.Names;
+        return string.Join(',', [
+            .. Sets.Runs(Sets.Members(fields.DaysOfWeek), day => names[day], "-"),
+            .. Sets.Members(fields.Signs.Nth).Select(bit => $"{names[bit % 7]}#{bit / 7 + 1}"),
+            .. Sets.Members(fields.Signs.Last).Select(day => $"{names[day]}L"),
+        ]);
+    }
+
+    private static string[] With(string[] words, int index, string word) =>
+        [.. words[..index], word, .. words[(index + 1)..]];
+}
+
+/// <summary>What happens to an ambiguous expression.</summary>
+internal enum Verdict
+{
+    /// <summary>It runs by xcron's reading.</summary>
+    Warning,
+
+    /// <summary>Only tasks that already have it run by the reading of xcron, which is rarely what was meant.</summary>
+    RefusedIfNew,
+
+    /// <summary>No task can have it.</summary>
+    Refused,
+}
+
+/// <summary>One meaning of an ambiguous expression.</summary>
+/// <param name="Dialect">Who reads it so.</param>
+/// <param name="Format">The expression that says so.</param>
+/// <param name="Fields">The times.</param>
+internal sealed record Reading(Dialect Dialect, string Format, CrontabFields Fields);

@@ -1,0 +1,146 @@
+using System.Numerics;
+using XCron.Daemon.Text;
+
+namespace XCron.Daemon.Schedules;
+
+/// <summary>The fields of a crontab line as sets. Value n is in a set if bit n is 1.</summary>
+internal sealed class CrontabFields
+{
+    public const ulong AllSixty = (1UL << 60) - 1;
+    public const uint AllHours = (1U << 24) - 1;
+    public const uint AllDaysOfMonth = uint.MaxValue - 1;
+    public const ushort AllMonths = (1 << 13) - 2;
+    public const byte AllDaysOfWeek = (1 << 7) - 1;
+
+    public required ulong Seconds { get; init; }
+
+    public required ulong Minutes { get; init; }
+
+    public required uint Hours { get; init; }
+
+    public required uint DaysOfMonth { get; init; }
+
+    public required ushort Months { get; init; }
+
+    /// <summary>0 is Sunday. 7 does not occur.</summary>
+    public required byte DaysOfWeek { get; init; }
+
+    public DaySigns Signs { get; init; }
+
+    /// <summary>Null for every year.</summary>
+    public SortedSet<int>? Years { get; init; }
+
+    /// <summary>
+    /// According to crontab(5), a day must match both day fields if one of them begins with a star. Otherwise, it is
+    /// enough to match one of them.
+    /// </summary>
+    public required bool DayMatchesBoth { get; init; }
+
+    /// <summary>
+    /// According to cron(8), a job follows the clock through a change of daylight saving time if its minute or hour
+    /// field begins with a star. Any other job runs once for each of its times of day.
+    /// </summary>
+    public required bool FollowsClock { get; init; }
+
+    /// <summary>Whether it names only days from the 29th on, so that some months have none of them.</summary>
+    public bool SkipsShortMonths => Signs.AreNone && (DaysOfMonth & ((1U << 29) - 1)) == 0;
+
+    /// <summary>False for days that do not exist, such as February 30.</summary>
+    public bool EverMatch => new CrontabCalendar(this).AtOrAfter(0) != CrontabCalendar.None;
+
+    /// <summary>Returns the days that the day fields name in a month of this shape, with day n as bit n.</summary>
+    public ulong DaysOf(DayOfWeek firstWeekday, int length)
+    {
+        var (ofMonth, ofWeek) = ((ulong)DaysOfMonth, OnWeekdays(DaysOfWeek, firstWeekday));
+        if (!Signs.AreNone)
+        {
+            ofMonth |= Signs.OfMonth(firstWeekday, length);
+            ofWeek |= Signs.OfWeek(firstWeekday, length);
+        }
+
+        return (DayMatchesBoth ? ofMonth & ofWeek : ofMonth | ofWeek) & ((2UL << length) - 2);
+    }
+
+    /// <summary>Returns the days from 1 to 35 that are one of the weekdays, with day n as bit n.</summary>
+    public static ulong OnWeekdays(ulong weekdays, DayOfWeek firstWeekday)
+    {
+        const ulong FiveWeeks = 1 | 1UL << 7 | 1UL << 14 | 1UL << 21 | 1UL << 28;
+        var week = (weekdays >> (int)firstWeekday | weekdays << (7 - (int)firstWeekday)) & AllDaysOfWeek;
+        return (week * FiveWeeks) << 1;
+    }
+
+    /// <summary>Returns whether both have the same local times, however they are written.</summary>
+    public bool HasTimesOf(CrontabFields other) =>
+        (Seconds, Minutes, Hours) == (other.Seconds, other.Minutes, other.Hours) && HasDatesOf(other);
+
+    /// <summary>Returns whether both have the same dates, however they are written.</summary>
+    public bool HasDatesOf(CrontabFields other) =>
+        Months == other.Months && (Years == other.Years || (Years ?? []).SetEquals(other.Years ?? []))
+        && ((DaysOfMonth, DaysOfWeek, Signs, DayMatchesBoth)
+            == (other.DaysOfMonth, other.DaysOfWeek, other.Signs, other.DayMatchesBoth) || HasDaysOf(other));
+
+    public string Describe(Language language) => new CrontabUnion([this]).Describe(language);
+
+    private bool HasDaysOf(CrontabFields other) => Enum.GetValues<DayOfWeek>().All(first =>
+        Enumerable.Range(28, 4).All(length => DaysOf(first, length) == other.DaysOf(first, length)));
+}
+
+/// <summary>The days that L, W and # name. Which days these are depends on the month.</summary>
+internal readonly record struct DaySigns
+{
+    /// <summary>"L-n" is bit n, and "L" is bit 0.</summary>
+    public ulong BeforeLast { get; init; }
+
+    /// <summary>"nW" is bit n.</summary>
+    public ulong Nearest { get; init; }
+
+    /// <summary>"L-nW" is bit n, and "LW" is bit 0.</summary>
+    public ulong NearestBeforeLast { get; init; }
+
+    /// <summary>"dL" is bit d, where 0 is Sunday.</summary>
+    public ulong Last { get; init; }
+
+    /// <summary>"d#n" is bit 7 * (n - 1) + d.</summary>
+    public ulong Nth { get; init; }
+
+    public bool AreNone => (BeforeLast | Nearest | NearestBeforeLast | Last | Nth) == 0;
+
+    /// <summary>Returns the days that the signs of the day-of-month field name, with day n as bit n.</summary>
+    public ulong OfMonth(DayOfWeek firstWeekday, int length)
+    {
+        var days = FromEnd(BeforeLast, length);
+        var targets = (Nearest | FromEnd(NearestBeforeLast, length)) & ((2UL << length) - 2);
+        for (; targets != 0; targets &= targets - 1)
+        {
+            // The nearest day from Monday to Friday is never in another month.
+            var day = BitOperations.TrailingZeroCount(targets);
+            var weekday = (DayOfWeek)(((int)firstWeekday + day - 1) % 7);
+            days |= 1UL << weekday switch
+            {
+                DayOfWeek.Saturday => day == 1 ? 3 : day - 1,
+                DayOfWeek.Sunday => day == length ? day - 2 : day + 1,
+                _ => day,
+            };
+        }
+
+        return days;
+    }
+
+    /// <summary>Returns the days that the signs of the day-of-week field name, with day n as bit n.</summary>
+    public ulong OfWeek(DayOfWeek firstWeekday, int length)
+    {
+        const ulong Week = CrontabFields.AllDaysOfWeek;
+        var days = CrontabFields.OnWeekdays(Last, firstWeekday) & Week << (length - 6);
+        for (var week = 0; week < 5; week++)
+            days |= CrontabFields.OnWeekdays(Nth >> 7 * week & Week, firstWeekday) & Week << (7 * week + 1);
+        return days;
+    }
+
+    private static ulong FromEnd(ulong distances, int length)
+    {
+        var days = 0UL;
+        for (var rest = distances & ((1UL << length) - 1); rest != 0; rest &= rest - 1)
+            days |= 1UL << (length - BitOperations.TrailingZeroCount(rest));
+        return days;
+    }
+}

@@ -1,0 +1,152 @@
+using System.Diagnostics;
+using XCron.Daemon.Text;
+
+namespace XCron.Daemon.Schedules;
+
+/// <summary>
+/// Crontab lines in a time zone. The rules of cron(8) for daylight saving time apply to every change of a zone's
+/// offset. A line that follows the clock is due whenever the clock shows one of its times. Any other line is due once
+/// for each of its times: when the clock shows that time for the first time, or a later time if the clock skips it.
+/// A moment at which several lines are due is one due time.
+/// </summary>
+internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
+{
+    private const long None = CrontabCalendar.None;
+
+    // The third day of 1970, so that the local time is never before 1970 in any time zone.
+    private const long Earliest = 2 * 86_400;
+
+    // The first day of the year 9000, so that a date 400 years later is still valid.
+    private const long Latest = 221_845_392_000;
+
+    // Four centuries and a week. After that, both the calendar and the last rules of a time zone repeat.
+    private const long Horizon = (146_097 + 7) * 86_400L;
+
+    public IReadOnlyList<CrontabFields> Lines => times.Lines;
+
+    public long NextAfter(long afterUnixMs)
+    {
+        var after = Math.Max(Earliest, ToSeconds(afterUnixMs));
+        if (after >= Latest)
+            return 0;
+
+        var (clock, next) = (zone.Clock, None);
+        foreach (var line in times.Calendars)
+        {
+            next = CrontabUnion.Earlier(
+                next, line.Fields.FollowsClock ? NextOnClock(line, clock, after) : NextOnce(line, clock, after));
+        }
+
+        if (next == None)
+            return 0;
+
+        var nextUnixMs = next * 1000;
+        if (nextUnixMs <= afterUnixMs)
+            throw new UnreachableException($"The occurrence after {afterUnixMs} came out as {nextUnixMs}.");
+        return nextUnixMs;
+    }
+
+    public long LatestAtOrBefore(long atUnixMs, long notBeforeUnixMs)
+    {
+        var at = Math.Min(Latest, ToSeconds(atUnixMs));
+        var notBefore = Math.Max(Earliest, ToSeconds(notBeforeUnixMs));
+        if (at <= notBefore)
+            return 0;
+
+        var (clock, latest) = (zone.Clock, None);
+        foreach (var line in times.Calendars)
+        {
+            latest = Math.Max(
+                latest,
+                line.Fields.FollowsClock ? LatestOnClock(line, clock, at, notBefore) : LatestOnce(line, clock, at));
+        }
+
+        return latest == None || latest <= notBefore ? 0 : latest * 1000;
+    }
+
+    public long Count(long afterUnixMs, long upToUnixMs)
+    {
+        var moment = Math.Max(Earliest, ToSeconds(afterUnixMs)) + 1;
+        var last = Math.Min(Latest, ToSeconds(upToUnixMs));
+        var (clock, all, onClock) = (zone.Clock, times.All, times.OnClock);
+        var shown = clock.LatestShown(moment - 1);
+        var count = 0L;
+        while (moment <= last)
+        {
+            var segment = clock.At(moment);
+            var (first, end) = (moment + segment.Offset, Math.Min(segment.End, last + 1) + segment.Offset);
+
+            // Times that the clock skips run once together, right after the gap. Times that it repeats count again
+            // only for lines that follow the clock.
+            if (times.Count(all & ~onClock, shown + 1, first) > 0 && times.Count(all, first, first + 1) == 0)
+                count++;
+            var unseen = Math.Clamp(shown + 1, first, end);
+            count += times.Count(onClock, first, unseen) + times.Count(all, unseen, end);
+            shown = Math.Max(shown, end - 1);
+            moment = segment.End;
+        }
+
+        return count;
+    }
+
+    public string Describe(Language language) => times.Describe(language);
+
+    private static long ToSeconds(long unixMs) => Math.DivRem(unixMs, 1000, out var ms) - (ms < 0 ? 1 : 0);
+
+    private static long NextOnce(CrontabCalendar line, ZoneClock clock, long after)
+    {
+        var wall = line.AtOrAfter(clock.LatestShown(after) + 1);
+        return wall == None ? None : clock.FirstReached(wall);
+    }
+
+    private static long LatestOnce(CrontabCalendar line, ZoneClock clock, long at)
+    {
+        var wall = line.AtOrBefore(clock.LatestShown(at));
+        return wall == None ? None : clock.FirstReached(wall);
+    }
+
+    private static long NextOnClock(CrontabCalendar line, ZoneClock clock, long after)
+    {
+        var moment = after + 1;
+        while (moment <= after + Horizon)
+        {
+            var segment = clock.At(moment);
+            var from = moment + segment.Offset;
+            var wall = line.AtOrAfter(from);
+            if (wall == None)
+                return None;
+            if (wall < segment.WallEnd)
+                return wall - segment.Offset;
+
+            // There is no match between here and that local time. If the end of the segment is so far away that the
+            // clock cannot be set back to before this point, skip everything up to it.
+            moment = segment.End;
+            if (moment - ZoneClock.LargestOffset >= from)
+                moment = Math.Max(moment, wall - ZoneClock.LargestOffset);
+        }
+
+        return None;
+    }
+
+    private static long LatestOnClock(CrontabCalendar line, ZoneClock clock, long at, long notBefore)
+    {
+        var moment = at;
+        while (moment > notBefore)
+        {
+            var segment = clock.At(moment);
+            var upTo = moment + segment.Offset;
+            var wall = line.AtOrBefore(upTo);
+            if (wall == None)
+                return None;
+            if (wall >= segment.WallStart)
+                return wall - segment.Offset;
+
+            // As above, but backwards: there is no match between that local time and here.
+            moment = segment.Start - 1;
+            if (moment + ZoneClock.LargestOffset <= upTo)
+                moment = Math.Min(moment, wall + ZoneClock.LargestOffset);
+        }
+
+        return None;
+    }
+}

@@ -1,0 +1,35 @@
+namespace XCron.Daemon.Schedules;
+
+/// <summary>A scheduler's way to read the fields of a cron expression.</summary>
+internal sealed class Dialect
+{
+    private Dialect(string id, string name, string wrapper) => (Id, Name, Wrapper) = (id, name, wrapper);
+
+    /// <summary>That of crontab(5), which xcron uses for expressions without a wrapper.</summary>
+    public static Dialect Cron { get; } = new("xcron", "xcron", "");
+
+    /// <summary>Also that of xxl-job.</summary>
+    public static Dialect Quartz { get; } = new("quartz", "Quartz", "quartz");
+
+    /// <summary>That of Spring 5.3 and later.</summary>
+    public static Dialect Spring { get; } = new("spring", "Spring", "spring");
+
+    /// <summary>That of Amazon EventBridge.</summary>
+    public static Dialect Aws { get; } = new("aws", "AWS", "cron");
+
+    public static IReadOnlyList<Dialect> Wrapped { get; } = [Quartz, Spring, Aws];
+
+    /// <summary>The name in responses.</summary>
+    public string Id { get; }
+
+    /// <summary>The name in messages.</summary>
+    public string Name { get; }
+
+    /// <summary>The word before the parentheses.</summary>
+    public string Wrapper { get; }
+
+    /// <summary>Whether Sunday is 1, one day field must be "?", and a range can run past the highest value.</summary>
+    public bool IsLikeQuartz => this == Quartz || this == Aws;
+
+    public string Wrap(string[] words) => $"{Wrapper}({string.Join(' ', words)})";
+}

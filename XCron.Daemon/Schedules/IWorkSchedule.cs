@@ -1,0 +1,149 @@
+using XCron.Daemon.Text;
+
+namespace XCron.Daemon.Schedules;
+
+/// <summary>
+/// The due times of a task with a calendar, after skipping and moving. When the calendar changes, a run can get another
+/// time. So a task remembers the mark of its last due time, which names the run whatever the calendar is.
+/// </summary>
+internal interface IWorkSchedule : ISchedule
+{
+    /// <summary>
+    /// Returns the mark of a due time: its last unmoved time, or with working_days its month and position. Marks are
+    /// positive and rise with the due times. They hold only for the same expression, zone, day_off and working_days.
+    /// </summary>
+    long MarkOf(long dueUnixMs);
+
+    /// <summary>Returns the first due time that a task has not used yet, which may have passed; 0 for none.</summary>
+    /// <param name="mark">The mark of the last due time that it ran or skipped, by the calendar of that time.</param>
+    /// <param name="lastDueUnixMs">That due time. A run that now moves to the same time has met it.</param>
+    long FirstUnused(long mark, long lastDueUnixMs);
+}
+
+/// <summary>Crontab lines on working days: the same times of day as without a calendar, on other days.</summary>
+internal sealed class WorkCrontabSchedule : IWorkSchedule
+{
+    private const int SecondsPerDay = 86_400;
+
+    // More than the number of positions that a rule can have.
+    private const int MarksPerMonth = 64;
+
+    private static readonly int EpochDay = new DateOnly(1970, 1, 1).DayNumber;
+
+    private readonly Zone _zone;
+    private readonly WorkRule _rule;
+    private readonly CrontabUnion _times;
+    private readonly CrontabSchedule _schedule;
+
+    public WorkCrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone zone, WorkRule rule)
+    {
+        (_zone, _rule) = (zone, rule);
+        _times = new CrontabUnion(lines, rule);
+        _schedule = new CrontabSchedule(_times, zone);
+    }
+
+    public long NextAfter(long afterUnixMs) => _schedule.NextAfter(afterUnixMs);
+
+    public long LatestAtOrBefore(long atUnixMs, long notBeforeUnixMs) =>
+        _schedule.LatestAtOrBefore(atUnixMs, notBeforeUnixMs);
+
+    public long Count(long afterUnixMs, long upToUnixMs) => _schedule.Count(afterUnixMs, upToUnixMs);
+
+    public string Describe(Language language) => _schedule.Describe(language);
+
+    // A time that the clock skips is due later than its local time, possibly on the next day.
+    public long MarkOf(long dueUnixMs) =>
+        _times.AtOrBefore(_zone.Clock.LatestShown(dueUnixMs / 1000)) is >= 0 and var wall ? MarkOfWall(wall) : 1;
+
+    public long FirstUnused(long mark, long lastDueUnixMs)
+    {
+        // Begin on a day with runs that is not after the marked one.
+        var markedDay = Math.DivRem(mark, SecondsPerDay, out var markedSecond);
+        var start = _rule.Positions.Count == 0
+            ? markedDay
+            : new DateOnly(1970, 1, 1).AddMonths((int)(markedDay / MarksPerMonth)).DayNumber - EpochDay;
+        var earlier = Math.Max(0, _times.AtOrBefore(start * SecondsPerDay));
+        var wall = _times.AtOrAfter(earlier - earlier % SecondsPerDay);
+        while (wall != CrontabCalendar.None && MarkOfWall(wall) is var found && found <= mark)
+        {
+            var midnight = wall - wall % SecondsPerDay;
+            wall = _times.AtOrAfter(midnight + (found / SecondsPerDay == markedDay ? markedSecond + 1 : SecondsPerDay));
+        }
+
+        var dueMs = wall == CrontabCalendar.None ? 0 : NextAfter(_zone.FirstReached(wall) * 1000 - 1);
+        return dueMs != 0 && dueMs == lastDueUnixMs ? NextAfter(dueMs) : dueMs;
+    }
+
+    private long MarkOfWall(long wall)
+    {
+        var date = DateOnly.FromDayNumber(EpochDay + (int)Math.DivRem(wall, SecondsPerDay, out var second));
+        long day = _rule.Positions.Count == 0
+            ? (_rule.LastDueDayOf(date, _times.DueDaysOf) ?? date).DayNumber - EpochDay
+            : ((date.Year - 1970) * 12 + date.Month - 1) * MarksPerMonth + _rule.PositionsUpTo(date);
+        return day * SecondsPerDay + second;
+    }
+}
+
+/// <summary>An interval without its due times on days off. No time moves, so each one is its own mark.</summary>
+internal sealed class WorkIntervalSchedule(IntervalSchedule interval, Zone zone, WorkCalendar calendar) : IWorkSchedule
+{
+    // An interval of whole weeks can fall on days off for ever. This gets past all dates that a calendar lists.
+    private const int MaxDaysOff = (WorkCalendar.MaxYears + 1) * 366;
+
+    // The year 9000.
+    private const long LatestMs = 221_845_392_000_000;
+
+    public long NextAfter(long afterUnixMs)
+    {
+        var dueMs = interval.NextAfter(afterUnixMs);
+        for (var skipped = 0; skipped < MaxDaysOff && dueMs is > 0 and < LatestMs; skipped++)
+        {
+            if (IsWorking(dueMs, out _, out var endMs))
+                return dueMs;
+            dueMs = interval.NextAfter(endMs - 1);
+        }
+
+        return 0;
+    }
+
+    public long LatestAtOrBefore(long atUnixMs, long notBeforeUnixMs)
+    {
+        var dueMs = interval.LatestAtOrBefore(Math.Min(atUnixMs, LatestMs), notBeforeUnixMs);
+        while (dueMs != 0 && !IsWorking(dueMs, out var startMs, out _))
+            dueMs = interval.LatestAtOrBefore(startMs - 1, notBeforeUnixMs);
+        return dueMs;
+    }
+
+    public long Count(long afterUnixMs, long upToUnixMs)
+    {
+        var count = 0L;
+        for (var dueMs = interval.NextAfter(afterUnixMs); dueMs > 0 && dueMs <= Math.Min(upToUnixMs, LatestMs);)
+        {
+            if (IsWorking(dueMs, out _, out var endMs))
+                count += interval.Count(dueMs - 1, Math.Min(upToUnixMs, endMs - 1));
+            dueMs = interval.NextAfter(endMs - 1);
+        }
+
+        return count;
+    }
+
+    public string Describe(Language language) => language == Language.Chinese
+        ? interval.Describe(language) + ChineseWords.OnDaysOff(DayOff.Skip)
+        : $"{interval.Describe(language)} {EnglishWords.OnDaysOff(DayOff.Skip)}";
+
+    public long MarkOf(long dueUnixMs) => dueUnixMs;
+
+    public long FirstUnused(long mark, long lastDueUnixMs) => NextAfter(mark);
+
+    /// <summary>Also returns a period around the time that has the same local date.</summary>
+    private bool IsWorking(long unixMs, out long startMs, out long endMs)
+    {
+        const int SecondsPerDay = 86_400;
+        var segment = zone.Clock.At(unixMs / 1000);
+        var wall = DateTime.UnixEpoch.AddSeconds(unixMs / 1000 + segment.Offset);
+        var midnight = unixMs / 1000 - (long)wall.TimeOfDay.TotalSeconds;
+        startMs = Math.Max(midnight, segment.Start) * 1000;
+        endMs = Math.Min(midnight + SecondsPerDay, segment.End) * 1000;
+        return calendar.IsWorkingDay(DateOnly.FromDateTime(wall));
+    }
+}

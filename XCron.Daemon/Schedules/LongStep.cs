@@ -1,0 +1,38 @@
+using System.Globalization;
+using System.Text.RegularExpressions;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+
+namespace XCron.Daemon.Schedules;
+
+/// <summary>Finds a step that is longer than its field. "*/90 * * * *" is valid, and runs each hour.</summary>
+internal static partial class LongStep
+{
+    /// <summary>In their order, each with its unit in @every.</summary>
+    private static readonly (FieldSpec Spec, char Unit)[] Fields =
+        [(FieldSpec.Second, 's'), (FieldSpec.Minute, 'm'), (FieldSpec.Hour, 'h'), (FieldSpec.DayOfMonth, 'd')];
+
+    /// <summary>Takes a valid format.</summary>
+    public static Wording? FindWarning(string format) =>
+        !format.Contains('/') || format.Contains('@') || !Step().IsMatch(format)
+            ? null
+            : format.Split(ExpressionList.Separator).SelectMany(WarningsOf).FirstOrDefault();
+
+    private static IEnumerable<Wording> WarningsOf(string expression)
+    {
+        // A zone stands before the fields as TZ=…. AWS's cron(…) has a year, and no seconds.
+        var words = expression.Split(default(char[]), StringSplitOptions.RemoveEmptyEntries)
+            .Where(static word => !word.Contains('=')).ToArray();
+        var hasSeconds = words.Length > 5 && !expression.Contains("cron(", StringComparison.OrdinalIgnoreCase);
+        foreach (var (word, (spec, unit)) in words.Zip(Fields.Skip(hasSeconds ? 0 : 1)))
+        {
+            var size = spec.High - spec.Low + 1;
+            if (int.TryParse(Step().Match(word).ValueSpan, CultureInfo.InvariantCulture, out var step) && step > size)
+                yield return ChangeWarnings.StepTooLong(step, spec.Label, size, $"@every {step}{unit}");
+        }
+    }
+
+    /// <summary>A step of 25 or more. Each of the fields has room for a smaller one.</summary>
+    [GeneratedRegex("(?<=/)([0-9]{3,9}|[3-9][0-9]|2[5-9])")]
+    private static partial Regex Step();
+}

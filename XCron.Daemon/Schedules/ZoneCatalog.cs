@@ -1,0 +1,117 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.CodeAnalysis;
+using System.Text.RegularExpressions;
+
+namespace XCron.Daemon.Schedules;
+
+/// <summary>The time zones by IANA name. Thread-safe.</summary>
+internal static partial class ZoneCatalog
+{
+    private const int LongestName = 64;
+
+    private static readonly string Directory =
+        Environment.GetEnvironmentVariable("TZDIR") is { Length: > 0 } given ? given : "/usr/share/zoneinfo";
+
+    // Bounded, because it contains only existing zones.
+    private static readonly ConcurrentDictionary<string, Zone> Zones = new(StringComparer.Ordinal);
+
+    /// <summary>The zones that have been found so far.</summary>
+    public static IEnumerable<Zone> InUse => Zones.Values;
+
+    public static bool TryFind(string timezone, [NotNullWhen(true)] out Zone? zone)
+    {
+        if (Zones.TryGetValue(timezone, out zone))
+            return true;
+        if (!IsIanaName(timezone) || Zone.Open(timezone, Directory) is not { } opened)
+            return false;
+        zone = Zones.GetOrAdd(timezone, opened);
+        return true;
+    }
+
+    /// <summary>
+    /// Returns the zone that a setting or the machine names; null if there is none. Such names can also be "utc", have
+    /// the prefix "posix/", or be those of Windows.
+    /// </summary>
+    public static Zone? FindConfigured(string name)
+    {
+        const string Posix = "posix/";
+        name = name.Equals("utc", StringComparison.OrdinalIgnoreCase) ? "UTC"
+            : name.StartsWith(Posix, StringComparison.Ordinal) ? name[Posix.Length..]
+            : OperatingSystem.IsWindows() ? BuiltInZones.OfWindowsName(name) ?? name
+            : name;
+        return TryFind(name, out var zone) ? zone : null;
+    }
+
+    /// <summary>Returns the machine's zone, given .NET's name for it; null if there is none.</summary>
+    public static Zone? FindOfMachine(string name) =>
+        FindConfigured(name)?.NameOnMachine() is { } actual ? FindConfigured(actual) : null;
+
+    /// <summary>Returns the zone that was probably meant; null if no name is similar.</summary>
+    public static string? FindNear(string timezone)
+    {
+        if (timezone.Length > LongestName)
+            return null;
+        timezone = timezone.Trim();
+        if (Offset().Match(timezone) is { Success: true } offset)
+            return OfOffset(offset.Groups["sign"].Value, offset.Groups["hours"].Value, offset.Groups["minutes"].Value);
+
+        var written = timezone.Replace(' ', '_');
+        var city = written[(written.LastIndexOf('/') + 1)..];
+        return BuiltInZones.OfWindowsName(timezone)
+            ?? BuiltInZones.Names.FirstOrDefault(name => name.Equals(written, StringComparison.OrdinalIgnoreCase))
+            ?? BuiltInZones.Names.FirstOrDefault(name => name.EndsWith($"/{city}", StringComparison.OrdinalIgnoreCase));
+    }
+
+    /// <summary>Returns a zone that has this offset all year. The names in Etc have the opposite sign.</summary>
+    private static string? OfOffset(string sign, string hours, string minutes)
+    {
+        hours = hours.TrimStart('0');
+        var name = (sign + hours, minutes) switch
+        {
+            ("+" or "-", "" or "00") => "UTC",
+            ("+8", "" or "00") => "Asia/Shanghai",
+            (_, "" or "00") => $"Etc/GMT{(sign == "+" ? '-' : '+')}{hours}",
+            ("+3", "30") => "Asia/Tehran",
+            ("+4", "30") => "Asia/Kabul",
+            ("+5", "30") => "Asia/Kolkata",
+            ("+5", "45") => "Asia/Kathmandu",
+            ("+6", "30") => "Asia/Yangon",
+            ("+9", "30") => "Australia/Darwin",
+            _ => "",
+        };
+        return TryFind(name, out _) ? name : null;
+    }
+
+    /// <summary>
+    /// Returns whether the name consists of words of letters, digits, '_', '-' and '+' with slashes between them, and
+    /// is not a file that is not a time zone.
+    /// </summary>
+    private static bool IsIanaName(string timezone)
+    {
+        // These depend on the settings of this machine, or count leap seconds, so other nodes could compute different
+        // times.
+        if (timezone.Length is 0 or > LongestName || timezone is "localtime" or "posixrules"
+            || timezone.StartsWith("right/", StringComparison.Ordinal)
+            || timezone.StartsWith("posix/", StringComparison.Ordinal))
+        {
+            return false;
+        }
+
+        var before = '/';
+        foreach (var letter in timezone)
+        {
+            var fits = before == '/'
+                ? char.IsAsciiLetter(letter)
+                : char.IsAsciiLetterOrDigit(letter) || letter is '/' or '_' or '-' or '+';
+            if (!fits)
+                return false;
+            before = letter;
+        }
+
+        return before != '/';
+    }
+
+    [GeneratedRegex(
+        "^(UTC|GMT)? ?(?<sign>[+-])(?<hours>[0-9]{1,2}?):?(?<minutes>[0-9]{2})?$", RegexOptions.IgnoreCase)]
+    private static partial Regex Offset();
+}

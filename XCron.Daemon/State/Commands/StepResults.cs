@@ -1,0 +1,99 @@
+using XCron.Daemon.Schedules;
+using XCron.Daemon.State.Encodings;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
+using XCron.Proto.Tasks;
+using XCron.Raft;
+
+namespace XCron.Daemon.State.Commands;
+
+/// <summary>
+/// Writes and reads a CreateTasksResult without the generated classes, because this is needed for every create.
+/// </summary>
+internal static class StepResults
+{
+    private const uint AnswerTag = (1 << 3) | WireTag.Bytes;
+    private const uint CodeTag = (1 << 3) | WireTag.Varint;
+    private const uint IdTag = (2 << 3) | WireTag.Varint;
+    private const uint ExistingTag = (3 << 3) | WireTag.Varint;
+
+    public static byte[] Encode(ReadOnlySpan<StepResult> answers)
+    {
+        var totalBytes = 0;
+        foreach (var answer in answers)
+            totalBytes += WireWriter.SizeOfBytes(SizeOf(answer));
+
+        var encoded = new byte[totalBytes];
+        var writer = new WireWriter(encoded);
+        foreach (var answer in answers)
+        {
+            writer.WriteLength(1, SizeOf(answer));
+            writer.WriteNumber(1, (ulong)answer.Code);
+            writer.WriteNumber(2, (ulong)answer.Id.Value);
+            writer.WriteNumber(3, answer.Existing ? 1UL : 0);
+        }
+
+        return encoded;
+    }
+
+    /// <summary>Reads the answers in the order of the tasks.</summary>
+    /// <exception cref="InvalidDataException">The bytes are no CreateTasksResult.</exception>
+    public static StepResult[] Decode(ReadOnlySpan<byte> encoded)
+    {
+        var answers = new List<StepResult>();
+        var reader = new WireReader(encoded);
+        while (!reader.AtEnd)
+            answers.Add(ReadNext(ref reader));
+        return [.. answers];
+    }
+
+    /// <summary>Reads the answer to a command with a single task.</summary>
+    /// <exception cref="InvalidDataException">The bytes are not a CreateTasksResult with one task.</exception>
+    public static StepResult DecodeSingle(ReadOnlySpan<byte> encoded)
+    {
+        var reader = new WireReader(encoded);
+        var answer = ReadNext(ref reader);
+        return reader.AtEnd ? answer : throw new InvalidDataException("There is more than one answer.");
+    }
+
+    private static StepResult ReadNext(ref WireReader outer)
+    {
+        var tag = outer.ReadTag();
+        if (tag != AnswerTag)
+            throw new InvalidDataException($"A CreateTasksResult has no field {tag >> 3}.");
+
+        var (code, id, existing) = (0, 0L, false);
+        var reader = new WireReader(outer.ReadBytes());
+        while (!reader.AtEnd)
+        {
+            switch (reader.ReadTag())
+            {
+                case CodeTag:
+                    code = (int)reader.ReadVarint();
+                    break;
+                case IdTag:
+                    id = (long)reader.ReadVarint();
+                    break;
+                case ExistingTag:
+                    existing = reader.ReadVarint() != 0;
+                    break;
+                case var unknown:
+                    reader.Skip(unknown);
+                    break;
+            }
+        }
+
+        return new(code, new TaskId(id), existing);
+    }
+
+    private static int SizeOf(StepResult answer) =>
+        WireWriter.SizeOfNumber((ulong)answer.Code)
+        + WireWriter.SizeOfNumber((ulong)answer.Id.Value)
+        + WireWriter.SizeOfNumber(answer.Existing ? 1UL : 0);
+}
+
+/// <summary>The result of creating one task.</summary>
+/// <param name="Code">A <see cref="ResultCode"/>.</param>
+/// <param name="Id">The id of the new task, or of an existing task with the same name.</param>
+/// <param name="Existing">Whether the same task already existed under this name.</param>
+internal readonly record struct StepResult(int Code, TaskId Id, bool Existing);

@@ -1,0 +1,163 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
+
+namespace XCron.Daemon.StatusMessages;
+
+/// <summary>What only alerts say: summaries, and that something has ended.</summary>
+internal static class AlertMessages
+{
+    public static Phrase TestSummary { get; } = new("a test message", "测试消息");
+
+    public static Phrase Test { get; } = new("Alerts arrive here.", "告警会发送到这里。");
+
+    public static Phrase Refused { get; } =
+        new("this address refused an alert; see xcron status", "此地址拒收了一条告警，请查看 xcron status");
+
+    public static Phrase SucceedsAgain { get; } = new("It succeeds again.", "现已恢复。");
+
+    public static Phrase Next(string command) => new($" Next: {command}", $"下一步：{command}");
+
+    public static Phrase More(int count) => new($"and {count} more", $"另有 {count} 条");
+
+    public static Phrase NotShown(int count) => new($"incidents that are not shown: {count}", $"有 {count} 条未显示");
+
+    public static Phrase Task(string name, ulong id, string title = "")
+    {
+        var task = name.Length > 0 ? Phrase.Same(name) : new($"task {id}", $"任务 {id}");
+        return title.Length == 0 ? task : new($"{title} ({task.English})", $"{title}（{task.Chinese}）");
+    }
+
+    /// <summary>Such as "a, b and 3 more failed".</summary>
+    public static Phrase Of(TaskNews news, Phrase[] tasks)
+    {
+        Phrase names = tasks switch
+        {
+            [var only] => only,
+            [var one, var two] => new($"{one.English} and {two.English}", $"{one.Chinese} 和 {two.Chinese}"),
+            [var one, var two, var three] =>
+                new(
+                    $"{one.English}, {two.English} and {three.English}",
+                    $"{one.Chinese}、{two.Chinese} 和 {three.Chinese}"),
+            _ => new(
+                $"{tasks[0].English}, {tasks[1].English} and {tasks.Length - 2} more",
+                $"{tasks[0].Chinese}、{tasks[1].Chinese} 等 {tasks.Length} 个任务"),
+        };
+        return Of(news, names, isOne: tasks.Length == 1);
+    }
+
+    /// <summary>Such as "37 tasks of order/*/cancel failed".</summary>
+    public static Phrase OfFamily(TaskNews news, string family, long tasks) =>
+        Of(news, new($"{Phrase.Count(tasks, "task", "tasks")} of {family}", $"{family} 的 {tasks} 个任务"), isOne: false);
+
+    public static Phrase Latest(Phrase example) => new($"The latest: {example.English}", $"最近一个：{example.Chinese}");
+
+    private static Phrase Of(TaskNews news, Phrase names, bool isOne)
+    {
+        var (single, several, chinese) = news switch
+        {
+            TaskNews.Outstanding => ("is outstanding", "are outstanding", "已逾期"),
+            TaskNews.Failed => ("failed", "failed", "执行失败"),
+            TaskNews.Retrying => ("is retrying", "are retrying", "重试中"),
+            TaskNews.StillFailing => ("is still failing", "are still failing", "仍在失败"),
+            TaskNews.Recovered => ("succeeds again", "succeed again", "已恢复"),
+            TaskNews.Dismissed => ("has had its failure dismissed", "have had their failures dismissed", "的失败已忽略"),
+            TaskNews.CaughtUp => ("has caught up", "have caught up", "已追上进度"),
+            TaskNews.NothingOutstanding => ("is no longer outstanding", "are no longer outstanding", "已不再逾期"),
+        };
+        return new($"{names.English} {(isOne ? single : several)}", $"{names.Chinese} {chinese}");
+    }
+
+    /// <summary>The parts of a summary. They continue a line, so a title loses its capital.</summary>
+    public static Phrase Summary(IEnumerable<Phrase> ofTasks, IEnumerable<Phrase> titles) => Phrase.Join(
+        new(", ", "，"),
+        ofTasks.Concat(titles.Select(static title =>
+            title with { English = char.ToLowerInvariant(title.English[0]) + title.English[1..] })));
+
+    public static Phrase WasDismissed(Phrase time) =>
+        new($"The run of {time.English} was dismissed.", $"{time.Chinese}的执行已被忽略。");
+
+    public static Phrase WasOutstanding(Phrase time) =>
+        new($"The run of {time.English} was outstanding.", $"{time.Chinese}的执行曾经逾期。");
+
+    public static Phrase FailedSince(long runs, Phrase time) =>
+        new(
+            $"{Phrase.Count(runs, "run has", "runs have")} failed since {time.English}.",
+            $"自 {time.Chinese}起共有 {runs} 次执行失败。");
+
+    public static Phrase? StillUnresolved(long runs) =>
+        runs == 0 ? null : new($"{Phrase.Count(runs, "run is", "runs are")} still unresolved.", $"仍有 {runs} 次执行未解决。");
+
+    public static Phrase? OutstandingInAll(long runs) =>
+        runs < 2 ? null : new($"{runs} runs of this task are outstanding.", $"该任务共有 {runs} 次执行已逾期。");
+
+    /// <summary>Too many tasks fail for each to have an incident.</summary>
+    public static Message OfFurtherTasks(long outstanding, long failedRuns)
+    {
+        var failed = Phrase.Count(failedRuns, "run", "runs");
+        Phrase title = (outstanding, failedRuns) switch
+        {
+            (0, 0) => new("Further tasks may have failed", "其他任务可能也已失败"),
+            (0, _) => new($"Further tasks failed ({failed})", $"其他任务执行失败（{failedRuns} 次）"),
+            (_, 0) => new($"Further tasks are outstanding ({outstanding})", $"其他任务已逾期（{outstanding} 个）"),
+            _ => new(
+                $"Further tasks are outstanding ({outstanding}) or failed ({failed})",
+                $"其他任务已逾期（{outstanding} 个）或执行失败（{failedRuns} 次）"),
+        };
+        return new Message(title, new("Too many fail to name them all.", "失败的任务太多，无法逐一列出。"))
+            .Advise(NextActions.Inspect, "The list has them all.", "完整内容见列表。", "xcron list --failing");
+    }
+
+    /// <summary>A problem has ended.</summary>
+    /// <param name="found">The problem as it was.</param>
+    /// <param name="isRemoved">Whether it has ended because its node is no longer a member.</param>
+    /// <param name="zone">For the time at which it began.</param>
+    public static Message OfEnd(Finding found, bool isRemoved, Zone zone)
+    {
+        var (name, began) = (found.Name, Phrase.TimeInZone(found.Since!.Value.UnixMs, zone));
+        Phrase title = found.Kind switch
+        {
+            _ when isRemoved => new($"Node {name} is no longer a member", $"节点 {name} 已不再是集群成员"),
+            FindingKinds.RunsLate =>
+                new($"Node {name} sent runs late, and is on time again", $"节点 {name} 的执行曾经迟到，现已恢复准时"),
+            FindingKinds.MemberGone => new($"Node {name} is back", $"节点 {name} 已恢复"),
+            FindingKinds.KeysSwitchedOff =>
+                new($"No variable switches off the API keys of node {name} now", $"节点 {name} 的 API 密钥不再被环境变量关闭"),
+            FindingKinds.NodeCloned => new($"No other process claims to be node {name}", $"已没有其他进程自称是节点 {name}"),
+            FindingKinds.DiskNearlyFull => new($"Node {name} has space on its disk again", $"节点 {name} 的磁盘空间已恢复"),
+            FindingKinds.NodeCannotReach => new($"Node {name} can reach its services again", $"节点 {name} 不再有无法访问的服务"),
+            FindingKinds.SettingsDiffer =>
+                new($"Node {name} has the same settings as the others again", $"节点 {name} 的配置已恢复一致"),
+            FindingKinds.BackupFailing => new($"The backups of node {name} no longer fail", $"节点 {name} 的备份不再失败"),
+            FindingKinds.MemoryNearlyFull => new("The memory for tasks has room again", "任务内存已恢复充足"),
+            FindingKinds.CalendarEnding =>
+                new($"Calendar {name} was extended, or is no longer used", $"日历 {name} 已延长或不再被使用"),
+            FindingKinds.DataLost => new("The lost tasks were restored, or their loss was accepted", "丢失的任务已恢复，或已确认放弃"),
+            FindingKinds.RestoreUnfinished =>
+                new("No task with done_within is paused by a restore any more", "恢复备份时暂停的 done_within 任务均已处理"),
+            FindingKinds.AheadOfClock => new("No task is ahead of the clock any more", "已没有任务超前于时钟"),
+            FindingKinds.CertificateExpiring =>
+                new($"Node {name} no longer presents the old {found.Detail}", $"节点 {name} 已不再使用旧的 {found.Detail}"),
+            FindingKinds.WritesRefused => new("New tasks are accepted again", "已可以重新创建任务"),
+            FindingKinds.WritesFailing => new("Writes succeed again", "写入已恢复"),
+            FindingKinds.QueuePaused => new($"Queue {name} is no longer paused", $"队列 {name} 已不再暂停"),
+            FindingKinds.QueueBacklog => BacklogMessages.TitleOfEnd(found),
+            _ when found.IsOfUndoneRuns() => FamilyMessages.TitleOfEnd(found),
+            _ => Ended(FindingMessages.Of(found, zone).Title),
+        };
+        return new(title, new($"The problem began on {began.English}.", $"问题开始于 {began.Chinese}。"));
+
+        static Phrase Ended(Phrase title) => new($"This has ended: {title.English}", $"已结束：{title.Chinese}");
+    }
+}
+
+internal enum TaskNews
+{
+    Outstanding,
+    Failed,
+    Retrying,
+    StillFailing,
+    Recovered,
+    Dismissed,
+    CaughtUp,
+    NothingOutstanding,
+}

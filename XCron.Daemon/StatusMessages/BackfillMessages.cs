@@ -1,0 +1,50 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
+
+namespace XCron.Daemon.StatusMessages;
+
+/// <summary>The words for a backfill that has stopped.</summary>
+internal static class BackfillMessages
+{
+    public static BackfillProgress WithWords(this BackfillProgress backfill, Language language) =>
+        backfill.StoppedBy is not null && Of(backfill) is var message
+            ? backfill with { Message = message.In(language), Next = message.NextIn(language) }
+            : backfill;
+
+    public static Message Of(BackfillProgress backfill)
+    {
+        var zone = ZoneCatalog.TryFind(backfill.Timezone, out var found) ? found : Zone.Utc;
+        var (name, left) = (backfill.Name ?? backfill.TaskId, backfill.Total - backfill.Done);
+        var title = new Phrase($"The backfill of {name} has stopped", $"{name} 的补跑已停止");
+        var rest = new Phrase(
+            $"{left} of {Phrase.Count(backfill.Total, "run", "runs")} {(left == 1 ? "has" : "have")} yet to pass "
+                + "all steps.",
+            $"共 {backfill.Total} 次执行，还有 {left} 次没有完成全部步骤。");
+        if (backfill.Run is { } failed && RunMessages.Of(failed) is var run)
+            return run with { Title = title, Body = Phrase.Sentences(run.Title.WithFullStop(), run.Body, rest) };
+        if (backfill.StoppedBy == BackfillWords.Run)
+        {
+            return new Message(title, rest).Advise(
+                NextActions.AskOwner, "Another team's step has not succeeded. Ask its owner.",
+                "其他团队的步骤没有成功，请联系其负责人。");
+        }
+
+        Phrase cause = backfill.StoppedBy switch
+        {
+            TaskWords.PausedByRestore => new(
+                "It was restored from a backup, so the service may have had some of its runs.",
+                "它是从备份恢复的，服务可能已经收到过其中一些执行。"),
+            TaskWords.PausedBy410 => new("The service has answered HTTP 410.", "服务返回了 HTTP 410。"),
+            _ => new("One of its steps was paused.", "它的一个步骤被暂停了。"),
+        };
+        var command = CommandLines.Backfill(
+            CommandLines.TargetOf(backfill.Name, backfill.TaskId), backfill.Since.UnixMs, backfill.Until.UnixMs,
+            backfill.Again, zone) + (backfill is { Again: true, Plan: { } plan } ? $" --plan {plan}" : "");
+        return new Message(title, Phrase.Sentences(cause, rest)).Advise(
+            NextActions.ContinueBackfill,
+            "Repeat its command to go on with the same run ids, or end it with --cancel.",
+            "重复它的命令即可用相同的执行 id 继续；加上 --cancel 则结束补跑。",
+            command);
+    }
+}

@@ -1,0 +1,215 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
+
+namespace XCron.Daemon.StatusMessages;
+
+/// <summary>
+/// The words for families of one-time tasks. The first sentence of each advice says what happens next, because the
+/// console shows only that one.
+/// </summary>
+internal static class FamilyMessages
+{
+    /// <summary>Null for a finding of another kind.</summary>
+    public static Message? Of(Finding found, Phrase names, Zone zone) => found.Kind switch
+    {
+        FindingKinds.RunsRetrying => OfRetrying(found, zone),
+        FindingKinds.RunsWaiting => OfWaiting(found, names),
+        FindingKinds.QueueBacklog => BacklogMessages.Of(found, zone),
+        FindingKinds.RunsPaused => OfPaused(found, names),
+        FindingKinds.RunsExpired => OfExpired(found, names),
+        FindingKinds.ResponseCutOff => OfCutOff(found, zone),
+        FindingKinds.RetryFailed => OfFailedRetry(found, names),
+        FindingKinds.FailuresDropped => OfDropped(found, names, zone),
+        _ => null,
+    };
+
+    /// <summary>They may also have failed for good, which has an alert of its own.</summary>
+    public static Phrase TitleOfEnd(Finding found)
+    {
+        var (english, chinese) = found.Kind switch
+        {
+            FindingKinds.RunsWaiting => ("are no longer late", "已不再迟到"),
+            FindingKinds.RunsPaused => ("no longer wait in a pause", "已不再因暂停而等待"),
+            FindingKinds.RunsExpired => ("that expired were dismissed, sent or removed", "过期后已被忽略、补发或移除"),
+            _ => ("are no longer retrying", "已不在重试"),
+        };
+        return new($"Runs of {NameOf(found).English} {english}", $"{NameOf(found).Chinese}的执行{chinese}");
+    }
+
+    /// <summary>The latest failure is the example. It also has the advice, unless all may be retried at once.</summary>
+    public static Message OfFailed(Finding found)
+    {
+        var error = PlainText.Of(found.Error ?? "").TrimEnd('.');
+        var title = AlertMessages.OfFamily(TaskNews.Failed, PlainText.Of(found.Match ?? found.Family!), found.Count);
+        var latest = found.Run is null ? new Message(Phrase.None, Phrase.None) : RunMessages.Of(found.Run);
+        var message = latest with
+        {
+            Title = error.Length == 0 ? title
+                : new($"{title.English}: {error}", $"{title.Chinese}：{StoredErrors.InChinese(error)}"),
+            Body = found.Run is null ? Phrase.None
+                : Phrase.Sentences(
+                    AlertMessages.Latest(latest.Title).WithFullStop(), latest.Body, BacklogMessages.OfMissed(found)),
+        };
+        return CommandOf(found, OtherActions.RetryAll) is not { } command ? message : message.Advise(
+            NextActions.Retry,
+            "xcron has stopped retrying. When the service works again, retry all of them.",
+            "xcron 已停止重试。服务恢复后，请重试全部任务。",
+            command);
+    }
+
+    private static string? CommandOf(Finding found, string action) =>
+        found.Actions?.FirstOrDefault(step => step.Action == action)?.Command;
+
+    /// <summary>A command that only shows the tasks.</summary>
+    private static string LookAt(Finding found, string state) =>
+        found.Tasks?.ToArray() is [var only] && !found.Rest ? CommandLines.ForTasks("get", [only])
+        : (found.Match ?? found.Family) is null ? $"xcron list --state {state} --type once"
+        : CommandLines.ForFamily("list", new() { Family = found.Family, Match = found.Match, State = state });
+
+    private static Phrase NameOf(Finding found) =>
+        (found.Name ?? (!found.Rest && found.Tasks?.ToArray() is [var only] ? only.TaskId : null)) is { } name
+            ? new(PlainText.Of(name), $"{PlainText.Of(name)} ")
+            : new("further tasks", "其他任务");
+
+    /// <summary>Such as "60 runs of order/*/cancel", followed by what they do.</summary>
+    private static Phrase TitleOf(Finding found, string single, string several, string chinese) => new(
+        $"{Phrase.Count(found.Count, "run", "runs")} of {NameOf(found).English} "
+            + (found.Count == 1 ? single : several),
+        $"{NameOf(found).Chinese}的 {found.Count} 次执行{chinese}");
+
+    private static Message OfRetrying(Finding found, Zone zone)
+    {
+        var since = Phrase.TimeInZone(found.Since!.Value.UnixMs, zone);
+        var (endpoint, error) = (PlainText.Of(found.Endpoint ?? ""), PlainText.Of(found.Detail ?? "").TrimEnd('.'));
+        Phrase? cause = endpoint.Length == 0 ? null
+            : error.Length == 0 ? new($"They wait for {endpoint}.", $"它们在等待 {endpoint}。")
+            : new(
+                $"The last attempt at {endpoint} failed: {error}.",
+                $"对 {endpoint} 的最近一次尝试失败：{StoredErrors.InChinese(error)}。");
+        Phrase next = found.Sparing
+            ? new(
+                "xcron is sparing the service, and speeds up as retries succeed.",
+                "xcron 正在放慢重试以保护服务，重试成功后会加快。")
+            : new("xcron keeps trying, as far as the retry of each task allows.", "xcron 会在每个任务的 retry 允许的范围内继续尝试。");
+        return new Message(
+                TitleOf(found, "is retrying", "are retrying", "在重试中"),
+                Phrase.Sentences(new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"), cause))
+            .Advise(
+                NextActions.FixService, $"{next.English} Check that service.", $"{next.Chinese}请检查该服务。",
+                "xcron runs --status retrying");
+    }
+
+    private static Message OfWaiting(Finding found, Phrase names)
+    {
+        var message =
+            new Message(TitleOf(found, "is late, and not sent yet", "are late, and not sent yet", "已迟到，尚未发出"), names);
+        var endpoint = PlainText.Of(found.Endpoint ?? "");
+        return found.Detail == Findings.OfHost
+            ? message.Advise(
+                NextActions.FixService,
+                $"They wait for other requests to the host of {endpoint} (max_per_host). Check whether that service "
+                    + "is slow. If it can take more requests at once, use a queue with a higher max_concurrent.",
+                $"它们在等待发往 {endpoint} 所在主机的其他请求（max_per_host）。请检查该服务是否变慢。"
+                    + "如果它还能同时处理更多请求，请使用 max_concurrent 更高的队列。")
+            : message.Advise(
+                NextActions.AskOwner,
+                "They are sent when their node has caught up. The operator of xcron sees the cause in runs_late.",
+                "所在节点追上进度后就会发送。xcron 的运维人员可以在 runs_late 中看到原因。");
+    }
+
+    private static Message OfPaused(Finding found, Phrase names)
+    {
+        if (found.Detail == Findings.OfQueue)
+        {
+            return new Message(TitleOf(found, "waits in a paused queue", "wait in a paused queue", "在已暂停的队列中等待"), names)
+                .Advise(
+                    NextActions.AskOwner,
+                    "Nothing is sent until the queue is resumed. It is outside your prefix, so ask its owner.",
+                    "队列恢复之前不会发送。该队列不在你的前缀之内，请联系其负责人。");
+        }
+
+        Phrase next = found.RunningOut
+            ? new(
+                "Their time is running out, and those without any left are not sent at the resume.",
+                "它们的时间即将用尽，已用尽的在恢复时不会发送。")
+            : new("They wait until their tasks are resumed.", "任务恢复之前，它们会一直等待。");
+        var isByRestore = found.Detail == TaskWords.PausedByRestore;
+        var hasNotes = found.Tasks?.Any(static task => task.Detail is not null) == true;
+        var command = isByRestore || hasNotes ? null : CommandOf(found, OtherActions.ResumeAll);
+        Phrase advice = isByRestore
+            ? new(
+                "A restore has paused them. Delete those that were done since the backup, and resume the others.",
+                "它们是恢复备份时暂停的。请删除备份之后已完成的任务，再恢复其余任务。")
+            : command is null
+                ? new("Look at why each was paused, and resume those that are wanted.", "请查看各自暂停的原因，再恢复仍然需要的任务。")
+                : new("Resume them when their service is ready.", "服务就绪后请恢复这些任务。");
+        return new Message(TitleOf(found, "is due, but paused", "are due, but paused", "已到期，但任务处于暂停"), names).Advise(
+            command is null ? NextActions.Inspect : NextActions.Resume,
+            $"{next.English} {advice.English}", $"{next.Chinese}{advice.Chinese}",
+            command ?? LookAt(found, "paused"));
+    }
+
+    private static Message OfExpired(Finding found, Phrase names)
+    {
+        var title = TitleOf(found, "has expired at its deadline", "have expired at their deadline", "错过了最晚开始时间");
+        var body = Phrase.Sentences(
+            BacklogMessages.OfMissed(found), found.Run is null ? names : RunMessages.Of(found.Run).Body);
+        return new Message(title, body).Advise(
+            NextActions.Inspect,
+            "xcron will not send them. Check what that means for your business.",
+            "xcron 不会再发送。请确认对业务的影响。",
+            found.Rest ? "xcron runs --status skipped" : LookAt(found, TaskWords.Expired));
+    }
+
+    private static Message OfCutOff(Finding found, Zone zone)
+    {
+        var since = Phrase.TimeInZone(found.Since!.Value.UnixMs, zone);
+        return new Message(
+                TitleOf(found, "was cut off at its timeout", "were cut off at their timeout", "因超时被断开"),
+                new(
+                    $"The service had answered with a success, but was still sending on {since.English}.",
+                    $"服务已返回成功，但到 {since.Chinese}仍在发送响应。"))
+            .Advise(
+                NextActions.Inspect,
+                "This counts as a success, but may have ended the work. Check that the service has finished it. Then "
+                    + "raise the timeout, or make the task a long job.",
+                "这仍算成功，但工作可能因此中断。请确认服务已经做完，然后调高 timeout，或改用长任务。",
+                LookAt(found, "completed"));
+    }
+
+    private static Message OfFailedRetry(Finding found, Phrase names)
+    {
+        var run = found.Run is null ? null : RunMessages.Of(found.Run);
+        return new Message(
+                TitleOf(
+                    found, "was dismissed, and its retry has failed", "were dismissed, and their retries have failed",
+                    "已忽略，之后的重试失败了"),
+                run is null ? names : Phrase.Sentences(run.Title.WithFullStop(), run.Body))
+            .Advise(
+                NextActions.Inspect,
+                "It stays dismissed, so this is shown only for a day. If the work is needed, retry it again.",
+                "它仍处于已忽略状态，因此这条提示只显示一天。如果工作仍需完成，请再次重试。",
+                found.Run?.Next?.Command ?? "xcron runs --status dismissed");
+    }
+
+    private static Message OfDropped(Finding found, Phrase names, Zone zone)
+    {
+        var last = Phrase.TimeInZone(found.Until!.Value.UnixMs, zone);
+        var least = found.More ? new("At least ", "至少 ") : Phrase.None;
+        return new Message(
+                new(
+                    $"{least.English}{Phrase.Count(found.Count, "failed task was", "failed tasks were")} removed",
+                    $"{least.Chinese}{found.Count} 个失败的任务已被移除"),
+                Phrase.Sentences(
+                    new(
+                        "Nobody had retried or dismissed them. failed_retention had passed, or their name, queue or "
+                            + $"memory was needed. The last was removed on {last.English}.",
+                        "没有人重试或忽略它们。移除的原因是 failed_retention 已过，或它们的名称、队列或内存被占用。"
+                            + $"最近一次移除发生在 {last.Chinese}。"),
+                    names))
+            .Advise(
+                NextActions.Verify, "Check whether their work still has to be done.", "请确认这些工作是否仍需完成。",
+                "xcron runs --status failed");
+    }
+}

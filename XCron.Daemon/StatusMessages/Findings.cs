@@ -1,0 +1,149 @@
+using System.Globalization;
+using XCron.Daemon.Contract;
+
+namespace XCron.Daemon.StatusMessages;
+
+/// <summary>The findings that follow from other responses. The command line needs them for older servers.</summary>
+internal static class Findings
+{
+    /// <summary>Status names this many items of a kind, and this many tasks in an item.</summary>
+    public const int MaxOfKind = 20;
+
+    /// <summary>How many tasks a message names.</summary>
+    public const int MaxNamedTasks = 5;
+
+    /// <summary>The detail of runs_paused if their queue is paused, and not their tasks.</summary>
+    public const string OfQueue = "queue";
+
+    // The details of queue_backlog and runs_waiting: what limits the runs.
+    public const string OfSlots = "max_concurrent";
+    public const string OfRate = "max_per_second";
+    public const string OfHost = "max_per_host";
+    public const string OfNode = "node";
+
+    // The details of history_short.
+    public const string OfMaxBytes = "max_bytes";
+    public const string OfKeep = "keep";
+
+    // The details of writes_refused.
+    public const string OfDisk = "disk";
+    public const string OfMemory = "memory";
+
+    /// <summary>The detail of member_gone for a node that is silent, but not down.</summary>
+    public const string NotDown = "other nodes reach it, at least at times";
+
+    /// <summary>The detail of member_gone and node_down for a node that nobody should remove yet.</summary>
+    public const string HoldsLostChanges = "it may hold changes that the cluster has lost";
+
+    /// <summary>The detail of the incident settings_differ for a node that is keys_missing in status.</summary>
+    public const string NoKeys = "[auth] api_keys or [auth.oidc], which it lacks";
+
+    private const decimal MaxClockOffsetSeconds = 1;
+
+    /// <summary>Whether an alert that has told one count speaks again.</summary>
+    public static bool IsMuchWorse(long count, long told) => count >= Math.Max(20, 10 * told);
+
+    public static bool IsOfUndoneRuns(this Finding found) =>
+        found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired
+            or FindingKinds.RunsWaiting or FindingKinds.QueueBacklog || found.EndsAfterADay();
+
+    /// <summary>Its end says nothing about the work, so it is no news.</summary>
+    public static bool EndsAfterADay(this Finding found) =>
+        found.Kind is FindingKinds.ResponseCutOff or FindingKinds.RetryFailed;
+
+    /// <summary>
+    /// The first items, and one for the rest of the count. That one is a consequence if all that it counts are.
+    /// </summary>
+    public static Finding[] NameFirst(string kind, Finding[] items, long count)
+    {
+        Finding[] named = [.. items.Where(static found => !found.Rest).Take(MaxOfKind)];
+        Finding[] others = [.. items.Except<Finding>(named, ReferenceEqualityComparer.Instance)];
+        var left = count - named.Sum(static found => found.Count);
+        var areAllCaused = others.Sum(static found => found.CausedBy is null ? 0 : found.Count) >= left;
+        return left <= 0 ? named :
+        [
+            .. named,
+            new()
+            {
+                Kind = kind,
+                Rest = true,
+                Count = left,
+                Tasks = [.. others.SelectMany(static found => found.Tasks?.Take(1) ?? [])],
+                CausedBy = areAllCaused ? others[0].CausedBy : null,
+            },
+        ];
+    }
+
+    public static IEnumerable<Finding> OfNodes(ClusterResponse? cluster)
+    {
+        foreach (var member in cluster?.Members ?? [])
+        {
+            var offset = Math.Abs(member.ClockOffset ?? 0);
+            if (!member.Up)
+                yield return new() { Kind = FindingKinds.NodeDown, Name = member.Host, Since = member.Since };
+            if (member.Stranger is { } stranger)
+                yield return new() { Kind = FindingKinds.Stranger, Name = member.Host, Detail = stranger };
+            if (member.SecondCluster is { } advice)
+                yield return new() { Kind = FindingKinds.SecondCluster, Name = member.Host, Detail = advice };
+            if (member.NotReady is { } cause && cause != member.SecondCluster)
+                yield return new() { Kind = FindingKinds.NodeNotReady, Name = member.Host, Detail = cause };
+            if (offset - member.ClockOffsetError > MaxClockOffsetSeconds)
+            {
+                var seconds = offset.ToString("0.#", CultureInfo.InvariantCulture);
+                yield return new() { Kind = FindingKinds.ClockWrong, Name = member.Host, Detail = seconds };
+            }
+        }
+
+        foreach (var link in cluster?.BrokenLinks ?? [])
+        {
+            yield return new Finding
+            {
+                Kind = FindingKinds.LinkBroken, Name = link.From, Peer = link.To, Detail = link.Error,
+            };
+        }
+    }
+
+    public static IEnumerable<Finding> OfQueues(IEnumerable<QueueResponse> queues) =>
+        from queue in queues
+        where queue.Paused
+        select new Finding { Kind = FindingKinds.QueuePaused, Name = queue.Name, Count = queue.Waiting };
+
+    public static Finding[] OfHeld(IEnumerable<HeldTask> held) => Of(
+        FindingKinds.TasksHeldBack,
+        [
+            .. from task in held
+               select new FoundTask { TaskId = task.TaskId, Name = task.Name, Title = task.Title, Since = task.Since },
+        ]);
+
+    /// <summary>Empty if there are no tasks.</summary>
+    public static Finding[] Of(string kind, FoundTask[] tasks, bool hasMore = false) =>
+        [.. Of(kind, tasks.Length, hasMore).Select(found => found with { Tasks = tasks })];
+
+    /// <summary>Empty if the count is 0.</summary>
+    public static Finding[] Of(string kind, long count, bool hasMore = false) =>
+        count == 0 ? [] : [new() { Kind = kind, Count = count, More = hasMore }];
+
+    /// <summary>Each incident is a problem of its own, unless one of the others stands for it.</summary>
+    public static Finding[] Join(IEnumerable<Finding> ofNodes, IEnumerable<Finding> incidents, Finding[] ofTasks)
+    {
+        Finding[] open = [.. incidents];
+        Finding[] nodes = [.. ofNodes.Select(node => HoldsLost(node) ? node with { Detail = HoldsLostChanges } : node)];
+        return [.. nodes, .. open.Where(incident => !IsShown(incident)), .. ofTasks];
+
+        // Once such a node is stopped, only its incident remembers what it holds.
+        bool HoldsLost(Finding node) => node.Kind == FindingKinds.NodeDown && Array.Exists(
+            open, one => one is { Kind: FindingKinds.MemberGone, Detail: HoldsLostChanges } && one.Name == node.Name);
+
+        bool IsShown(Finding incident) => incident.Kind switch
+        {
+            "task_failing" => Has(FindingKinds.TasksFailing),
+            "runs_outstanding" => Has(FindingKinds.RunsOutstanding),
+            "more_failing" => Has(FindingKinds.TasksFailing) || Has(FindingKinds.RunsOutstanding),
+            FindingKinds.MemberGone =>
+                nodes.Any(node => node.Kind == FindingKinds.NodeDown && node.Name == incident.Name),
+            _ => false,
+        };
+
+        bool Has(string kind) => Array.Exists(ofTasks, found => found.Kind == kind);
+    }
+}

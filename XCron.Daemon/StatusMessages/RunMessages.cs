@@ -1,0 +1,226 @@
+using XCron.Daemon.Contract;
+using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
+
+namespace XCron.Daemon.StatusMessages;
+
+/// <summary>The words for a run that has not succeeded. <c>RunReports</c> has decided what to do about it.</summary>
+internal static class RunMessages
+{
+    // Each text of a service has its own limit, so that a long one does not push the others out of a chat message.
+    private const int MaxErrorBytes = 300;
+    private const int MaxAnswerBytes = 200;
+
+    private const int MaxNamedWaiters = 3;
+
+    public static TaskTime WithWords(this TaskTime run, Language language, string[]? waiters = null)
+    {
+        var message = Of(run, waiters);
+        var actions = ActionMessages.Describe(run.Actions, run, language);
+        return run with { Message = message.In(language), Next = message.NextIn(language), Actions = actions };
+    }
+
+    /// <param name="run">Without a cause, it has just not succeeded.</param>
+    /// <param name="waiters">The tasks whose runs it blocks, if they are known.</param>
+    /// <param name="label">Takes the place of the task's name.</param>
+    public static Message Of(TaskTime run, string[]? waiters = null, Phrase? label = null)
+    {
+        var zone = ZoneCatalog.TryFind(run.Timezone ?? "", out var found) ? found : Zone.Utc;
+        var body = Phrase.Sentences(
+            StateOf(run, zone, BlockedBy(run, waiters ?? [])),
+            run is { Error: { } error, Cause: not (RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped) }
+                && run.Failures > 0 && ErrorOf(error, MaxErrorBytes) is var last
+                    ? new($"Its last attempt failed: {last.English}.", $"上一次尝试失败：{last.Chinese}。")
+                    : null,
+            run.OwnBody ? new("It had its own body.", "这次执行自带请求体。") : null,
+            run.FormerBody ? new("It still sends the body from before the update.", "它发送的仍是修改之前的请求体。") : null,
+            PauseOf(run),
+            WorkOf(run),
+            PageWords.Of(run.Answer ?? "") is { Length: > 0 } answer && Cut(answer, MaxAnswerBytes) is var cut
+                ? new($"The service said: \"{cut}\".", $"服务的回应：“{cut}”。")
+                : null);
+        return new(TitleOf(run, label ?? LabelOf(run)), body) { Advice = AdviceOf(run, zone), Next = run.Next };
+    }
+
+    private static Phrase LabelOf(TaskTime run) => run switch
+    {
+        { Name: { } name } => Phrase.Same(name),
+        { TaskId: { } id } => new($"Task {id}", $"任务 {id}"),
+        _ => new("Another team's task", "其他团队的任务"),
+    };
+
+    private static Phrase TitleOf(TaskTime run, Phrase label)
+    {
+        Phrase what = run.Cause switch
+        {
+            RunCauses.Missing => new("is missing, or has no done_within", "不存在，或没有 done_within"),
+            RunCauses.Paused => new("is paused", "已暂停"),
+            RunCauses.Failed => new("failed", "执行失败"),
+            RunCauses.Retrying => new("is retrying", "重试中"),
+            RunCauses.Skipped => new("was skipped", "已跳过"),
+            RunCauses.Cancelled => new("was cancelled", "已取消"),
+            _ when run.Outstanding => new("is outstanding", "已逾期"),
+            RunCauses.Running => new("is running", "执行中"),
+            _ => new("is waiting", "等待中"),
+        };
+        var error = run.Error is null ? Phrase.None : ErrorOf(run.Error, MaxErrorBytes);
+        var from = run.Host is null ? Phrase.None
+            : new($" {(run.Error?.StartsWith("HTTP ", StringComparison.Ordinal) == true ? "from" : "at")} {run.Host}",
+                $"（{run.Host}）");
+        return run.Error is null || run.Cause is not (RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped)
+            ? new($"{label.English} {what.English}", $"{label.Chinese} {what.Chinese}")
+            : new(
+                $"{label.English} {what.English}: {error.English}{from.English}",
+                $"{label.Chinese} {what.Chinese}：{error.Chinese}{from.Chinese}");
+    }
+
+    private static Phrase StateOf(TaskTime run, Zone zone, Phrase blocks)
+    {
+        var time = Phrase.TimeInZone(run.ScheduledTime.UnixMs, zone);
+        Phrase state = run.Cause switch
+        {
+            RunCauses.Missing => new("is needed", "被其他任务依赖"),
+            RunCauses.Paused => new("is waiting for the resume", "正在等待任务恢复"),
+            RunCauses.Queue when run.Queue is { } queue => new($"is waiting in the queue {queue}", $"正在队列 {queue} 中等待"),
+            RunCauses.Queue => new("is waiting in its queue", "正在队列中等待"),
+            RunCauses.EarlierRun => new("is waiting for an earlier run", "正在等待之前的执行"),
+            RunCauses.Needs => new("is waiting for a task that it needs", "正在等待所依赖的任务"),
+            RunCauses.Running => new("has no result yet", "还没有结果"),
+            RunCauses.Retrying when run.Failures > 1 =>
+                new($"has had {run.Failures} failed attempts", $"已有 {run.Failures} 次尝试失败"),
+            RunCauses.Retrying => new("has had a failed attempt", "有一次尝试失败"),
+            RunCauses.Failed when run.Failures > 1 => new($"has failed {run.Failures} times", $"已失败 {run.Failures} 次"),
+            RunCauses.Failed => new("has failed", "已失败"),
+            null or RunCauses.Skipped or RunCauses.Cancelled => new("has not succeeded", "没有成功"),
+            _ => new("has not begun", "还没有开始"),
+        };
+        var heard = run.HeardTime is { } last ? Phrase.Time(last.UnixMs, zone) : null;
+        return Phrase.Sentences(
+            new(
+                $"The run of {time.English} {state.English}{blocks.English}.",
+                $"{time.Chinese}的执行{state.Chinese}{blocks.Chinese}。"),
+            heard is null
+                ? null
+                : new($"Its worker was last heard on {heard.English}.", $"执行器最后一次报告是在 {heard.Chinese}。"));
+    }
+
+    private static Phrase BlockedBy(TaskTime run, string[] waiters)
+    {
+        if (run.Waiting == 0)
+            return run.Blocks ? new(", and will block later runs", "，将阻塞之后的执行") : Phrase.None;
+        if (waiters is [] || (waiters is [var only] && only == (run.Name ?? run.TaskId)))
+            return new(
+                $", and blocks {Phrase.Count(run.Waiting, "later run", "later runs")}", $"，阻塞了之后的 {run.Waiting} 次执行");
+
+        var (named, hasMore) = (waiters.Take(MaxNamedWaiters).ToArray(), waiters.Length > MaxNamedWaiters);
+        return new(
+            $", and blocks {Phrase.Count(run.Waiting, "run", "runs")} of "
+                + $"{string.Join(", ", named)}{(hasMore ? " and more" : "")}",
+            $"，阻塞了 {string.Join("、", named)} {(hasMore ? "等任务" : "")}的 {run.Waiting} 次执行");
+    }
+
+    private static Phrase? PauseOf(TaskTime run)
+    {
+        if (run.PausedBy is null)
+            return null;
+
+        var (who, note) = (Cut(run.PausedBy, MaxAnswerBytes), Cut(run.PauseNote ?? "", MaxAnswerBytes));
+        return note.Length == 0
+            ? new($"The task was paused by {who}.", $"任务由 {who} 暂停。")
+            : new($"The task was paused by {who}: \"{note}\".", $"任务由 {who} 暂停：“{note}”。");
+    }
+
+    /// <summary>Why xcron advises no retry. Null if there is no such reason.</summary>
+    private static Phrase? CautionOf(TaskTime run) => run.Caution switch
+    {
+        Cautions.DayIsDone => new("Its day has succeeded at another hour.", "当天已在其他钟点执行成功。"),
+        Cautions.DayHasOtherRun => new("Its day has a run at another hour.", "当天在其他钟点另有一次执行。"),
+        Cautions.PastDeadline => new("Its deadline has passed, so xcron will not send it.", "已过最晚开始时间，xcron 不会再发送。"),
+        Cautions.PausedByPerson =>
+            new("A person has paused the task, and may be doing the work by hand.", "有人暂停了任务，可能正在手工处理。"),
+        Cautions.RunByHand =>
+            new("A run by hand has succeeded since, and may have done the work.", "之后有一次手动执行已成功，工作可能已经完成。"),
+        Cautions.DayIsDismissed => new("A person has dismissed another run of that day.", "有人忽略了当天的另一次执行。"),
+        Cautions.PredecessorRepaired => new(
+            "A person has retried or dismissed the failure of its predecessor.", "有人已重试或忽略了前置任务的那次失败。"),
+        Cautions.BodyForgotten =>
+            new("Its body is forgotten, so only a new run can do the work.", "它的请求体已不再保留，只能另起一次执行。"),
+        _ => null,
+    };
+
+    private static Phrase? WorkOf(TaskTime run)
+    {
+        var detail = run.WorkDetail is { } own && ErrorOf(own, MaxErrorBytes) is var error
+            ? new($" ({error.English})", $"（{error.Chinese}）")
+            : Phrase.None;
+        return run.Work switch
+        {
+            null => null,
+            "not_started" => new("No attempt reached the service.", "请求没有到达服务。"),
+            "failed" => new($"The service may have done a part{detail.English}.", $"服务可能已完成一部分{detail.Chinese}。"),
+            _ => new($"The service may have done the work{detail.English}.", $"服务可能已经做完{detail.Chinese}。"),
+        };
+    }
+
+    private static Phrase AdviceOf(TaskTime run, Zone zone)
+    {
+        var retryTime = run.RetryTime is { } retry ? Phrase.Time(retry.UnixMs, zone) : null;
+        var giveUpTime = run.GiveUpTime is { } giveUp ? Phrase.Time(giveUp.UnixMs, zone) : null;
+        return run.Next?.Action switch
+        {
+            NextActions.Resume => new(
+                "Resume the task. If the work was done by hand, dismiss the run first.", "请恢复任务。如果已经手工完成，请先忽略这次执行。"),
+            NextActions.ResumeQueue => new("The queue is paused. Resume it.", "队列已暂停，请恢复队列。"),
+            NextActions.Retry when run.FormerBody =>
+                new("Retry the run to send the current body.", "请重试这次执行，以发送当前的请求体。"),
+            NextActions.Retry when run.Cause != RunCauses.Failed =>
+                new("xcron will not send it. Retry it, or dismiss it.", "xcron 不会再发送，请重试或忽略。"),
+            NextActions.Retry when run.Work is "unknown" or "in_doubt" =>
+                new(
+                    "xcron has stopped retrying. Ask the service what it did, and then retry or dismiss the run.",
+                    "xcron 已停止重试。请先向服务核实，再重试或忽略。"),
+            NextActions.Retry =>
+                new("xcron has stopped retrying. Fix the service, and then retry the run.", "xcron 已停止重试。请修复服务，然后重试。"),
+            NextActions.Verify when run.Caution == Cautions.RunIsNearby => new(
+                "The schedule has changed, and a later run may be for the same period. If it is, dismiss this run. If "
+                    + "not, retry it.",
+                "计划已经修改，之后的一次执行可能属于同一周期。如果是，请忽略这次执行；否则请重试。"),
+            NextActions.Inspect when CautionOf(run) is { } caution => Phrase.Sentences(
+                caution, new("Look at the run, and decide whether its work is still needed.", "请查看这次执行，判断工作是否仍需完成。")),
+            NextActions.Verify => new(
+                "Ask the service whether it did the work. If it did, dismiss the run. If not, retry it.",
+                "请先向服务核实：已完成则忽略，未完成则重试。"),
+            NextActions.FixService => Phrase.Sentences(
+                retryTime is null
+                    ? new("xcron is retrying.", "xcron 正在重试。")
+                    : new($"xcron retries on {retryTime.English}.", $"xcron 将在 {retryTime.Chinese} 重试。"),
+                new("Fix the service.", "请修复服务。"),
+                run.Blocks ? new("After a success, it catches up.", "成功之后会追上进度。") : null),
+            NextActions.Wait => new("Nothing is late, so there is nothing to do.", "目前没有逾期，无需处理。"),
+            NextActions.CheckWorker when run.Cause == RunCauses.Cancelled => new(
+                "Its worker may still be at work. If it has stopped, cancel the run again, and then retry it.",
+                "执行器可能仍在工作。如果它已停止，请再取消一次，然后重试。"),
+            NextActions.CheckWorker => Phrase.Sentences(
+                new(
+                    "Check that the service is still at work. If it is not, cancel the run and retry it.",
+                    "请确认服务仍在工作；如果不是，请取消这次执行再重试。"),
+                giveUpTime is null
+                    ? null
+                    : new(
+                        $"If you do nothing, xcron waits until {giveUpTime.English}.",
+                        $"如果不处理，xcron 会一直等到 {giveUpTime.Chinese}。")),
+            NextActions.CreateTask =>
+                new("Create or restore that task, or take it out of needs.", "请创建或恢复该任务，或把它从 needs 中去掉。"),
+            NextActions.Upgrade =>
+                new("Finish the upgrade of all nodes. Then you can retry the run.", "请先完成所有节点的升级，然后才能重试。"),
+            NextActions.AskOwner => new("Ask the owner of that task.", "请联系该任务的负责人。"),
+            NextActions.Inspect => new("Look at what it is waiting for.", "请查看它在等待什么。"),
+            _ => Phrase.None,
+        };
+    }
+
+    private static Phrase ErrorOf(string error, int maxBytes) =>
+        new(Cut(error, maxBytes), Cut(StoredErrors.InChinese(error), maxBytes));
+
+    private static string Cut(string text, int maxBytes) => Utf8Text.CutVisibly(PlainText.Of(text), maxBytes);
+}

@@ -1,0 +1,157 @@
+namespace XCron.Daemon.Text.Errors;
+
+/// <summary>Why a node refuses a caller, or cannot serve a call.</summary>
+internal static class NodeRefusals
+{
+    public static readonly Wording ThisCall = new("this call", "此操作");
+
+    public static Wording LacksRole(object? role, object? what, object? needed) =>
+        new("your role is {0}; {1} needs the role {2}", "你的角色是 {0}，{1}需要 {2} 角色", role, what, needed);
+
+    public static readonly Wording NoKey = new(
+        "the API key is missing or wrong; send it in the header \"Authorization: Bearer KEY\" or \"X-Api-Key: KEY\"",
+        "API 密钥缺失或有误⟦，请通过请求头 \"Authorization: Bearer KEY\" 或 \"X-Api-Key: KEY\" 发送⟧");
+
+    public static Wording NoRole(object? name) => new(
+        "{0} is signed in, but no entry of [auth.oidc] roles fits",
+        "{0} 已登录，但 [auth.oidc] roles 中没有匹配的角色",
+        name);
+
+    public static Wording TokenRefused(object? why) => new("the token is refused, because {0}", "令牌被拒绝：{0}", why);
+
+    public static Wording PublicAddress(object? address) => new(
+        "this request comes from the public address {0}, and without API keys only private networks may use the "
+        + "API; configure [auth] api_keys, or set [auth] open = true to give everybody all rights",
+        "请求来自公网地址 {0}，而未配置密钥时只允许内网访问。请配置 [auth] api_keys，"
+        + "或设置 [auth] open = true 向所有人开放全部权限",
+        address);
+
+    public static readonly Wording NotJwt = new("it is not a signed JWT", "它不是已签名的 JWT");
+
+    public static Wording WrongAlgorithm(object? algorithms) =>
+        new("its algorithm must be one of {0}", "算法应为 {0} 之一", algorithms);
+
+    public static Wording WrongIssuer(object? issuer) => new("its issuer is not {0}", "签发者不是 {0}", issuer);
+
+    public static readonly Wording NotValidYet = new("it is not valid yet", "尚未生效");
+
+    public static readonly Wording Expired = new("it has expired, or has no end", "已过期，或没有有效期");
+
+    public static Wording WrongAudience(object? audience) => new("its audience is not {0}", "受众不是 {0}", audience);
+
+    public static readonly Wording WrongSignature = new("its signature is wrong", "签名有误");
+
+    public static readonly Wording IssuerUnreachable = new(
+        "its signing key is unknown, and this node cannot ask the issuer now",
+        "签名密钥未知，且本节点暂时无法询问签发者");
+
+    public static readonly Wording UnknownSigningKey = new(
+        "its signing key is unknown; if the issuer has just changed it, try again in a minute",
+        "签名密钥未知。如果签发者刚更换了密钥，请一分钟后再试");
+
+    public static readonly Wording NoSubject = new("it has no claim sub", "缺少 sub 声明");
+
+    public static Wording WholeCluster(object? prefix) => new(
+        "this call is about the whole cluster, and the key is limited to names that begin with \"{0}\"",
+        "此操作涉及整个集群，而密钥仅限于以 \"{0}\" 开头的名称",
+        prefix);
+
+    public static Wording SharedCalendar(object? prefix) => new(
+        "the calendar does not exist, but all teams share calendars, and the key is limited to \"{0}\"; create it "
+        + "with a key without a prefix",
+        "日历不存在。日历由所有团队共用，而密钥仅限于 \"{0}\"，请用不限前缀的密钥创建",
+        prefix);
+
+    public static Wording OutsidePrefix(object? path, object? name, object? prefix) => new(
+        "«{0}» is {1}; must begin with \"{2}\", the prefix of the key",
+        "«{0}» 必须以密钥的前缀 \"{2}\" 开头",
+        path, name, prefix);
+
+    public static Wording RequestTooLarge(object? maxBytes) =>
+        new("the request is larger than max_request_bytes ({0})", "请求超过了 max_request_bytes（{0} 字节）", maxBytes);
+
+    public static readonly Wording NoLeader = new(
+        "no leader within request_timeout, or this node was removed from its cluster (its /readyz says which); "
+        + "nothing was written, try again or use another node",
+        "集群没有领导者，或本节点已被移出集群（见 /readyz）。没有写入任何内容，请重试或改用其他节点");
+
+    public static readonly Wording Stopping =
+        new("the node is stopping; nothing was written, try again", "节点正在停止，没有写入任何内容，请重试");
+
+    public static readonly Wording Unconfirmed = new(
+        "no majority confirmed the change within request_timeout; the outcome is unknown: the change may be "
+        + "written now or later. Check before you try again, or repeat a create with the same name",
+        "多数节点未能及时确认，结果未知：修改可能已经写入，也可能稍后写入。请先检查再重试");
+
+    public static readonly Wording Overloaded = new(
+        "too many changes are waiting to be written; nothing was written, try again",
+        "等待写入的修改过多，没有写入任何内容，请重试");
+
+    public static readonly Wording DiskFull = new(
+        "the disk is full, or the node cannot open more files; nothing was written",
+        "磁盘已满，或节点无法打开更多文件，没有写入任何内容");
+
+    public static Wording MemoryFull(bool isForecast, long bytes, long maxBytes, object? node) => new(
+        "tasks {0} {1} bytes of memory; must be below {2}, the max_task_memory_bytes of {3}. Nothing was written; "
+        + "delete tasks, or give that node more memory",
+        "任务{0} {1} 字节内存，而 {3} 的上限（max_task_memory_bytes）是 {2}。请删除一些任务，或增加该节点的内存",
+        isForecast ? new Wording("would use", "将占用") : new Wording("use", "已占用"), bytes, maxBytes, node);
+
+    public static readonly Wording TooLargeForLog =
+        new("the change is too large for the log; nothing was written", "修改过大，无法写入日志");
+
+    public static readonly Wording NoMajority = new(
+        "no leader or no majority within request_timeout; nothing was written, try again",
+        "领导者或多数节点未能及时响应，没有写入任何内容，请重试");
+
+    public static readonly Wording ThisRequest = new("this request", "此请求");
+
+    public static Wording UpgradePending(object? what, object? version, object? obstacle) => new(
+        "{0} needs xcron {1} on every node, but {2}",
+        "{0}要求所有节点都已升级到 xcron {1}⟦（{2}）⟧",
+        what, version, obstacle);
+
+    public static readonly Wording LeaderSilent = new(
+        "no leader responded within request_timeout; the outcome is unknown, and you can safely repeat the call",
+        "领导者未能及时响应，结果未知，可以放心重试");
+
+    public static readonly Wording MemberChangeUnconfirmed = new(
+        "the leader has not confirmed the change; the outcome is unknown. GET /xcron/cluster shows the result, and "
+        + "you can safely repeat the call",
+        "领导者尚未确认，结果未知。请查看集群状态，也可以放心重试");
+
+    public static Wording NotAMember(object? host, object? members) =>
+        new("{0} is not a member; the members are {1}", "{0} 不是集群成员。现有成员：{1}", host, members);
+
+    public static Wording NotLost(object? lost) =>
+        new("this is no lost cluster; status names {0}", "这不是状态中报告数据丢失的集群", lost);
+
+    public static readonly Wording NoConnections = new(
+        "this node has no free file descriptor or memory for another connection; nothing was written, try again",
+        "本节点的文件描述符或内存不足，无法接受新连接。没有写入任何内容，请重试");
+
+    public static readonly Wording NoMemoryForResponse = new(
+        "this node has not enough memory for the response; try again, or request less at once",
+        "本节点内存不足，无法响应。请重试，或减少一次请求的数量");
+
+    public static readonly Wording ClockUnconfirmed = new(
+        "this node has not caught up with a majority that confirms its clock since it started (its /readyz says "
+        + "why); nothing was written, try again",
+        "本节点启动后尚未与多数节点同步并确认时钟（见 /readyz），请重试或改用其他节点");
+
+    public static readonly Wording Defect =
+        new("a bug in xcron; find this uuid in the log", "xcron 内部错误，请在日志中查找此响应的 uuid");
+
+    public static readonly Wording NoFreshRead = new(
+        "no leader or no majority responded within request_timeout; with consistency=stale the node answers from "
+        + "its own memory",
+        "领导者或多数节点未能及时响应⟦；使用 consistency=stale 可读取本节点的数据⟧");
+
+    public static Wording HistoryBusy(object? max) => new(
+        "the history is busy or slow: a node runs {0} searches at once; try again, or ask another node",
+        "历史查询繁忙：每个节点最多同时进行 {0} 个查询。请重试，或缩小范围",
+        max);
+
+    public static readonly Wording NoAccessToken =
+        new("it is a refresh token or a logout token; send the access token", "它是刷新令牌或登出令牌，请发送访问令牌");
+}

@@ -1,0 +1,39 @@
+using System.Text.RegularExpressions;
+
+namespace XCron.Daemon.Text;
+
+/// <summary>Prepares a URL for a message or a log.</summary>
+internal static partial class UrlSecrets
+{
+    private const string Mask = "***";
+
+    /// <summary>
+    /// Masks the user, the password and the values of the query. The text need not be a valid URL: a password that is
+    /// not escaped is a common reason for the message.
+    /// </summary>
+    public static string Hide(string url)
+    {
+        var scheme = Scheme().Match(url).Value;
+        var rest = url[scheme.Length..];
+        if (Login().Match(rest) is { Success: true } login)
+        {
+            // The @ may be a part of the query, and then so is all that follows it.
+            if (login.ValueSpan.ContainsAny('?', '#'))
+                return scheme + Mask;
+            rest = $"{Mask}@{rest[login.Length..]}";
+        }
+
+        var query = rest.AsSpan().IndexOfAny('?', '#');
+        return query < 0 ? scheme + rest : scheme + rest[..query] + Parameter().Replace(rest[query..], $"$1{Mask}");
+    }
+
+    [GeneratedRegex("^[^/?#@]*//")]
+    private static partial Regex Scheme();
+
+    /// <summary>After a colon that is not that of a port, the password can have any character.</summary>
+    [GeneratedRegex(@"^([^/?#:]*:(?!\d+[/?#]).*@|[^/?#]*@)", RegexOptions.Singleline)]
+    private static partial Regex Login();
+
+    [GeneratedRegex("([?#&](?:[^&=]*=(?=[^&=]))?)[^&]+")]
+    private static partial Regex Parameter();
+}

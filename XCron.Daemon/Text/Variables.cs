@@ -1,0 +1,27 @@
+using System.Text.RegularExpressions;
+
+namespace XCron.Daemon.Text;
+
+/// <summary><c>${NAME}</c> in a string is a variable of the environment. <c>$${</c> is a plain <c>${</c>.</summary>
+internal static partial class Variables
+{
+    /// <summary>Returns the text that <see cref="Replace"/> turns into this one.</summary>
+    public static string Escape(string text) => text.Replace("${", "$${", StringComparison.Ordinal);
+
+    /// <summary>Whether the whole text is one variable.</summary>
+    public static bool IsOne(string text) =>
+        Use().Match(text) is var use && use.Groups["name"].Success && use.Length == text.Length;
+
+    /// <param name="text">A string of a file.</param>
+    /// <param name="valueOf">Gets a name, or null for a <c>${</c> without one. Its result is not searched
+    /// again.</param>
+    public static string Replace(string text, Func<string?, string> valueOf) =>
+        !text.Contains("${", StringComparison.Ordinal)
+            ? text
+            : Use().Replace(text, use => use.Value == "$${"
+                ? "${"
+                : valueOf(use.Groups["name"] is { Success: true } name ? name.Value : null));
+
+    [GeneratedRegex(@"\$\$\{|\$\{((?<name>[A-Za-z_][A-Za-z0-9_]*)\})?")]
+    private static partial Regex Use();
+}
