@@ -23,7 +23,7 @@ internal sealed class InProcessNode : IAsyncDisposable
 
     private readonly LoadedConfiguration _configuration = new();
     private readonly XCronOptions _options;
-    private readonly TlsStation _tls;
+    private readonly NodeTls _tls;
     private readonly SchedulerHost _host;
     private readonly WebApplication _server;
 
@@ -36,7 +36,7 @@ internal sealed class InProcessNode : IAsyncDisposable
             "--bind", "127.0.0.1", "--http_port", $"{ports.Http}", "--monitor_port", $"{ports.Monitor}",
             "--peer_port", $"{ports.Peer}", "--raft_dir", Path.Join(Directory, "data"), .. settings,
         ]);
-        _tls = new TlsStation(null, null, _options.Tls.Callback, loggers, TimeProvider.System);
+        _tls = new NodeTls(null, null, _options.Tls.Callback, loggers, TimeProvider.System);
         _host = new SchedulerHost(_options, loggers, _tls);
 
         var builder = WebApplication.CreateEmptyBuilder(new());

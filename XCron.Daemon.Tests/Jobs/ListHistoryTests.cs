@@ -25,7 +25,7 @@ internal sealed class ListHistoryTests : IDisposable
     {
         _store = new SqliteStore(_folder.FullName);
         var (time, second) = (new WorldTime(() => _world!.Clock), TimeSpan.FromSeconds(1));
-        var station = new HistoryStation(
+        var station = new HistoryWriter(
             _store, new(), default, static () => HistoryNode.Cluster, second, time, NullLogger.Instance);
         _world = new JobWorld(adapt: parts => parts with { PastRuns = new(station, second, time) })
         {

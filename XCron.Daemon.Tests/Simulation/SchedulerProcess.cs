@@ -196,7 +196,7 @@ internal sealed class SchedulerProcess : IDisposable
         Machine = static () => new MachineFigures(),
         Targets = _world.Target.DoorOf(this),
         Start = StartBeside,
-        LookInterval = _world.Timeouts.Look,
+        PollInterval = _world.Timeouts.Look,
         LongestSleepMs = _world.Timeouts.LongestSleepMs,
     };
 

@@ -22,7 +22,7 @@ internal sealed class VirtualFiring : IDisposable
     private readonly MachineClock _machine;
     private readonly ProcessClock _clock;
     private readonly ProcessContext _context = new();
-    private readonly FiringStation _firing;
+    private readonly FiringPipeline _firing;
     private readonly CancellationTokenSource _stopping = new();
     private readonly List<Task> _loops = [];
     private long _timingDueMs;
@@ -44,7 +44,7 @@ internal sealed class VirtualFiring : IDisposable
         _clock = new ProcessClock(_machine);
         Agenda = new Agenda(_time);
         var self = new OwnerSession(new NodeId(1 + (ulong)Log.Entries.Count), 11);
-        _firing = new FiringStation(
+        _firing = new FiringPipeline(
             Log.Tasks, new MemoryProposer(Log), static () => true, self, options, _clock,
             new CountingMetrics(), NullLogger.Instance, Seed, new FakeTarget(answer), StartBeside);
         Log.Observe(_firing);

@@ -22,7 +22,7 @@ internal sealed class ApiClient(
     private NodeChoice Choice => field ??= new NodeChoice(settings.Nodes, _clients, time);
 
     private string Advice => $"Name the nodes with --url or {ConnectionSettings.UrlVariable}."
-        + (settings.Doubt == AddressDoubt.MayBeCallback ? " To change what the task calls, use --callback-url." : "");
+        + (settings.Doubt == AddressConcern.MayBeCallback ? " To change what the task calls, use --callback-url." : "");
 
     /// <summary>The URL of the node that responded last.</summary>
     public string Node => settings.Nodes[_current];

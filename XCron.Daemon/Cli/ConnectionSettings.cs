@@ -23,7 +23,7 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
     public KeySource? ApiKey { get; init; }
 
     /// <summary>How sure it is that the nodes are those of xcron.</summary>
-    public AddressDoubt Doubt { get; init; }
+    public AddressConcern Doubt { get; init; }
 
     /// <summary>Not null if the node must show exactly this certificate, whatever its names and authority.</summary>
     public X509Certificate2? Pinned { get; init; }

@@ -45,9 +45,9 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
         ConnectionSettings.Read(Get(GlobalOptions.Url) ?? [], Get(GlobalOptions.CaFile), shell.Variable) with
         {
             ApiKey = KeySource.Find(Get(GlobalOptions.KeyFile), shell.Variable, Terminal.Input),
-            Doubt = Get(GlobalOptions.Url) is null or [] ? AddressDoubt.None
-                : MayMeanCallback ? AddressDoubt.MayBeCallback
-                : AddressDoubt.Typed,
+            Doubt = Get(GlobalOptions.Url) is null or [] ? AddressConcern.None
+                : MayMeanCallback ? AddressConcern.MayBeCallback
+                : AddressConcern.Typed,
             Proxy = ConnectionSettings.ReadProxy(Get(GlobalOptions.Proxy), shell.Variable),
             User = ConnectionSettings.ReadUser(shell.Variable),
             Note = Get(GlobalOptions.Note),

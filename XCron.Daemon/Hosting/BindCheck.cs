@@ -15,7 +15,7 @@ namespace XCron.Daemon.Hosting;
 /// <param name="machine">The addresses of this machine.</param>
 internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAddress> machine)
 {
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(5);
 
     // Written by the loop, and read by requests.
     private volatile string? _fault;
@@ -37,7 +37,7 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
             if (fault is not null && fault != _fault)
                 logger.NotListeningAtSelf(fault);
             _fault = fault;
-            await Task.Delay(LookInterval, time, stopping);
+            await Task.Delay(PollInterval, time, stopping);
         }
         while (!isReady());
 

@@ -20,7 +20,7 @@ internal sealed class ClientPort(ConnectionLimit connections, TimeProvider time)
     /// <summary>A connection that is new, or has just had a response, may have a request on its way.</summary>
     private static readonly TimeSpan MinIdle = TimeSpan.FromMilliseconds(500);
 
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     // Set while the web server starts.
     private Socket? _listener;
@@ -47,13 +47,13 @@ internal sealed class ClientPort(ConnectionLimit connections, TimeProvider time)
             if (OperatingSystem.IsLinux() && TryIgnoreNewConnections(listener))
                 await Task.Delay(HandshakeTime, time, CancellationToken.None);
             while (MayWait() && listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
-                await Task.Delay(LookInterval, time, CancellationToken.None);
+                await Task.Delay(PollInterval, time, CancellationToken.None);
         }
 
         do
         {
             connections.CloseIdle(MinIdle);
-            await Task.Delay(LookInterval, time, CancellationToken.None);
+            await Task.Delay(PollInterval, time, CancellationToken.None);
         }
         while (connections.Open > 0 && MayWait());
         connections.AbortAll();

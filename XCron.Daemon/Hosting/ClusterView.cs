@@ -63,7 +63,7 @@ internal sealed class ClusterView(
     public void Reload(XCronOptions newer) => _options = newer;
 
     /// <summary>Returns the values that alerts watch.</summary>
-    public NodeFigures ForAlerts(FiringStation firing) => new()
+    public NodeFigures ForAlerts(FiringPipeline firing) => new()
     {
         OldestOverdueMs = () => firing.OldestOverdueMs,
         TakeLateAtStartMs = firing.TakeLateAtStartMs,

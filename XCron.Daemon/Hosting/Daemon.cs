@@ -67,7 +67,7 @@ internal static class Daemon
         {
             if (RaftDirectory.Upgrade(options.RaftDir, new TaskConverter()) is { } folder)
                 logger.DataConverted(Path.Combine(options.RaftDir, folder));
-            var tls = app.Services.GetRequiredService<TlsStation>();
+            var tls = app.Services.GetRequiredService<NodeTls>();
             await using (var host = new SchedulerHost(options, loggers, tls))
             {
                 var scheduler = host.Scheduler;

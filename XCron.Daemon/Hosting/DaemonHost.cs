@@ -21,7 +21,7 @@ internal static class DaemonHost
     private const int ReadBufferBytes = 64 * 1024;
 
     /// <summary>Slower clients are disconnected, because they would occupy memory for too long.</summary>
-    private static readonly MinDataRate LeastPace = new(bytesPerSecond: 4 * 1024, TimeSpan.FromSeconds(10));
+    private static readonly MinDataRate MinRate = new(bytesPerSecond: 4 * 1024, TimeSpan.FromSeconds(10));
 
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
 
@@ -44,7 +44,7 @@ internal static class DaemonHost
             grpc.MaxSendMessageSize = GrpcTransportOptions.MaxMessageBytes;
         });
         builder.Services.Configure<HostOptions>(host => host.ShutdownTimeout = StopLimit);
-        builder.Services.AddSingleton(made => new TlsStation(
+        builder.Services.AddSingleton(made => new NodeTls(
             options.Tls.Peer,
             options.Tls.Http,
             options.Tls.Callback,
@@ -118,15 +118,15 @@ internal static class DaemonHost
 
     private static void Listen(KestrelServerOptions kestrel, XCronOptions options, bool isDamaged)
     {
-        var tls = kestrel.ApplicationServices.GetRequiredService<TlsStation>();
+        var tls = kestrel.ApplicationServices.GetRequiredService<NodeTls>();
         kestrel.AddServerHeader = false;
         kestrel.Limits.MaxRequestLineSize = MemoryShares.RequestHead;
         kestrel.Limits.MaxRequestHeadersTotalSize = MemoryShares.RequestHead;
         kestrel.RequestHeaderEncodingSelector = EncodingOfHeader;
         kestrel.Limits.MaxRequestBufferSize = ReadBufferBytes;
         kestrel.Limits.MaxResponseBufferSize = ClientMemory.UncountedBytes;
-        kestrel.Limits.MinRequestBodyDataRate = LeastPace;
-        kestrel.Limits.MinResponseDataRate = LeastPace;
+        kestrel.Limits.MinRequestBodyDataRate = MinRate;
+        kestrel.Limits.MinResponseDataRate = MinRate;
         kestrel.Limits.MaxRequestBodySize = null; // the API has its own limit and names it in the response
         kestrel.Limits.Http2.MaxStreamsPerConnection = FirstPeerMessage.MostCalls;
         kestrel.Limits.Http2.InitialConnectionWindowSize = 8 << 20;

@@ -57,7 +57,7 @@ internal static class DamagedNode
 
         var secrets = new SharedSecrets(options.SharedSecrets);
         using var quarantine = new Quarantine(
-            recovery, PartOptions.Node(options, app.Services.GetRequiredService<TlsStation>(), secrets), loggers);
+            recovery, PartOptions.Node(options, app.Services.GetRequiredService<NodeTls>(), secrets), loggers);
         await Console.Error.WriteAsync(DirectoryText.DamageNotice(options.RaftDir, report, !quarantine.IsAlone));
         if (quarantine.IsAlone)
         {

@@ -21,7 +21,7 @@ internal static class MeterWiring
         DaemonMetrics metrics,
         RaftNode node,
         ITaskReader tasks,
-        FiringStation firing,
+        FiringPipeline firing,
         FiringMeters meters,
         MachineSampler machine,
         Liveness liveness,
@@ -78,7 +78,7 @@ internal static class MeterWiring
             "xcron.reclaims", "{attempt}", "Attempts taken over from a lost node.", () => current()?.Reclaims);
     }
 
-    public static void Observe(DaemonMetrics metrics, ITaskReader tasks, AlertStation alerts)
+    public static void Observe(DaemonMetrics metrics, ITaskReader tasks, AlertLoop alerts)
     {
         metrics.ObserveGauge(
             "xcron.incidents", "{incident}", "Current incidents. The same on every node.",
@@ -125,7 +125,7 @@ internal static class MeterWiring
             () => readiness.IsUpToDate ? 1 : 0);
     }
 
-    public static void Observe(DaemonMetrics metrics, BackupStation? backups, TimeProvider time)
+    public static void Observe(DaemonMetrics metrics, BackupLoop? backups, TimeProvider time)
     {
         metrics.ObserveGauge(
             "xcron.backup.age", "s", "The age of this node's newest automatic backup.",
@@ -135,7 +135,7 @@ internal static class MeterWiring
             () => backups?.Figures.Failures ?? 0L);
     }
 
-    public static void Observe(DaemonMetrics metrics, HistoryStation history) => metrics.ObserveGauge(
+    public static void Observe(DaemonMetrics metrics, HistoryWriter history) => metrics.ObserveGauge(
         "xcron.history.reach", "s", "How far back the history of this node reaches, up to [history] keep.",
         () => history.Reach?.TotalSeconds);
 

@@ -66,7 +66,7 @@ internal static class PartOptions
         return Encoding.UTF8.GetBytes(string.Join('\n', keys.Distinct().Order(StringComparer.Ordinal)));
     }
 
-    public static ClusterOptions Node(XCronOptions options, TlsStation tls, SharedSecrets secrets) => new()
+    public static ClusterOptions Node(XCronOptions options, NodeTls tls, SharedSecrets secrets) => new()
     {
         Directory = options.RaftDir,
         Address = options.Self,
@@ -97,7 +97,7 @@ internal static class PartOptions
         FailedRetention = options.Get(Settings.FailedRetention),
         MaxConcurrent = options.Get(Settings.MaxConcurrent),
         MaxPerHost = options.Get(Settings.MaxPerHost),
-        SparePlaces = options.SparePlaces,
+        SpareSlots = options.SpareSlots,
         ExpectsHttps = around.ExpectsHttps,
         MaxConcurrentBytes = MemoryShares.Callbacks,
         MaxDue = MemoryShares.DueRuns,
@@ -106,8 +106,8 @@ internal static class PartOptions
         LogsRuns = options.Get(Settings.Runs),
         Sender = new SenderOptions
         {
-            MaxKeptConnections = options.Places.All,
-            MaxPerHost = options.Places.OfHost(queueSlots: int.MaxValue),
+            MaxKeptConnections = options.Slots.All,
+            MaxPerHost = options.Slots.OfHost(queueSlots: int.MaxValue),
             AllowedNetworks = options.Get(Settings.Allow),
             DeniedNetworks = options.Get(Settings.Deny),
             Proxy = options.Get(Settings.Proxy) is not "" and var proxy
@@ -123,7 +123,7 @@ internal static class PartOptions
     {
         MisfireThreshold = options.Get(Settings.MisfireThreshold),
         ReadLateAfter = () => options.Alerts.LateAfter,
-        Places = options.Places,
+        Slots = options.Slots,
         RefuseTarget = new CallbackRules(options.Get(Settings.Allow), options.Get(Settings.Deny)).Refusal,
         DefaultTimezone = options.DefaultTimezone.Timezone,
         Version = DaemonVersion.Number,

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Hosting;
 internal sealed class Readiness(
     ILocalNode node,
     ITaskReader tasks,
-    FiringStation firing,
+    FiringPipeline firing,
     Lease lease,
     Liveness liveness,
     VersionRaiser version,
@@ -27,7 +27,7 @@ internal sealed class Readiness(
     /// <summary>A start or an election takes less time, and is not worth a warning.</summary>
     private static readonly TimeSpan ReportedAfter = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     private volatile string? _stage = Starting;
 
@@ -91,7 +91,7 @@ internal sealed class Readiness(
         var (warnings, lastReady, hasWarned) = (new LogThrottle(time), time.GetTimestamp(), false);
         while (true)
         {
-            await Task.Delay(LookInterval, time, stopping);
+            await Task.Delay(PollInterval, time, stopping);
             if (ReasonNotReady() is not { } reason)
             {
                 if (hasWarned)

@@ -32,7 +32,7 @@ namespace XCron.Daemon.Hosting;
 /// </summary>
 internal sealed class Scheduler : IAsyncDisposable
 {
-    private const int StopLooksInInterval = 50;
+    private const int StopPollsPerInterval = 50;
 
     private readonly XCronOptions _options;
     private readonly Surroundings _around;
@@ -52,13 +52,13 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly Liveness _liveness;
     private readonly Recalls _recalls;
     private readonly FiringOptions _firingOptions;
-    private readonly FiringStation _firing;
+    private readonly FiringPipeline _firing;
     private readonly TaskMemory _memory;
     private readonly SharedSettings _settings;
     private readonly PeerPoll _poll;
     private readonly ClusterView _clusterView;
     private readonly RecentRuns _runs;
-    private readonly AlertStation _alerts;
+    private readonly AlertLoop _alerts;
     private readonly Handover _handover;
     private readonly Probes _probes;
     private readonly TestCalls _tests;
@@ -68,7 +68,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly NodeHistory? _history;
 
     // Null if this node writes no backups.
-    private readonly BackupStation? _backups;
+    private readonly BackupLoop? _backups;
     private readonly LossWatch? _loss;
     private readonly OutageWatch _outages;
 
@@ -80,7 +80,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
         _writes = new WriteWatch(
-            _raft, () => _raft.IsAlone, around.LookInterval, options.Get(Settings.RequestTimeout), _time);
+            _raft, () => _raft.IsAlone, around.PollInterval, options.Get(Settings.RequestTimeout), _time);
         _replica = new VersionGuard(_writes, _state, _version.RaiseAsync);
         _portLock.Replace(PartOptions.AdmissionKeyOf(options));
         _arrivals = new ArrivalJournal(_raft, _state, _time, AuditLogger);
@@ -94,7 +94,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _memory = new TaskMemory(_state, taskMemory, _time, _logger);
         _firingOptions = PartOptions.Firing(options, around, () => _memory.IsScarce || _raft.IsDiskFull);
         _firingOptions.Sender.Accounts.Replace(options.Credentials, around.CallbackTls);
-        _handover = new Handover(_state, Session, _firingOptions, around.LookInterval, _time, _logger)
+        _handover = new Handover(_state, Session, _firingOptions, around.PollInterval, _time, _logger)
         {
             IsOn = options.Get(Settings.HandOver),
         };
@@ -115,20 +115,20 @@ internal sealed class Scheduler : IAsyncDisposable
             ClusterTime = _time,
         };
         _recalls = new Recalls(_state, Session, _time);
-        _firing = new FiringStation(
+        _firing = new FiringPipeline(
             _state, _replica, () => _lease.MaySend && _time.Settled.IsCompleted, Session, _firingOptions, _time,
             around.FiringMetrics, _logger, around.Random.Next(), around.Targets, around.Start, around.LongestSleepMs)
         {
             IsTimeDisputed = () => _time.IsDisputed,
         };
         _probes = new Probes(
-            Session.Node, LiveOthers, around.Dialer, around.Peer.Secrets, _firing.ProbeAsync, around.LookInterval,
+            Session.Node, LiveOthers, around.Dialer, around.Peer.Secrets, _firing.ProbeAsync, around.PollInterval,
             _time);
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, Session, _time);
         _settings = new SharedSettings(options);
-        _poll = new PeerPoll(_raft, around.Dialer, _settings, around.LookInterval, _time);
+        _poll = new PeerPoll(_raft, around.Dialer, _settings, around.PollInterval, _time);
         _history = PartOptions.HistoryOf(options) is { Keep.Ticks: > 0 } history
-            ? new(around.HistoryStore, history, _raft, Session, around.Dialer, around.Peer, around.LookInterval, _time,
+            ? new(around.HistoryStore, history, _raft, Session, around.Dialer, around.Peer, around.PollInterval, _time,
                 _logger)
             : null;
         _clusterView = new ClusterView(
@@ -150,7 +150,7 @@ internal sealed class Scheduler : IAsyncDisposable
             MayHaveLostData = () => _loss is { IsUndecided: true }
                 || _clusterView.Read().Members.Any(static member => member.Lost.Count > 0),
         };
-        _alerts = new AlertStation(
+        _alerts = new AlertLoop(
             _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
         Cluster = new ClusterPeerService(around.Peer, () => _portLock.IsClosed(_raft.Status), _clusterView.Own)
@@ -169,7 +169,7 @@ internal sealed class Scheduler : IAsyncDisposable
         Status = StatusOf(null);
         _outages = new OutageWatch(_state, _replica, () => _raft.IsAlone, _time.Settled, _time)
         {
-            Self = Session.Node, Look = around.LookInterval, FailingWrites = _clusterView.FindWritesFailingOnMost,
+            Self = Session.Node, Look = around.PollInterval, FailingWrites = _clusterView.FindWritesFailingOnMost,
         };
         if (options.Backup.To.Length > 0)
         {
@@ -185,7 +185,7 @@ internal sealed class Scheduler : IAsyncDisposable
     /// <summary>The state machine for the Raft node.</summary>
     public SchedulerState State => _state;
 
-    public FiringStation Firing => _firing;
+    public FiringPipeline Firing => _firing;
 
     /// <summary>The rules for the Raft node.</summary>
     public ClusterRules Rules => _rules;
@@ -220,7 +220,7 @@ internal sealed class Scheduler : IAsyncDisposable
         MeterWiring.Observe(metrics, Status, _clusterView, Readiness);
         MeterWiring.Observe(metrics, _backups, _time);
         if (_history is not null)
-            MeterWiring.Observe(metrics, _history.Station);
+            MeterWiring.Observe(metrics, _history.Writer);
         if (_options.Get(Settings.TaskMetrics))
             MeterWiring.Observe(metrics, new WatchedFigures(_state));
     }
@@ -255,7 +255,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _firing.Claims.MayStillCall = lost.MayStillCall;
         _firing.StartLoops();
         var called = new CalledServices(_state, _handover.Suspects, _firingOptions, _time);
-        var checks = new ReachChecks(_state, Session, _handover, _probes, called, _around.LookInterval, _time);
+        var checks = new ReachChecks(_state, Session, _handover, _probes, called, _around.PollInterval, _time);
         var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
         var pauses = new PauseEnd(
             ApiParts.State, ApiParts.Settings, () => _state.Ownership.Of(Notifier.Shard) == Session && _lease.MaySend);
@@ -267,26 +267,26 @@ internal sealed class Scheduler : IAsyncDisposable
             _version.RunAsync(stopping),
             _arrivals.RunAsync(stopping),
             lost.RunAsync(stopping),
-            _memory.RunAsync(sweep, OtherMemoryLimits, _around.LookInterval, stopping),
-            _alerts.RunAsync(_around.LookInterval, stopping),
+            _memory.RunAsync(sweep, OtherMemoryLimits, _around.PollInterval, stopping),
+            _alerts.RunAsync(_around.PollInterval, stopping),
             new TurnGuard("Asking the other nodes", _time, _logger)
-                .RepeatAsync(() => _poll.TurnAsync(stopping), _around.LookInterval, stopping),
+                .RepeatAsync(() => _poll.TurnAsync(stopping), _around.PollInterval, stopping),
             Api.Reports.RunAsync(stopping),
             new TurnGuard("Watching the writes", _time, _logger)
-                .RepeatAsync(_writes.TurnAsync, _around.LookInterval, stopping),
+                .RepeatAsync(_writes.TurnAsync, _around.PollInterval, stopping),
             new TurnGuard("Reporting outages", _time, _logger)
-                .RepeatAsync(_outages.TurnAsync, _around.LookInterval, stopping),
+                .RepeatAsync(_outages.TurnAsync, _around.PollInterval, stopping),
             new TurnGuard("Forecasting backlogs", _time, _logger).RepeatAsync(
-                () => Task.FromResult(_runs.FindBacklogs(new(ApiParts.Settings.LateAfter))), _around.LookInterval,
+                () => Task.FromResult(_runs.FindBacklogs(new(ApiParts.Settings.LateAfter))), _around.PollInterval,
                 stopping),
             new TurnGuard("Ending pauses", _time, _logger)
-                .RepeatAsync(pauses.TurnAsync, _around.LookInterval, stopping),
+                .RepeatAsync(pauses.TurnAsync, _around.PollInterval, stopping),
             .. _history?.Start(stopping) ?? [],
             .. _backups is null ? [] : (Task[])
             [
-                _backups.RunAsync(_around.LookInterval, stopping),
+                _backups.RunAsync(_around.PollInterval, stopping),
                 new TurnGuard("Looking for lost data", _time, _logger)
-                    .RepeatAsync(() => _loss!.TurnAsync(stopping), _around.LookInterval, stopping),
+                    .RepeatAsync(() => _loss!.TurnAsync(stopping), _around.PollInterval, stopping),
             ],
         ];
         Readiness.Stage = null;
@@ -314,15 +314,15 @@ internal sealed class Scheduler : IAsyncDisposable
             await HandOverLeadershipAsync(atOnce);
             if (_firing.Figures.AttemptsInFlight is > 0 and var callbacks)
                 _logger.Draining(callbacks, _options.Get(Settings.DrainTimeout).TotalSeconds);
-            await LookUntilAsync(() => !_firing.IsBusy || _firing.Failure.IsCompleted, limit.Token);
-            await LookUntilAsync(() => _time.GetElapsedTime(start) >= delay, limit.Token);
+            await PollUntilAsync(() => !_firing.IsBusy || _firing.Failure.IsCompleted, limit.Token);
+            await PollUntilAsync(() => _time.GetElapsedTime(start) >= delay, limit.Token);
         }
 
         await _firing.StopAsync(limit.Token);
         if (_raft.Status is not null)
         {
             // Other nodes may need this one for the majority that records the results of their callbacks.
-            await LookUntilAsync(() => !_lease.MaySend || !IsAnyoneFinishing, limit.Token);
+            await PollUntilAsync(() => !_lease.MaySend || !IsAnyoneFinishing, limit.Token);
             await closeApi(atOnce);
             await _lease.EndAsync();
 
@@ -337,7 +337,7 @@ internal sealed class Scheduler : IAsyncDisposable
     {
         _signIn.Dispose();
         await _firing.DisposeAsync();
-        await (_history?.Station.DisposeAsync() ?? ValueTask.CompletedTask);
+        await (_history?.Writer.DisposeAsync() ?? ValueTask.CompletedTask);
     }
 
     private void Connect()
@@ -352,8 +352,8 @@ internal sealed class Scheduler : IAsyncDisposable
         _state.Observe(Api.Events);
         if (_history is not null)
         {
-            _state.Observe(_history.Station.Recorder);
-            _state.BeforeSnapshotEnds = _history.Station.SyncAsync;
+            _state.Observe(_history.Writer.Recorder);
+            _state.BeforeSnapshotEnds = _history.Writer.SyncAsync;
         }
 
         _raft.Changed += _lease.MembersChanged;
@@ -378,7 +378,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private IEnumerable<TaskMemory.Limit> OtherMemoryLimits() => _liveness.Others.Select(static other =>
         new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address));
 
-    private BackupStation BackupsOf(BackupOptions backup) => new(
+    private BackupLoop BackupsOf(BackupOptions backup) => new(
         backup,
         () => new(OpenBackupStore(), BackupName.PrefixOf(_raft.Membership.ClusterId, Session.Node), _logger)
         {
@@ -420,10 +420,10 @@ internal sealed class Scheduler : IAsyncDisposable
     private bool IsAnyoneFinishing => _state.Ownership.Live.Any(live => live.Session != Session
         && live.LastRenewal.Busy && (live.IsDraining || StayingVoters <= _raft.Membership.Voters.Length / 2));
 
-    private async Task LookUntilAsync(Func<bool> isDone, CancellationToken limit)
+    private async Task PollUntilAsync(Func<bool> isDone, CancellationToken limit)
     {
         while (!isDone() && !limit.IsCancellationRequested)
-            await Task.Delay(_around.LookInterval / StopLooksInInterval, _time, CancellationToken.None);
+            await Task.Delay(_around.PollInterval / StopPollsPerInterval, _time, CancellationToken.None);
     }
 
     private async Task HandOverLeadershipAsync(CancellationToken atOnce)

@@ -30,7 +30,7 @@ internal sealed class SchedulerHost : IAsyncDisposable
     private Task[] _loops = [];
     private Task _checkingBind = Task.CompletedTask;
 
-    public SchedulerHost(XCronOptions options, ILoggerFactory loggers, TlsStation tls)
+    public SchedulerHost(XCronOptions options, ILoggerFactory loggers, NodeTls tls)
     {
         var clock = TimeProvider.System;
         (_options, _logger) = (options, loggers.CreateLogger(DaemonTrace.Category));

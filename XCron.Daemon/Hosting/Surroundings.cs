@@ -62,7 +62,7 @@ internal sealed record Surroundings
     public Func<Func<Task>, Task>? Start { get; init; }
 
     /// <summary>How often the memory and the alerts are checked. A simulation of months needs it longer.</summary>
-    public TimeSpan LookInterval { get; init; } = TimeSpan.FromSeconds(1);
+    public TimeSpan PollInterval { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <inheritdoc cref="TimingLoop.LongestSleepMs"/>
     public int LongestSleepMs { get; init; } = TimingLoop.MaxSleepMs;

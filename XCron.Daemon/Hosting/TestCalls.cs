@@ -14,7 +14,7 @@ namespace XCron.Daemon.Hosting;
 
 /// <summary>Sends the requests of testCallback and testAlert, and measures how long they take.</summary>
 internal sealed class TestCalls(
-    FiringStation firing, AlertStation alerts, ILocalNode raft, IPeerDialer dialer, PeerOptions peer,
+    FiringPipeline firing, AlertLoop alerts, ILocalNode raft, IPeerDialer dialer, PeerOptions peer,
     TimeProvider time)
 {
     private readonly Lock _gate = new();

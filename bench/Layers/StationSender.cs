@@ -24,14 +24,14 @@ internal sealed class StationSender : ILayeredSender, IReplica, IFiringMetrics
     private readonly Lock _applying = new();
     private readonly TaskCompletionSource _recorded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Layer _layer;
-    private readonly FiringStation _station;
+    private readonly FiringPipeline _station;
     private int _unrecorded;
 
     public StationSender(Layer layer, int runs, string url)
     {
         (_layer, _unrecorded) = (layer, runs);
         var time = TimeProvider.System;
-        _station = new FiringStation(
+        _station = new FiringPipeline(
             _state, this, static () => true, Self, new FiringOptions(), time, this, NullLogger.Instance, seed: 1);
         _state.Observe(_station);
         Apply(TaskCommands.EncodeRenew(new RenewSession

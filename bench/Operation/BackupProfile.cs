@@ -14,7 +14,7 @@ internal static class BackupProfile
     private const int MaxLateMs = 20;
 
     private static readonly TimeProvider Time = TimeProvider.System;
-    private static readonly TimeSpan LookInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     public static async Task<int> RunAsync(string[] arguments)
     {
@@ -54,7 +54,7 @@ internal static class BackupProfile
         {
             peak = Math.Max(peak, figures.ResidentMegabytes());
             writing += backups?.EnumerateFiles(".*.partial").Any() is true ? 1 : 0;
-            await Task.Delay(LookInterval, Time);
+            await Task.Delay(PollInterval, Time);
         }
 
         var late = sink.Lateness();

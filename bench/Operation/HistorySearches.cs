@@ -27,7 +27,7 @@ internal static class HistorySearches
     {
         var (folder, cluster) = (Directory.CreateTempSubdirectory("xcron-bench-"), Guid.NewGuid());
         var store = new SqliteStore(folder.FullName);
-        var station = new HistoryStation(
+        var station = new HistoryWriter(
             store, new() { MaxBytes = 1L << 40 }, default, () => cluster, Second, Time, NullLogger.Instance);
         var (name, writing) = (TaskLoad.RandomName(), TimeSpan.Zero);
         for (var row = 0; row < rows; row++)

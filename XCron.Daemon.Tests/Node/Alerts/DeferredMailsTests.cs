@@ -55,7 +55,7 @@ internal sealed class DeferredMailsTests
         Assert.That(AlertAddress.TryParse("smtp://mail.test?from=x@a.test&to=full@a.test,ops@a.test", out var address));
         var self = new OwnerSession(new(1), 1);
         log.AssignAll(self);
-        var station = new AlertStation(
+        var station = new AlertLoop(
             log.Tasks, new MemoryProposer(log), self, new AlertOptions { To = [address!] }, figures, SendAsync, clock,
             NullLogger.Instance);
 

@@ -226,10 +226,10 @@ internal sealed class NodeDetectorTests
         {
             OldestOverdueMs = Fail, FreeDiskShare = static () => null, Members = () => _members,
         };
-        var station = new AlertStation(
+        var station = new AlertLoop(
             _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
             static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), TimeProvider.System,
-            new Listener<AlertStation>(said));
+            new Listener<AlertLoop>(said));
 
         await station.RunAsync(TimeSpan.FromMilliseconds(1), stopping.Token);
 
@@ -251,7 +251,7 @@ internal sealed class NodeDetectorTests
         {
             OldestOverdueMs = static () => 0, FreeDiskShare = static () => null, Members = static () => [],
         };
-        var station = new AlertStation(
+        var station = new AlertLoop(
             _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
             static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), _clock, NullLogger.Instance);
         for (var i = 0; i < 10; i++)

@@ -127,7 +127,7 @@ internal sealed class SteppedNode : IStateObserver, IDisposable
         _put.AddRange(Attempts.Swap([]).Select(static granted => granted.Ticket));
         foreach (var ticket in _put.ToArray())
         {
-            var placed = ticket with { Request = Attempts.Endpoints.Begin(ticket.Lane, PlaceLimits.DefaultPerHost) };
+            var placed = ticket with { Request = Attempts.Endpoints.Begin(ticket.Lane, SlotLimits.DefaultPerHost) };
             if (await _maker.MakeAsync(placed, CancellationToken.None) is not SendOutcome.Postponed)
                 _put.Remove(ticket);
         }

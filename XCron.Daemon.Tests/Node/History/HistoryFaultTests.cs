@@ -160,7 +160,7 @@ internal sealed class HistoryFaultTests : IDisposable
         using var store = new MemoryHistoryStore();
         var failed = new HistoryNode(store, _clock, new());
         failed.Apply(1, 20);
-        await failed.Station.SyncAsync(default);
+        await failed.Writer.SyncAsync(default);
         await failed.WorkAsync(21, 30);
 
         store.LosePower();
@@ -177,8 +177,8 @@ internal sealed class HistoryFaultTests : IDisposable
         using var store = new MemoryHistoryStore();
         var failed = new HistoryNode(store, _clock, new());
         failed.Apply(1, 20);
-        failed.Station.Recorder.SnapshotBegins(new(21), new(2));
-        await failed.Station.SyncAsync(default);
+        failed.Writer.Recorder.SnapshotBegins(new(21), new(2));
+        await failed.Writer.SyncAsync(default);
 
         store.LosePower();
         var node = new HistoryNode(store, _clock, new());
@@ -223,7 +223,7 @@ internal sealed class HistoryFaultTests : IDisposable
 
     /// <summary>0 is the newest.</summary>
     private string PathOf(HistoryNode node, int age) =>
-        Path.Join(_folder.FullName, node.Station.Coverage.Files[age].Name);
+        Path.Join(_folder.FullName, node.Writer.Coverage.Files[age].Name);
 
     private async Task<HistoryNode> StartAsync(int lastRow = 90)
     {

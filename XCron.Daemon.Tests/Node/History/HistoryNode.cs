@@ -26,19 +26,19 @@ internal sealed class HistoryNode
     public HistoryNode(IHistoryStore store, ManualClock clock, HistoryOptions options, Guid? cluster = null)
     {
         _clock = clock;
-        Station = new(store, options, Self, () => cluster ?? Cluster, Interval, clock, NullLogger.Instance);
-        Reader = new(Station, Interval, clock);
+        Writer = new(store, options, Self, () => cluster ?? Cluster, Interval, clock, NullLogger.Instance);
+        Reader = new(Writer, Interval, clock);
         var dialer = new KnownPeers
         {
             Copy = (address, request) =>
                 Peers[address[0] - '0']?.Copier.AnswerAsync(request, CancellationToken.None),
         };
         Copier = new(
-            Station, Reader, () => Peers.Select((_, index) => new Member(new NodeId((ulong)index + 2), $"{index}:1")),
+            Writer, Reader, () => Peers.Select((_, index) => new Member(new NodeId((ulong)index + 2), $"{index}:1")),
             dialer, new PeerOptions(), clock);
     }
 
-    public HistoryStation Station { get; }
+    public HistoryWriter Writer { get; }
 
     public HistoryReader Reader { get; }
 
@@ -47,7 +47,7 @@ internal sealed class HistoryNode
     /// <summary>Null stands for one that is down.</summary>
     public List<HistoryNode?> Peers { get; } = [];
 
-    public string? Trouble => Station.FindTrouble(Copier.IsCopying)?.Kind;
+    public string? Trouble => Writer.FindTrouble(Copier.IsCopying)?.Kind;
 
     public static IEnumerable<long> Numbers(int first, int last) =>
         Enumerable.Range(first, last - first + 1).Select(static number => (long)number);
@@ -62,23 +62,23 @@ internal sealed class HistoryNode
                 Id = new TaskId(number), CreateTimeMs = 1, DefinitionBytes = definition.ToByteArray(), Revision = 1,
                 Phase = TaskPhase.Scheduled,
             };
-            Station.Recorder.CommandBegins(new LogEntry(new LogIndex(number), new Term(term), default), null);
+            Writer.Recorder.CommandBegins(new LogEntry(new LogIndex(number), new Term(term), default), null);
             for (var run = 1; run <= rowsInEntry; run++)
             {
-                Station.Recorder.RunEnded(task, new FinishedRun
+                Writer.Recorder.RunEnded(task, new FinishedRun
                 {
                     Sequence = run, ScheduledMs = _clock.NowMs, EndMs = _clock.NowMs, Attempt = 1, Message = message,
                     Status = number % 10 == 0 ? RunStatus.Failed : RunStatus.Ok,
                 });
             }
 
-            Station.Recorder.CommandEnded();
+            Writer.Recorder.CommandEnded();
         }
     }
 
-    public void Restore(int index, int term = 1) => Station.Recorder.SnapshotRestored(new(index), new(term));
+    public void Restore(int index, int term = 1) => Writer.Recorder.SnapshotRestored(new(index), new(term));
 
-    public Task TurnAsync() => Station.TurnAsync(CancellationToken.None);
+    public Task TurnAsync() => Writer.TurnAsync(CancellationToken.None);
 
     /// <summary>Applies ten entries in each turn.</summary>
     public async Task WorkAsync(int first, int last, long turnMs = 1)

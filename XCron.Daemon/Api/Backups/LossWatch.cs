@@ -66,7 +66,7 @@ internal sealed class LossWatch(
         var token = deadline.Token;
         _look = BackupThread.RunAsync(() => LookAsync(token));
 
-        // If the location does not work, BackupStation reports that.
+        // If the location does not work, BackupLoop reports that.
         await _look.WaitAsync(token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
         _last = (time.GetTimestamp(), !_look.IsCompletedSuccessfully);

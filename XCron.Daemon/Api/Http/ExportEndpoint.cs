@@ -17,7 +17,7 @@ internal sealed class ExportEndpoint(
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
     /// <summary>Slower clients are disconnected, because changed tasks are kept twice during the call.</summary>
-    private static readonly MinDataRate LeastPace = new(bytesPerSecond: 64 * 1024, TimeSpan.FromSeconds(30));
+    private static readonly MinDataRate MinRate = new(bytesPerSecond: 64 * 1024, TimeSpan.FromSeconds(30));
 
     // Changed by requests on different threads.
     private int _underWay;
@@ -50,7 +50,7 @@ internal sealed class ExportEndpoint(
     private async Task WriteAsync(HttpContext context, Guid requestId, bool isStale)
     {
         if (context.Features.Get<IHttpMinResponseDataRateFeature>() is { } pace)
-            pace.MinDataRate = LeastPace;
+            pace.MinDataRate = MinRate;
         using var view = state.Tasks.View();
         await ResponseWriter.BeginLinesAsync(context, requestId);
         var header = isBackup ? StateLines.HeaderOf(view, state.NowMs, settings.Version, cluster.Read().Lost) : null;

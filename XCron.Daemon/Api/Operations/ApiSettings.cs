@@ -34,8 +34,8 @@ internal sealed record ApiSettings
 
     public Func<TimeSpan> ReadLateAfter { get; init; } = static () => TimeSpan.FromMinutes(1);
 
-    public PlaceLimits Places { get; init; } =
-        new(PlaceLimits.DefaultConcurrent, PlaceLimits.DefaultPerHost, PlaceLimits.MaxForQueues);
+    public SlotLimits Slots { get; init; } =
+        new(SlotLimits.DefaultConcurrent, SlotLimits.DefaultPerHost, SlotLimits.MaxForQueues);
 
     /// <summary>The size of the largest body in bytes (max_request_bytes).</summary>
     public required int MaxRequestBytes { get; init; }

@@ -174,7 +174,7 @@ internal static class ConfigurationLoader
             values.Get(Settings.MaxConcurrent),
             values.Get(Settings.SnapshotLogBytes),
             values.Get(Settings.SegmentBytes)) ?? 0,
-        SparePlaces = int.CreateSaturating(Math.Min(MemoryShares.QueueConnections, environment.Descriptors.Spare(
+        SpareSlots = int.CreateSaturating(Math.Min(MemoryShares.QueueConnections, environment.Descriptors.Spare(
             values.Get(Settings.MaxConcurrent),
             values.Get(Settings.SnapshotLogBytes),
             values.Get(Settings.SegmentBytes)))),

@@ -24,7 +24,7 @@ internal static class SettingWarnings
         LogOpenPorts(options, logger);
         if (ZoneCatalog.FindOfMachine("Etc/UTC") is { Timezone: not "Etc/UTC" and var mounted })
             logger.UtcFileReplaced(mounted);
-        if (PlaceWarnings.OfSettings(options.Places) is { } unreachable)
+        if (SlotWarnings.OfSettings(options.Slots) is { } unreachable)
             logger.LimitOutOfReach(unreachable);
         if (options.Get(Settings.ShutdownDelay) > options.Get(Settings.DrainTimeout))
             logger.DelayIsCutShort();

@@ -157,12 +157,12 @@ internal static class Settings
         + "slower. A lower value causes more snapshots.");
 
     public static readonly TypedKey<int> MaxConcurrent = Add(
-        "callback.max_concurrent", PlaceLimits.DefaultConcurrent, ValueKinds.WholeNumber(1, PlaceWarnings.MaxSetting),
+        "callback.max_concurrent", SlotLimits.DefaultConcurrent, ValueKinds.WholeNumber(1, SlotWarnings.MaxSetting),
         "How many callbacks this node sends at the same time. One host gets at most three eighths of them. With the "
         + "default, queues that have a max_concurrent share up to 1,000 more.");
 
     public static readonly TypedKey<int> MaxPerHost = Add(
-        "callback.max_per_host", PlaceLimits.DefaultPerHost, ValueKinds.WholeNumber(1, PlaceWarnings.MaxSetting),
+        "callback.max_per_host", SlotLimits.DefaultPerHost, ValueKinds.WholeNumber(1, SlotWarnings.MaxSetting),
         "How many of these callbacks go to the same host and port. This way, a slow service does not delay callbacks "
         + "to others. With the default, a queue with a higher max_concurrent gets that many. At most max_concurrent.");
 

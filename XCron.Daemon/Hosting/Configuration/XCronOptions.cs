@@ -26,10 +26,10 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>Calculated from the limit of open files.</summary>
     public int MaxHttpConnections { get; init; } = FileDescriptors.MostClients;
 
-    /// <inheritdoc cref="PlaceLimits.Spare"/>
-    public int SparePlaces { get; init; } = PlaceLimits.MaxForQueues;
+    /// <inheritdoc cref="SlotLimits.Spare"/>
+    public int SpareSlots { get; init; } = SlotLimits.MaxForQueues;
 
-    public PlaceLimits Places => new(Get(Settings.MaxConcurrent), Get(Settings.MaxPerHost), SparePlaces);
+    public SlotLimits Slots => new(Get(Settings.MaxConcurrent), Get(Settings.MaxPerHost), SpareSlots);
 
     /// <summary>The host name of this machine.</summary>
     public string MachineName { get; init; } = "";

@@ -8,7 +8,7 @@ internal sealed class FiringOptions
     /// <summary>How late a run can start before it counts as missed. Must be much longer than an election.</summary>
     public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>For how long after its start a process doubts a long outage: <c>OutageDoubt</c>.</summary>
+    /// <summary>For how long after its start a process doubts a long outage: <c>StartupHold</c>.</summary>
     public TimeSpan ClockPatience { get; init; }
 
     /// <summary>How long a finished task can be queried.</summary>
@@ -24,15 +24,15 @@ internal sealed class FiringOptions
     public long KeptUntilMs(long endMs) => endMs + (long)FailedRetention.TotalMilliseconds;
 
     /// <summary>The highest number of concurrent attempts. In measurements, more connections were not faster.</summary>
-    public int MaxConcurrent { get; init; } = PlaceLimits.DefaultConcurrent;
+    public int MaxConcurrent { get; init; } = SlotLimits.DefaultConcurrent;
 
     /// <summary>The highest number of concurrent attempts to the same host and port.</summary>
-    public int MaxPerHost { get; init; } = PlaceLimits.DefaultPerHost;
+    public int MaxPerHost { get; init; } = SlotLimits.DefaultPerHost;
 
-    /// <inheritdoc cref="PlaceLimits.Spare"/>
-    public int SparePlaces { get; init; } = PlaceLimits.MaxForQueues;
+    /// <inheritdoc cref="SlotLimits.Spare"/>
+    public int SpareSlots { get; init; } = SlotLimits.MaxForQueues;
 
-    public PlaceLimits Places => new(MaxConcurrent, MaxPerHost, SparePlaces);
+    public SlotLimits Slots => new(MaxConcurrent, MaxPerHost, SpareSlots);
 
     /// <summary>Whether the budget and the brake apply. Only the baseline of a simulation switches them off.</summary>
     public bool SparesServices { get; init; } = true;

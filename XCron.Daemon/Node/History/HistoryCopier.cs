@@ -11,7 +11,7 @@ namespace XCron.Daemon.Node.History;
 /// rows from the same log, so any node will do.
 /// </summary>
 internal sealed class HistoryCopier(
-    HistoryStation station, HistoryReader reader, Func<IEnumerable<Member>> others, IPeerDialer dialer,
+    HistoryWriter station, HistoryReader reader, Func<IEnumerable<Member>> others, IPeerDialer dialer,
     PeerOptions peer, TimeProvider time)
 {
     /// <summary>If no node has the rows of a gap, one may get them later. They are asked again after so many turns.

@@ -5,7 +5,7 @@ namespace XCron.Daemon.Node.History;
 
 /// <summary>Searches the files, from the newest to the oldest. Thread-safe.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no handle, and a search can outlast the node.")]
-internal sealed class HistoryReader(HistoryStation station, TimeSpan timeLimit, TimeProvider time)
+internal sealed class HistoryReader(HistoryWriter station, TimeSpan timeLimit, TimeProvider time)
 {
     /// <summary>Each search has a thread, and competes with the runs for the processor.</summary>
     public const int MaxSearches = 2;

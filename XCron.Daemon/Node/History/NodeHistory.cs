@@ -16,24 +16,24 @@ internal sealed class NodeHistory
         IHistoryStore store, HistoryOptions options, ILocalNode raft, OwnerSession self, IPeerDialer dialer,
         PeerOptions peer, TimeSpan interval, TimeProvider time, ILogger logger)
     {
-        Station = new(store, options, self, () => raft.Status?.Membership.ClusterId, interval, time, logger);
-        Reader = new(Station, interval, time);
-        Copier = new(Station, Reader, Others, dialer, peer, time);
+        Writer = new(store, options, self, () => raft.Status?.Membership.ClusterId, interval, time, logger);
+        Reader = new(Writer, interval, time);
+        Copier = new(Writer, Reader, Others, dialer, peer, time);
         (_copying, _interval) = (new TurnGuard("Copying the history", time, logger), interval);
 
         // Other nodes ask for the status of this one before it has started.
         IEnumerable<Member> Others() => raft.Status?.Membership.Members.Where(member => member.Id != raft.Self) ?? [];
     }
 
-    public HistoryStation Station { get; }
+    public HistoryWriter Writer { get; }
 
     public HistoryReader Reader { get; }
 
     public HistoryCopier Copier { get; }
 
     /// <summary>What status should say, or null.</summary>
-    public Finding? FindTrouble() => Station.FindTrouble(Copier.IsCopying);
+    public Finding? FindTrouble() => Writer.FindTrouble(Copier.IsCopying);
 
     public Task[] Start(CancellationToken stopping) =>
-        [Station.RunAsync(stopping), _copying.RepeatAsync(() => Copier.TurnAsync(stopping), _interval, stopping)];
+        [Writer.RunAsync(stopping), _copying.RepeatAsync(() => Copier.TurnAsync(stopping), _interval, stopping)];
 }

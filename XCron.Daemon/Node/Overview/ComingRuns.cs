@@ -33,7 +33,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
     public List<TaskRun> Find(DueQuery query)
     {
         var nowMs = query.MissesNothing ? 0 : time.GetUtcNow().ToUnixTimeMilliseconds();
-        var found = new FirstFew<TaskRun, RunPlace>(query.Most);
+        var found = new FirstFew<TaskRun, RunCursor>(query.Most);
         var times = new Dictionary<ScheduleKey, List<long>>();
         var terms = new byte[ScheduleKey.UsualBytes];
         using var scan = query.Only is { } only ? new TaskScan(tasks, [only]) : new TaskScan(tasks);
@@ -73,9 +73,9 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
     }
 
     /// <summary>Returns whether a later run of the same task may also be among the first.</summary>
-    private static bool Offer(FirstFew<TaskRun, RunPlace> found, DueQuery query, in TaskFrame task, long dueMs)
+    private static bool Offer(FirstFew<TaskRun, RunCursor> found, DueQuery query, in TaskFrame task, long dueMs)
     {
-        var place = RunPlace.OfDue(dueMs, task.Id);
+        var place = RunCursor.OfDue(dueMs, task.Id);
         if (dueMs < query.SinceMs || query.After is { } after && place.CompareTo(after) <= 0)
             return true;
         if (dueMs >= query.UntilMs || !found.Wants(place))
@@ -102,7 +102,7 @@ internal sealed record DueQuery
     public required long UntilMs { get; init; }
 
     /// <summary>The last run of the previous page.</summary>
-    public RunPlace? After { get; init; }
+    public RunCursor? After { get; init; }
 
     /// <summary>Its times do not count.</summary>
     public required RunSelector Tasks { get; init; }

@@ -15,7 +15,7 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
     private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
     // Invariant: the pattern of each is the name of a merged entry, which stays.
-    private readonly HashSet<IdPlace> _ids = [];
+    private readonly HashSet<IdGuess> _ids = [];
     private readonly byte[] _bytes = new byte[Family.MaxBytes];
     private readonly char[] _letters = new char[Family.MaxBytes];
     private int _addedSinceMerge;
@@ -48,7 +48,7 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
 
     private Entry? Add(string family, EncodedDefinition task)
     {
-        var places = grouping == Grouping.Merged ? IdPlace.AllOf(family, task.Name, task.Url) : [];
+        var places = grouping == Grouping.Merged ? IdGuess.AllOf(family, task.Name, task.Url) : [];
         if (_ids.Count > 0 && places.FirstOrDefault(_ids.Contains).Pattern is { } pattern)
             return _entries[pattern];
         if (_entries.Count >= maxGroups)
@@ -93,7 +93,7 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
         public bool IsPattern { get; set; }
 
         /// <summary>Those of its first task. Empty once it is merged.</summary>
-        public IdPlace[] Places { get; set; } = [];
+        public IdGuess[] Places { get; set; } = [];
     }
 }
 

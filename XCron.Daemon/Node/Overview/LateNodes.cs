@@ -21,7 +21,7 @@ internal sealed class LateNodes
     private readonly HashSet<TaskId> _withoutPlace = [];
     private readonly HashSet<uint> _fullHosts = [];
 
-    public LateNodes(ITaskReader tasks, PlaceLimits places, long nowMs, long lateByMs)
+    public LateNodes(ITaskReader tasks, SlotLimits places, long nowMs, long lateByMs)
     {
         (_tasks, _nowMs, _lateByMs) = (tasks, nowMs, lateByMs);
         _nodes = [.. IncidentsOf(tasks).Select(static incident => incident.Subject)];

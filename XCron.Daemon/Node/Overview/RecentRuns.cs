@@ -339,8 +339,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     private void Seed(FrozenTasks view, IReadOnlyList<FailedRun> failures, StateCounters counters, int replaced)
     {
-        var latest = new FirstFew<TaskRun, RunPlace>(Kept + 1);
-        var failed = new OrderedDictionary<RunPlace, TaskRun>();
+        var latest = new FirstFew<TaskRun, RunCursor>(Kept + 1);
+        var failed = new OrderedDictionary<RunCursor, TaskRun>();
         foreach (var run in failures.Reverse().Select(TaskRun.Of))
             failed[run.Place] = run;
         var (outcomes, latestScheduledMs) = (new OutcomeCounts(), 0L);
@@ -361,7 +361,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
                 latestScheduledMs = Math.Max(latestScheduledMs, run.LastScheduledMs);
                 seenRuns += run.Status == RunStatus.Skipped ? 0 : 1;
                 outcomes.Add(run.ScheduledMs, run.Status, WasLate(record, run, history));
-                var place = new RunPlace(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
+                var place = new RunCursor(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
                 var isFailed = failed.ContainsKey(place);
                 if (run.IsFailure && !isFailed)
                     failedForgottenUntilMs = Math.Max(failedForgottenUntilMs, run.EndMs);

@@ -87,11 +87,11 @@ internal sealed record TaskRun
     /// <summary>The last due time that the row stands for.</summary>
     public long LastScheduledMs => Ended?.LastScheduledMs ?? ScheduledMs;
 
-    public RunPlace Place => this switch
+    public RunCursor Place => this switch
     {
-        { Open: { } open } => new RunPlace(long.MaxValue, open.ClaimedMs, Task, open.Sequence),
-        { Ended: { } ended } => new RunPlace(ended.EndMs, ended.ScheduledMs, Task, ended.Sequence),
-        _ => RunPlace.OfDue(DueMs, Task),
+        { Open: { } open } => new RunCursor(long.MaxValue, open.ClaimedMs, Task, open.Sequence),
+        { Ended: { } ended } => new RunCursor(ended.EndMs, ended.ScheduledMs, Task, ended.Sequence),
+        _ => RunCursor.OfDue(DueMs, Task),
     };
 
     /// <summary>Null for a periodic task.</summary>
@@ -158,13 +158,13 @@ internal sealed record TaskRun
 /// <param name="TimeMs">The claim time while the run is in progress; after that, the scheduled time.</param>
 /// <param name="Task">The task.</param>
 /// <param name="Sequence">The run's number within the task; 0 for due times that were skipped.</param>
-internal readonly record struct RunPlace(long EndMs, long TimeMs, TaskId Task, long Sequence)
-    : IComparable<RunPlace>
+internal readonly record struct RunCursor(long EndMs, long TimeMs, TaskId Task, long Sequence)
+    : IComparable<RunCursor>
 {
     /// <summary>Returns the sort key for a future run. The earliest comes first.</summary>
-    public static RunPlace OfDue(long dueMs, TaskId task) => new(-dueMs, 0, task, 0);
+    public static RunCursor OfDue(long dueMs, TaskId task) => new(-dueMs, 0, task, 0);
 
-    public int CompareTo(RunPlace other)
+    public int CompareTo(RunCursor other)
     {
         var order = other.EndMs.CompareTo(EndMs);
         if (order == 0)

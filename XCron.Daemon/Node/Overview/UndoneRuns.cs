@@ -116,7 +116,7 @@ internal sealed class UndoneRuns
         var nowMs = NowMs;
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
         var heldBy07 = _tasks.TargetWaits.EndpointsHeldBy07(nowMs);
-        var late = query.What == Undone.Waiting ? new LateNodes(_tasks, query.Places, nowMs, lateByMs) : null;
+        var late = query.What == Undone.Waiting ? new LateNodes(_tasks, query.Slots, nowMs, lateByMs) : null;
         var working = query.What == Undone.Retrying ? _backlogs.FindWorkingRetries(nowMs, query.LateAfter) : null;
         var inDoubt = query.What switch
         {
@@ -250,7 +250,7 @@ internal sealed record UndoneQuery(Undone What)
     public TimeSpan LateAfter { get; init; }
 
     /// <summary>Only for <see cref="Undone.Waiting"/>.</summary>
-    public PlaceLimits Places { get; init; }
+    public SlotLimits Slots { get; init; }
 
     /// <summary>Null for all tasks.</summary>
     public NamePrefix? Team { get; init; }

@@ -65,7 +65,7 @@ internal sealed class TaskQueue(string name, int number)
         set => Volatile.Write(ref _waiting, value);
     }
 
-    /// <summary>Whether another attempt can be claimed. The rate is not in the log: QueuePace keeps it.</summary>
+    /// <summary>Whether another attempt can be claimed. The rate is not in the log: QueueLimiter keeps it.</summary>
     public bool HasPlace => Limits is var limits && !limits.IsPaused
         && (limits.MaxConcurrent == 0 || Running < limits.MaxConcurrent);
 

@@ -104,7 +104,7 @@ internal sealed class TaskStore
 internal sealed class TaskShard(ShardId shard, TaskStore store)
 {
     private readonly Lock _lock = new();
-    private readonly PlaceIndex _places = new();
+    private readonly LocationIndex _places = new();
     private readonly FramePages _pages = new(store.Queues);
     private readonly ClaimedRecords _claimed = new();
 
@@ -124,7 +124,7 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
             if (_claimed.Find(id) is { } record)
                 return record;
             var place = _places.Find(id);
-            return place == PlaceIndex.None ? null : _pages[place].ToRecord();
+            return place == LocationIndex.None ? null : _pages[place].ToRecord();
         }
     }
 
@@ -133,7 +133,7 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
         lock (_lock)
         {
             var place = _places.Find(id);
-            return place != PlaceIndex.None
+            return place != LocationIndex.None
                 && _pages[place].Definition.Utf8Name.SequenceEqual(name);
         }
     }
@@ -143,7 +143,7 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
         lock (_lock)
         {
             return _places.IsSound() && (_claimed.Find(id) is not { } cached
-                || (_places.Find(id) is not PlaceIndex.None and var place && cached == _pages[place].ToRecord()));
+                || (_places.Find(id) is not LocationIndex.None and var place && cached == _pages[place].ToRecord()));
         }
     }
 
@@ -177,7 +177,7 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
             Keep(freezes);
             _claimed.Put(record);
             var before = _places.Set(record.Id, _pages.Add(record), TaskFrame.EarliestRunOf(record));
-            if (before != PlaceIndex.None)
+            if (before != LocationIndex.None)
                 Drop(before);
             ShowFigures();
         }
@@ -190,7 +190,7 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
             Keep(freezes);
             _claimed.Remove(id);
             var place = _places.Remove(id);
-            if (place != PlaceIndex.None)
+            if (place != LocationIndex.None)
                 Drop(place);
             ShowFigures();
         }

@@ -26,7 +26,7 @@ internal sealed class AttemptDispatcherTests : IDisposable
     private readonly MemoryLog _log = new();
     private readonly Queue<Func<Task>> _started = new();
     private readonly List<string> _told = [];
-    private readonly FiringStation _firing;
+    private readonly FiringPipeline _firing;
     private readonly MemoryProposer _proposer;
     private int _sent;
     private int _shortages;
@@ -41,9 +41,9 @@ internal sealed class AttemptDispatcherTests : IDisposable
             _sent++;
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK));
         });
-        _firing = new FiringStation(
+        _firing = new FiringPipeline(
             _log.Tasks, _proposer, static () => true, Self, new FiringOptions(), _clock, new CountingMetrics(),
-            new Listener<FiringStation>(_told), 1, target, Begin);
+            new Listener<FiringPipeline>(_told), 1, target, Begin);
         _log.Observe(_firing);
     }
 

@@ -22,7 +22,7 @@ internal sealed class SendPermitTests
 
     private readonly ManualClock _clock = new(StartMs);
     private readonly MemoryLog _log = new();
-    private readonly QueuePace _pace;
+    private readonly QueueLimiter _pace;
     private readonly SendPermit _permit;
     private readonly TaskId _task;
     private bool _maySend = true;
@@ -37,7 +37,7 @@ internal sealed class SendPermitTests
         var claim = new ClaimRun { TaskId = 7, Revision = 1, Action = ClaimAction.Start, ScheduledMs = StartMs };
         _log.Apply(TaskCommands.EncodeClaims(Self, StartMs, [claim]));
 
-        _pace = new QueuePace(_clock);
+        _pace = new QueueLimiter(_clock);
         FreeTokens();
         _pace.Claimed();
         var check = new SendCheck(_log.Tasks, new MemoryProposer(_log), () => _maySend, Self, _clock);

@@ -82,7 +82,7 @@ internal sealed class ApplyOperation(
     /// <summary>Returns null if the state has changed before the batch was applied.</summary>
     private async Task<ApiResult<ApplyResponse>?> TryAsync(ApplyRequest request, long leadMs)
     {
-        using var plan = new ApplyPlan(state, settings.Places);
+        using var plan = new ApplyPlan(state, settings.Slots);
         plan.AddCalendars(request);
         plan.AddQueues(request);
         var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);

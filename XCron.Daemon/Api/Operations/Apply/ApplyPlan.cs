@@ -26,9 +26,9 @@ internal sealed class ApplyPlan : IDisposable
     private readonly Dictionary<(string Kind, string Name), int?> _listed = [];
     private readonly List<(ApplyItem Item, StoredCalendar Before, StoredCalendar After)> _updatedCalendars = [];
     private readonly BatchCheck _check;
-    private readonly PlaceLimits _places;
+    private readonly SlotLimits _places;
 
-    public ApplyPlan(StateAccess state, PlaceLimits places)
+    public ApplyPlan(StateAccess state, SlotLimits places)
     {
         (State, _places) = (state, places);
         _check = new BatchCheck(state.Tasks);
@@ -149,7 +149,7 @@ internal sealed class ApplyPlan : IDisposable
             var before = State.Tasks.Queues.Find(queue.Name)?.Limits;
             var after = QueueHandlers.LimitsAfter(queue, before);
             Batch.Expected.Add(Expectations.OfQueue(queue.Name, before));
-            Report.Warn(item, PlaceWarnings.OfQueue(_places, after.MaxConcurrent));
+            Report.Warn(item, SlotWarnings.OfQueue(_places, after.MaxConcurrent));
             if (after.IsPaused && !queue.HasPaused)
                 Report.Warn(item, ["The queue is paused, and stays so. To resume it, set paused to false."]);
             if (after == before)

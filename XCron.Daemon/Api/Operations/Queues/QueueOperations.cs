@@ -76,7 +76,7 @@ internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
             await state.AwaitRecalls(caller.Aborted);
 
         // This node has applied the command, so the queue exists unless another command has deleted it since.
-        var warnings = PlaceWarnings.OfQueue(settings.Places, (int)request.MaxConcurrent);
+        var warnings = SlotWarnings.OfQueue(settings.Slots, (int)request.MaxConcurrent);
         return ResponseOf(request.Name) with { Warnings = warnings };
     }
 

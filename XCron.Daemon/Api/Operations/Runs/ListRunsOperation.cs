@@ -101,7 +101,7 @@ internal sealed class ListRunsOperation(
             && query[Status] is Due or Outstanding or Unsettled or Retrying
                 or RunPresenter.Running or RunPresenter.Waiting)
             return ApiError.BadRequest($"ended_since is given, but status is {query[Status]}; leave one of them out");
-        RunPlace? after = null;
+        RunCursor? after = null;
         if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
             return query.Refuse(Cursor, cursor);
         if (PageLimit.Read(query, out var limit) is { } badLimit)
@@ -131,7 +131,7 @@ internal sealed class ListRunsOperation(
         return Find(request);
     }
 
-    private static string WriteCursor(RunPlace last)
+    private static string WriteCursor(RunCursor last)
     {
         Span<byte> cursor = stackalloc byte[4 * sizeof(long)];
         BinaryPrimitives.WriteInt64BigEndian(cursor, last.EndMs);
@@ -141,7 +141,7 @@ internal sealed class ListRunsOperation(
         return Base64Url.EncodeToString(cursor);
     }
 
-    private static RunPlace? ReadCursor(string text)
+    private static RunCursor? ReadCursor(string text)
     {
         Span<byte> cursor = stackalloc byte[4 * sizeof(long)];
         if (text.Length != Base64Url.GetEncodedLength(cursor.Length) ||
@@ -151,7 +151,7 @@ internal sealed class ListRunsOperation(
             return null;
         }
 
-        return new RunPlace(
+        return new RunCursor(
             BinaryPrimitives.ReadInt64BigEndian(cursor),
             BinaryPrimitives.ReadInt64BigEndian(cursor[8..]),
             new TaskId(BinaryPrimitives.ReadInt64BigEndian(cursor[16..])),
@@ -168,7 +168,7 @@ internal sealed class ListRunsOperation(
 
     private List<TaskRun> Known(Request request, TaskAccount? account, int most)
     {
-        var found = new FirstFew<TaskRun, RunPlace>(most);
+        var found = new FirstFew<TaskRun, RunCursor>(most);
         foreach (var run in account is null ? OfAllTasks(request) : RowsOf(account, request))
         {
             if (request.Matches(run) && (request.Status != Dismissed || IsDismissed(run, account)))
@@ -198,7 +198,7 @@ internal sealed class ListRunsOperation(
         if (request is not { Status: Failed, Type: TaskType.Periodic } || IsComplete(request, account: null))
             return runs;
         using var scan = new TaskScan(state.Tasks);
-        var older = new FirstFew<TaskRun, RunPlace>(request.Limit + 1);
+        var older = new FirstFew<TaskRun, RunCursor>(request.Limit + 1);
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
@@ -288,7 +288,7 @@ internal sealed class ListRunsOperation(
 
         public required string? Status { get; init; }
 
-        public required RunPlace? After { get; init; }
+        public required RunCursor? After { get; init; }
 
         public required int Limit { get; init; }
 
@@ -304,7 +304,7 @@ internal sealed class ListRunsOperation(
                 || (Status == Retrying && run.Open is { IsRetrying: true }));
 
         /// <summary>Whether a row for these scheduled times is within since and until, and after the cursor.</summary>
-        public bool Covers(long firstMs, long lastMs, RunPlace place) =>
+        public bool Covers(long firstMs, long lastMs, RunCursor place) =>
             Covers(firstMs, lastMs) && IsAfterCursor(place);
 
         public DueQuery ToDueQuery(long nowMs) => new()
@@ -319,7 +319,7 @@ internal sealed class ListRunsOperation(
             Most = Limit + 1,
         };
 
-        private bool IsAfterCursor(RunPlace place) => After is not { } after || after.CompareTo(place) < 0;
+        private bool IsAfterCursor(RunCursor place) => After is not { } after || after.CompareTo(place) < 0;
 
         private static string StatusOf(TaskRun run) =>
             run.Ended is { } ended ? RunPresenter.StatusName(ended.Status) : RunPresenter.StatusName(run.Open!);

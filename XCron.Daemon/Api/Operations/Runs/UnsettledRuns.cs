@@ -18,9 +18,9 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     private readonly RepairPresenter _repairs = new(state, null);
 
     /// <summary>Returns one row more than the page needs, if there is one.</summary>
-    public List<(RunPlace Place, TaskRunResponse Row)> Find(ListRunsOperation.Request request)
+    public List<(RunCursor Place, TaskRunResponse Row)> Find(ListRunsOperation.Request request)
     {
-        var found = new FirstFew<(TaskAccount Account, long TimeMs), RunPlace>(request.Limit + 1);
+        var found = new FirstFew<(TaskAccount Account, long TimeMs), RunCursor>(request.Limit + 1);
         var (isOutstanding, isWaiting) = (request.Status == Outstanding, request.Status == RunPresenter.Waiting);
         var tasks = request.Record is { } only ? [(0, only.Id)] : state.Tasks.Debts.FindOutstanding();
         foreach (var (oldestMs, id) in tasks)
@@ -34,7 +34,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             var times = isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(state, account, isWaiting);
             foreach (var timeMs in times)
             {
-                var place = RunPlace.OfDue(timeMs, id);
+                var place = RunCursor.OfDue(timeMs, id);
                 if (request.Covers(timeMs, Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0), place))
                     found.Add((account, timeMs), place);
             }
@@ -44,7 +44,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         {
             var row = RowOf(one.Account, one.Account.At(one.TimeMs), isOnlyTask: request.Record is not null);
             row = isWaiting ? row with { Status = RunPresenter.Waiting } : row;
-            return (RunPlace.OfDue(one.TimeMs, one.Account.Task.Id), row);
+            return (RunCursor.OfDue(one.TimeMs, one.Account.Task.Id), row);
         });
 
         static long TimeOf(Debt debt) => debt.ScheduledMs;
@@ -63,7 +63,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             room -= listed.Count;
             if (!row.IsDismissed && !account.Task.IsFollower && listed.Distinct().Count() < row.Missed
                 && request.Covers(
-                    row.ScheduledMs, row.LastScheduledMs, RunPlace.OfDue(row.LastScheduledMs, account.Task.Id)))
+                    row.ScheduledMs, row.LastScheduledMs, RunCursor.OfDue(row.LastScheduledMs, account.Task.Id)))
                 return false;
         }
 

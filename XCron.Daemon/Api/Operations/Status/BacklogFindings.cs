@@ -66,7 +66,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         var isBelowRate = slots > 0 && backlog.PerSecond < ShareOfRate * perSecond;
         if (perSecond > 0 && !isBelowRate)
             return Findings.OfRate;
-        var reachesSlots = slots > 0 && (backlog.HasLongJobs || settings.Places.Reach(slots) == slots);
+        var reachesSlots = slots > 0 && (backlog.HasLongJobs || settings.Slots.Reach(slots) == slots);
         return reachesSlots ? Findings.OfSlots : Findings.OfHost;
     }
 }

@@ -48,7 +48,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
     private UndoneFamily[] Find(Undone what) => recentRuns.FindUndone(new(what)
     {
         LateAfter = what is Undone.Retrying or Undone.Waiting ? settings.LateAfter : TimeSpan.Zero,
-        Places = settings.Places,
+        Slots = settings.Slots,
         OnlyAlerting = OnlyAlerting,
     });
 

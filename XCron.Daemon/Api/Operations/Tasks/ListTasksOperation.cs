@@ -64,7 +64,7 @@ internal sealed class ListTasksOperation(
 
     public ApiError? Read(QueryValues query, out ListTasksRequest? request)
     {
-        var (after, order, limit, consistency) = (default(TaskPlace?), TaskOrder.Id, 0, default(ReadConsistency));
+        var (after, order, limit, consistency) = (default(TaskCursor?), TaskOrder.Id, 0, default(ReadConsistency));
         var error = TaskFilter.Read(query, state.Time, out var filter)
             ?? ReadPlace(query, out order, out after)
             ?? PageLimit.Read(query, out limit)
@@ -130,7 +130,7 @@ internal sealed class ListTasksOperation(
             ? null
             : values.Refuse(parameter, values[parameter]!);
 
-    private static ApiError? ReadPlace(QueryValues values, out TaskOrder order, out TaskPlace? after)
+    private static ApiError? ReadPlace(QueryValues values, out TaskOrder order, out TaskCursor? after)
     {
         after = null;
         order = values[Order] switch
@@ -146,7 +146,7 @@ internal sealed class ListTasksOperation(
             return values.Refuse(Order, values[Order]!);
         if (values[Cursor] is not { } cursor)
             return null;
-        if (!TaskPlace.TryRead(cursor, order, out var place))
+        if (!TaskCursor.TryRead(cursor, order, out var place))
             return values.Refuse(Cursor, cursor);
         after = place;
         return null;
@@ -154,7 +154,7 @@ internal sealed class ListTasksOperation(
 }
 
 internal sealed record ListTasksRequest(
-    TaskFilter Filter, TaskOrder Order, TaskPlace? After, int Limit, ReadConsistency Consistency)
+    TaskFilter Filter, TaskOrder Order, TaskCursor? After, int Limit, ReadConsistency Consistency)
 {
     public bool IsPartial { get; init; }
 
@@ -189,8 +189,8 @@ internal enum TaskOrder : byte
 /// <param name="Key">The first criterion: a time, or whether there is a name.</param>
 /// <param name="Name">The name, if the order is by name.</param>
 /// <param name="Id">Decides between equals.</param>
-internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMemory<byte> Name, TaskId Id)
-    : IComparable<TaskPlace>
+internal readonly record struct TaskCursor(TaskOrder Order, long Key, ReadOnlyMemory<byte> Name, TaskId Id)
+    : IComparable<TaskCursor>
 {
     // Contains the order and the id. For all orders except by id, the key and the name follow.
     private const int ShortBytes = 1 + sizeof(long);
@@ -203,12 +203,12 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
     /// <param name="order">The order.</param>
     /// <param name="name">A buffer for the name, if it is needed. The result is valid until the next use of the
     /// buffer.</param>
-    public static TaskPlace Of(in TaskFrame task, TaskOrder order, byte[] name)
+    public static TaskCursor Of(in TaskFrame task, TaskOrder order, byte[] name)
     {
         if (order == TaskOrder.Name && task.Definition.Utf8Name is { Length: > 0 } given)
         {
             given.CopyTo(name);
-            return new TaskPlace(order, 0, name.AsMemory(0, given.Length), task.Id);
+            return new TaskCursor(order, 0, name.AsMemory(0, given.Length), task.Id);
         }
 
         var key = order switch
@@ -223,10 +223,10 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
                     ?.Percent ?? 0,
             _ => 0,
         };
-        return new TaskPlace(order, key, default, task.Id);
+        return new TaskCursor(order, key, default, task.Id);
     }
 
-    public int CompareTo(TaskPlace other)
+    public int CompareTo(TaskCursor other)
     {
         var compared = Key.CompareTo(other.Key);
         if (compared == 0)
@@ -247,7 +247,7 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
     }
 
     /// <summary>False if the text is not a cursor of this order.</summary>
-    public static bool TryRead(string text, TaskOrder order, out TaskPlace place)
+    public static bool TryRead(string text, TaskOrder order, out TaskCursor place)
     {
         Span<byte> cursor = stackalloc byte[HeadBytes + MostNameBytes];
         place = default;
@@ -264,7 +264,7 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
         }
 
         var isShort = order == TaskOrder.Id;
-        place = new TaskPlace(
+        place = new TaskCursor(
             order,
             isShort ? 0 : BinaryPrimitives.ReadInt64BigEndian(cursor[ShortBytes..]),
             isShort ? default : cursor[HeadBytes..written].ToArray(),
@@ -276,14 +276,14 @@ internal readonly record struct TaskPlace(TaskOrder Order, long Key, ReadOnlyMem
 /// <summary>One page of a listing.</summary>
 /// <param name="Tasks">The tasks in the requested order.</param>
 /// <param name="Next">The position after which the next page starts. Null for the last page.</param>
-internal sealed record TaskPage(List<TaskRecord> Tasks, TaskPlace? Next)
+internal sealed record TaskPage(List<TaskRecord> Tasks, TaskCursor? Next)
 {
     /// <summary>False if there was not enough time to check all tasks.</summary>
     public bool IsComplete { get; init; } = true;
 }
 
 /// <summary>Finds the tasks of one page: the first matching ones after a position. Use it only once.</summary>
-internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder order, TaskPlace? after, int limit)
+internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder order, TaskCursor? after, int limit)
 {
     /// <summary>
     /// A range of ids has about this many tasks in each shard. Searching it in all shards takes some 5 ms.
@@ -298,8 +298,8 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
 
     // One more than is shown tells whether there is another page. Large tasks are null here and read again for the
     // page, because copies of all candidates could need more memory than the node has.
-    private readonly FirstFew<(TaskRecord? Task, TaskPlace Place), TaskPlace> _first = new(limit + 1);
-    private readonly byte[] _name = new byte[TaskPlace.MostNameBytes];
+    private readonly FirstFew<(TaskRecord? Task, TaskCursor Place), TaskCursor> _first = new(limit + 1);
+    private readonly byte[] _name = new byte[TaskCursor.MostNameBytes];
 
     public TaskFilter Filter => filter;
 
@@ -321,7 +321,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
             if (looks % BetweenLooksAtTheClock == 0 && hasTime?.Invoke() == false)
             {
                 return isSorted && order == TaskOrder.Id
-                    ? Take(searchedTo: new TaskPlace(order, 0, default, task.Id))
+                    ? Take(searchedTo: new TaskCursor(order, 0, default, task.Id))
                     : Take() with { Next = null, IsComplete = false };
             }
         }
@@ -368,7 +368,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
                 return Take();
             start = end.Value;
             if (hasTime?.Invoke() == false)
-                return Take(searchedTo: new TaskPlace(order, 0, default, start));
+                return Take(searchedTo: new TaskCursor(order, 0, default, start));
         }
     }
 
@@ -388,7 +388,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     /// <summary>Keeps the task if it belongs on the page. False if the page is full of earlier tasks.</summary>
     private bool Offer(in TaskFrame task)
     {
-        var place = TaskPlace.Of(task, order, _name);
+        var place = TaskCursor.Of(task, order, _name);
         if (!_first.Wants(place))
             return false;
         if ((after is null || place.CompareTo(after.Value) > 0) && filter.Matches(task))
@@ -402,7 +402,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     }
 
     /// <summary>Returns as many tasks as fit on a page.</summary>
-    private TaskPage Take(TaskPlace? searchedTo = null)
+    private TaskPage Take(TaskCursor? searchedTo = null)
     {
         var found = _first.Take();
         var page = new List<TaskRecord>(found.Count);

@@ -7,7 +7,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// The limits of a named queue, for all its lines. Tasks are not claimed while they wait, so a paused queue loses no
 /// runs. One session owns all tasks of a queue, so it knows all that wait. Only for the thread of the timing loop.
 /// </summary>
-internal sealed class QueueTurns(string name, QueuePace pace, TimeProvider time)
+internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider time)
 {
     /// <summary>While both kinds wait, retries get an eighth of the turns.</summary>
     private const int OthersPerRetry = 7;

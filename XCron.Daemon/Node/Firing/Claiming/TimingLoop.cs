@@ -39,7 +39,7 @@ internal sealed class TimingLoop(
 
     private readonly TurnOrder _order = new(tasks, self, attempts, options, time);
     private readonly BusyTargets _busy = new(tasks, options);
-    private readonly OutageDoubt _doubt = new(options.ClockPatience, tasks, time, logger);
+    private readonly StartupHold _doubt = new(options.ClockPatience, tasks, time, logger);
     private readonly UnreadShards _unreadSoon = new();
     private readonly UnreadShards _unread = new();
     private readonly List<DueTask> _handedOut = [];
@@ -84,7 +84,7 @@ internal sealed class TimingLoop(
 
     public long OldestOverdueMs => Volatile.Read(ref _oldestOverdueMs);
 
-    /// <inheritdoc cref="OutageDoubt.FirstMissedMs"/>
+    /// <inheritdoc cref="StartupHold.FirstMissedMs"/>
     public long FirstMissedMs => _doubt.FirstMissedMs;
 
     /// <summary>How many replaced states have been read completely.</summary>

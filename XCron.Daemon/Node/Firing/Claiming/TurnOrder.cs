@@ -196,7 +196,7 @@ internal sealed class TurnOrder(
     /// </summary>
     private int WindowOfRetries(Lane lane, int slots)
     {
-        var places = lane.PlacesForRetries(options.Places.OfHost(slots));
+        var places = lane.PlacesForRetries(options.Slots.OfHost(slots));
         if (options.SparesServices)
             places = Math.Min(places, lane.Endpoint.LimitOf(lane));
         if (!lane.Hangs)

@@ -31,9 +31,9 @@ internal sealed class AttemptDispatcher(
     private readonly Lock _gate = new();
 
     // Guarded by _gate. Invariant: there is one runner for each attempt in flight, and the other slots are idle.
-    private readonly TargetPlaces _places = new(options.Places, inbox.Endpoints);
-    private readonly Task[] _runners = [.. Enumerable.Repeat(Task.CompletedTask, options.Places.All)];
-    private readonly Stack<int> _idleSlots = new(Enumerable.Range(0, options.Places.All));
+    private readonly TargetSlots _places = new(options.Slots, inbox.Endpoints);
+    private readonly Task[] _runners = [.. Enumerable.Repeat(Task.CompletedTask, options.Slots.All)];
+    private readonly Stack<int> _idleSlots = new(Enumerable.Range(0, options.Slots.All));
     private bool _isStopping;
 
     // Only for the loop: the attempts that end without another try, and an empty list for the inbox.
@@ -175,7 +175,7 @@ internal sealed class AttemptDispatcher(
     private void Place(in AttemptTicket ticket, int definitionBytes)
     {
         // An attempt holds its definition, and the connection needs buffers to send it.
-        var places = ticket.QueueSlots > 0 ? options.Places.All : options.MaxConcurrent;
+        var places = ticket.QueueSlots > 0 ? options.Slots.All : options.MaxConcurrent;
         var extraPlaces = 2L * definitionBytes * places / options.MaxConcurrentBytes;
         lock (_gate)
             _places.Add(ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });

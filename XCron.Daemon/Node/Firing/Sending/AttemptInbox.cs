@@ -17,7 +17,7 @@ internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
 
     // The attempt of each run.
     private readonly Dictionary<RunKey, int> _known = [];
-    private readonly Dictionary<string, QueuePace> _paces = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, QueueLimiter> _paces = new(StringComparer.Ordinal);
 
     private List<GrantedAttempt> _filling = [];
 
@@ -58,12 +58,12 @@ internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
     }
 
     /// <summary>The pace at which this session sends the callbacks of a queue.</summary>
-    public QueuePace PaceOf(string queue)
+    public QueueLimiter PaceOf(string queue)
     {
         lock (_gate)
         {
             if (!_paces.TryGetValue(queue, out var pace))
-                _paces.Add(queue, pace = new QueuePace(time));
+                _paces.Add(queue, pace = new QueueLimiter(time));
             return pace;
         }
     }

@@ -30,12 +30,12 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     /// <summary>The max_concurrent of its queue when it was granted, or 0.</summary>
     public int QueueSlots { get; init; }
 
-    /// <summary>Whether its place is one of <see cref="PlaceLimits.ForQueues"/>.</summary>
+    /// <summary>Whether its place is one of <see cref="SlotLimits.ForQueues"/>.</summary>
     public bool HasQueuePlace { get; init; }
 
     /// <summary>
     /// The pace of the queue in which it was claimed; null for the default queue. A ticket has one holder at a time.
     /// It counts for the pace until its last <see cref="SendPermit"/> is closed.
     /// </summary>
-    public QueuePace? Pace { get; init; }
+    public QueueLimiter? Pace { get; init; }
 }

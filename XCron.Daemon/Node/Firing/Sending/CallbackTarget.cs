@@ -5,7 +5,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// the places of a quick one. The lanes whose requests time out get half of the places together, and retries have a
 /// <see cref="Lane.PlacesForRetries">limit of their own</see>. Not thread-safe.
 /// </summary>
-internal sealed class CallbackTarget(TargetId id, PlaceLimits limits)
+internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 {
     // Invariant: each has attempts that wait or are in flight. The one that was served last comes last.
     private readonly List<LaneAttempts> _lanes = new(capacity: 1);
@@ -113,7 +113,7 @@ internal sealed class CallbackTarget(TargetId id, PlaceLimits limits)
     private LaneAttempts? FindNext(bool takesQueued, bool takesUnqueued, bool brakes)
     {
         LaneAttempts? next = null;
-        TakenPlaces? taken = null;
+        TakenSlots? taken = null;
         foreach (var attempts in _lanes)
         {
             var lane = attempts.Lane;
@@ -171,7 +171,7 @@ internal sealed class CallbackTarget(TargetId id, PlaceLimits limits)
         return null;
     }
 
-    private TakenPlaces CountTaken()
+    private TakenSlots CountTaken()
     {
         var (retries, hangingRetries, hangingOthers) = (0, 0, 0);
         foreach (var attempts in _lanes)
@@ -186,7 +186,7 @@ internal sealed class CallbackTarget(TargetId id, PlaceLimits limits)
     }
 
     /// <summary>How many places are taken by all retries, and by the two kinds of lanes that hang.</summary>
-    private readonly record struct TakenPlaces(int Retries, int HangingRetries, int HangingOthers)
+    private readonly record struct TakenSlots(int Retries, int HangingRetries, int HangingOthers)
     {
         public bool LeavesPlaceFor(Lane lane, int places)
         {

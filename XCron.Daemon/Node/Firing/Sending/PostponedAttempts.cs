@@ -6,7 +6,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// </summary>
 internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
 {
-    private static readonly TimeSpan LookInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>For this long after a shortage, the machine counts as short.</summary>
     private static readonly TimeSpan ShortFor = TimeSpan.FromSeconds(10);
@@ -57,7 +57,7 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
     {
         lock (_gate)
         {
-            if (time.GetElapsedTime(_lastLook) < LookInterval)
+            if (time.GetElapsedTime(_lastLook) < PollInterval)
                 return false;
             _lastLook = time.GetTimestamp();
             return _tickets.Count > 0;

@@ -17,7 +17,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProvider time)
 {
     // The pace from which this permit has taken a token, or null.
-    private QueuePace? _tokenFrom;
+    private QueueLimiter? _tokenFrom;
 
     // Null until the first byte is about to be written.
     private bool? _isWithinRate;

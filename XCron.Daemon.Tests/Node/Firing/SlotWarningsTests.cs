@@ -5,7 +5,7 @@ using XCron.Daemon.Tests.Jobs;
 
 namespace XCron.Daemon.Tests.Node.Firing;
 
-internal sealed class PlaceWarningsTests
+internal sealed class SlotWarningsTests
 {
     [Test]
     public void The_settings_that_a_warning_names_are_valid_and_end_it()
@@ -15,14 +15,14 @@ internal sealed class PlaceWarningsTests
         {
             var concurrent = random.Next(2) == 0 ? 256 : random.Next(64, 3000);
             var perHost = random.Next(2) == 0 ? 64 : random.Next(1, concurrent);
-            var (places, slots) = (new PlaceLimits(concurrent, perHost, random.Next(1500)), random.Next(1500));
+            var (places, slots) = (new SlotLimits(concurrent, perHost, random.Next(1500)), random.Next(1500));
 
-            var forQueue = Follow(places, PlaceWarnings.OfQueue(places, slots).FirstOrDefault()?.English);
-            var forHost = Follow(places, PlaceWarnings.OfSettings(places));
+            var forQueue = Follow(places, SlotWarnings.OfQueue(places, slots).FirstOrDefault()?.English);
+            var forHost = Follow(places, SlotWarnings.OfSettings(places));
 
-            Assert.That(PlaceWarnings.OfQueue(forQueue, slots), Is.Empty, $"{places}, {slots}");
+            Assert.That(SlotWarnings.OfQueue(forQueue, slots), Is.Empty, $"{places}, {slots}");
             Assert.That(forQueue.MaxPerHost, Is.AtMost(forQueue.MaxConcurrent), $"{places}, {slots}");
-            Assert.That(PlaceWarnings.OfSettings(forHost), Is.Null, $"{places}");
+            Assert.That(SlotWarnings.OfSettings(forHost), Is.Null, $"{places}");
         }
     }
 
@@ -41,7 +41,7 @@ internal sealed class PlaceWarningsTests
         Assert.That(world.Tasks.Queues.Find("q")!.Limits.MaxConcurrent, Is.EqualTo(3000));
     }
 
-    private static PlaceLimits Follow(PlaceLimits places, string? warning)
+    private static SlotLimits Follow(SlotLimits places, string? warning)
     {
         return places with
         {

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Api.Backups;
 /// <param name="state">What is saved.</param>
 /// <param name="isUpToDate">While this is false, a backup that is due waits.</param>
 /// <param name="logger">Is told of each backup and each failure.</param>
-internal sealed class BackupStation(
+internal sealed class BackupLoop(
     BackupOptions options, Func<BackupSeries> open, StateAccess state, Func<bool> isUpToDate, ILogger logger)
 {
     /// <summary>A failed backup is tried again after this time, or after its interval if that is shorter.</summary>

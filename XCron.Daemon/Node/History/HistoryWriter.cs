@@ -17,7 +17,7 @@ namespace XCron.Daemon.Node.History;
 /// <param name="interval">The time between two writes, unless many rows wait.</param>
 /// <param name="time">The clock.</param>
 /// <param name="logger">Is told of failures.</param>
-internal sealed class HistoryStation(
+internal sealed class HistoryWriter(
     IHistoryStore store, HistoryOptions options, OwnerSession self, Func<Guid?> clusterId, TimeSpan interval,
     TimeProvider time, ILogger logger) : IAsyncDisposable
 {
@@ -216,7 +216,7 @@ internal sealed class HistoryStation(
         catch (Exception failure)
         {
             _error = failure.Message;
-            if (!_throttle.MaySay(nameof(HistoryStation)))
+            if (!_throttle.MaySay(nameof(HistoryWriter)))
                 return false;
             if (failure is IOException or UnauthorizedAccessException)
                 logger.HistoryFailing(failure.Message);

@@ -12,9 +12,9 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Tests.Node.Firing;
 
-/// <summary>The whole station with its loops running, on the real clock; nothing waits for time to pass.</summary>
+/// <summary>The whole pipeline with its loops running, on the real clock; nothing waits for time to pass.</summary>
 [CancelAfter(30_000)]
-internal sealed class FiringStationTests
+internal sealed class FiringPipelineTests
 {
     private static readonly OwnerSession Self = new(new NodeId(1), 11);
     private static readonly long NowMs = TimeProvider.System.GetUtcNow().ToUnixTimeMilliseconds();
@@ -33,23 +33,23 @@ internal sealed class FiringStationTests
             sent.AddOrUpdate(request.Headers.GetValues("X-Xcron-Run-Id").Single(), 1, static (_, n) => n + 1);
             return Task.FromResult(new HttpResponseMessage(HttpStatusCode.OK));
         });
-        await using var station = Station(log, metrics, target);
+        await using var pipeline = NewPipeline(log, metrics, target);
         log.Observe(watch);
         log.AssignAll(Self);
         for (var id = 1; id <= count; id++)
             log.Create(id, NowMs, Sample.OneShot($"http://host{id % 10}.test/"));
 
-        station.StartLoops();
-        station.StartTiming();
+        pipeline.StartLoops();
+        pipeline.StartTiming();
         await watch.All.Task.WaitAsync(token);
-        await station.StopAsync(token);
+        await pipeline.StopAsync(token);
 
         using (Assert.EnterMultipleScope())
         {
             Assert.That(sent, Has.Count.EqualTo(count));
             Assert.That(sent.Values, Is.All.EqualTo(1));
-            Assert.That(station.Figures.ResultsWaiting, Is.Zero);
-            Assert.That(station.Failure.IsCompleted, Is.False);
+            Assert.That(pipeline.Figures.ResultsWaiting, Is.Zero);
+            Assert.That(pipeline.Failure.IsCompleted, Is.False);
             Assert.That(metrics.Attempts, Is.EqualTo(count));
             Assert.That(metrics.MinLateness, Is.GreaterThanOrEqualTo(0));
         }
@@ -67,7 +67,7 @@ internal sealed class FiringStationTests
                 await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellation);
             return new HttpResponseMessage(HttpStatusCode.OK);
         });
-        await using var station = Station(log, new CountingMetrics(), target);
+        await using var pipeline = NewPipeline(log, new CountingMetrics(), target);
         log.Observe(watch);
         log.AssignAll(Self);
         for (var id = 1; id <= 2000; id++)
@@ -75,11 +75,11 @@ internal sealed class FiringStationTests
         for (var id = 3001; id <= 3000 + Alive; id++)
             log.Create(id, NowMs, Sample.OneShot("http://alive.test/"));
 
-        station.StartLoops();
-        station.StartTiming();
+        pipeline.StartLoops();
+        pipeline.StartTiming();
         await watch.All.Task.WaitAsync(token);
 
-        await FiguresShowAsync(station, static figures => figures.AttemptsWaiting + figures.Overdue > 1000);
+        await FiguresShowAsync(pipeline, static figures => figures.AttemptsWaiting + figures.Overdue > 1000);
     }
 
     [Test]
@@ -101,7 +101,7 @@ internal sealed class FiringStationTests
 
             return new HttpResponseMessage(HttpStatusCode.OK);
         });
-        await using var station = Station(log, new CountingMetrics(), target);
+        await using var pipeline = NewPipeline(log, new CountingMetrics(), target);
         log.Observe(watch);
         log.AssignAll(Self);
         for (var id = 1; id <= Slow; id++)
@@ -109,16 +109,16 @@ internal sealed class FiringStationTests
         for (var id = Slow + 1; id <= Slow + Alive; id++)
             log.Create(id, NowMs, Sample.OneShot("http://alive.test/"));
 
-        station.StartLoops();
-        station.StartTiming();
+        pipeline.StartLoops();
+        pipeline.StartTiming();
         await watch.All.Task.WaitAsync(token);
 
         // The rest is not claimed.
-        await FiguresShowAsync(station, static figures => figures.Overdue > Slow - 1000);
+        await FiguresShowAsync(pipeline, static figures => figures.Overdue > Slow - 1000);
         using (Assert.EnterMultipleScope())
         {
             Assert.That(most, Is.InRange(1, new FiringOptions().MaxPerHost));
-            Assert.That(station.Figures.AttemptsWaiting, Is.AtMost(2 * new FiringOptions().MaxPerHost));
+            Assert.That(pipeline.Figures.AttemptsWaiting, Is.AtMost(2 * new FiringOptions().MaxPerHost));
         }
     }
 
@@ -133,21 +133,21 @@ internal sealed class FiringStationTests
             await Task.Delay(Timeout.InfiniteTimeSpan, TimeProvider.System, cancellation);
             return new HttpResponseMessage(HttpStatusCode.OK);
         });
-        await using var station = Station(log, new CountingMetrics(), target);
+        await using var pipeline = NewPipeline(log, new CountingMetrics(), target);
         log.AssignAll(Self);
         var id = log.Create(7, NowMs, Sample.OneShot());
 
-        station.StartLoops();
-        station.StartTiming();
+        pipeline.StartLoops();
+        pipeline.StartTiming();
         await started.Task.WaitAsync(token);
-        await station.StopAsync(new CancellationToken(canceled: true));
+        await pipeline.StopAsync(new CancellationToken(canceled: true));
 
         var run = log.Tasks.Find(id)!.Run!;
         using (Assert.EnterMultipleScope())
         {
             Assert.That(run.ClaimedBy, Is.EqualTo(Self));
             Assert.That(run.Failures, Is.Zero);
-            Assert.That(station.Failure.IsCompleted, Is.False);
+            Assert.That(pipeline.Failure.IsCompleted, Is.False);
         }
     }
 
@@ -159,16 +159,16 @@ internal sealed class FiringStationTests
     }
 
     /// <summary>The timing loop shows its figures at the end of a turn. Its runs can end before that.</summary>
-    private static Task FiguresShowAsync(FiringStation station, Func<FiringFigures, bool> holds) =>
-        Eventually.HoldsAsync(() => Task.FromResult(holds(station.Figures)), () => $"{station.Figures}");
+    private static Task FiguresShowAsync(FiringPipeline pipeline, Func<FiringFigures, bool> holds) =>
+        Eventually.HoldsAsync(() => Task.FromResult(holds(pipeline.Figures)), () => $"{pipeline.Figures}");
 
-    private static FiringStation Station(MemoryLog log, IFiringMetrics metrics, FakeTarget target)
+    private static FiringPipeline NewPipeline(MemoryLog log, IFiringMetrics metrics, FakeTarget target)
     {
-        var station = new FiringStation(
+        var pipeline = new FiringPipeline(
             log.Tasks, new LockedReplica(log), static () => true, Self, new FiringOptions(), TimeProvider.System,
             metrics, NullLogger.Instance, seed: 1, target);
-        log.Observe(station);
-        return station;
+        log.Observe(pipeline);
+        return pipeline;
     }
 
     /// <summary>The applier is one thread at a time, as in a node.</summary>

@@ -6,7 +6,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Tests.Node.Firing.Sending;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class TargetPlacesTests
+internal sealed class TargetSlotsTests
 {
     private static readonly long[] TurnByTurn = [1, 11, 2, 12, 3, 13];
 
@@ -15,7 +15,7 @@ internal sealed class TargetPlacesTests
     [Test]
     public void One_target_is_served_in_order()
     {
-        var places = new TargetPlaces(new(MaxConcurrent: 16, MaxPerHost: 8, Spare: 0), _endpoints);
+        var places = new TargetSlots(new(MaxConcurrent: 16, MaxPerHost: 8, Spare: 0), _endpoints);
         for (var id = 1; id <= 4; id++)
             places.Add(Ticket(id, "a"));
 
@@ -25,7 +25,7 @@ internal sealed class TargetPlacesTests
     [Test]
     public void Targets_take_turns()
     {
-        var places = new TargetPlaces(new(MaxConcurrent: 16, MaxPerHost: 8, Spare: 0), _endpoints);
+        var places = new TargetSlots(new(MaxConcurrent: 16, MaxPerHost: 8, Spare: 0), _endpoints);
         for (var id = 1; id <= 3; id++)
             places.Add(Ticket(id, "a"));
         for (var id = 11; id <= 13; id++)
@@ -37,7 +37,7 @@ internal sealed class TargetPlacesTests
     [Test]
     public void One_target_has_no_more_than_its_share_in_flight()
     {
-        var places = new TargetPlaces(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
+        var places = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
         for (var id = 1; id <= 1000; id++)
             places.Add(Ticket(id, "a"));
 
@@ -47,7 +47,7 @@ internal sealed class TargetPlacesTests
     [Test]
     public void However_many_targets_are_stuck_there_is_a_place_for_another()
     {
-        var places = new TargetPlaces(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
+        var places = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
         for (var host = 0; host < 60; host++)
         {
             for (var id = 1; id <= 100; id++)
@@ -63,7 +63,7 @@ internal sealed class TargetPlacesTests
     [Test]
     public void Names_of_targets_differ_by_more_than_case()
     {
-        var places = new TargetPlaces(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
+        var places = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
         places.Add(Ticket(1, "Target.test:80"));
         places.Add(Ticket(2, "target.TEST:80"));
 
@@ -75,7 +75,7 @@ internal sealed class TargetPlacesTests
     public void Nothing_is_lost_or_kept_under_random_use([Range(1, 5)] int seed)
     {
         var random = new Random(seed);
-        var places = new TargetPlaces(new(MaxConcurrent: 20, MaxPerHost: 6, Spare: 0), _endpoints);
+        var places = new TargetSlots(new(MaxConcurrent: 20, MaxPerHost: 6, Spare: 0), _endpoints);
         var inFlight = new List<(long Id, CallbackTarget Target, AttemptTicket Ticket)>();
         var taken = new List<long>();
         for (var id = 1; id <= 1500; id++)
@@ -113,7 +113,7 @@ internal sealed class TargetPlacesTests
         return new(new TaskId(id), 1, 1, 1) { Lane = _endpoints.Open(id, definition, LaneKind.Plain, queue: "") };
     }
 
-    private static List<(long Id, CallbackTarget Target, AttemptTicket Ticket)> TakeAll(TargetPlaces places)
+    private static List<(long Id, CallbackTarget Target, AttemptTicket Ticket)> TakeAll(TargetSlots places)
     {
         var all = new List<(long Id, CallbackTarget Target, AttemptTicket Ticket)>();
         while (places.TryTake(out var ticket, out var target))

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// <summary>
 /// The alerts of this node: a notifier for each address, the watches, the heartbeat, and test messages.
 /// </summary>
-internal sealed class AlertStation
+internal sealed class AlertLoop
 {
     /// <summary>
     /// The highest number of test messages per minute. Together with the six messages of a notifier, this is below 20.
@@ -45,7 +45,7 @@ internal sealed class AlertStation
     /// <param name="send">Sends messages with the same rules as callbacks.</param>
     /// <param name="time">The clock.</param>
     /// <param name="logger">Where traces go.</param>
-    public AlertStation(
+    public AlertLoop(
         ITaskReader tasks,
         IReplica replica,
         OwnerSession self,

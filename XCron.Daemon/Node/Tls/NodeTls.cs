@@ -8,7 +8,7 @@ namespace XCron.Daemon.Node.Tls;
 /// <summary>
 /// Manages TLS for this process, and logs a warning once a day for each certificate that expires soon. Thread-safe.
 /// </summary>
-internal sealed class TlsStation : IDisposable
+internal sealed class NodeTls : IDisposable
 {
     private static readonly TimeSpan Soon = TimeSpan.FromDays(14);
     private static readonly TimeSpan WarningInterval = TimeSpan.FromDays(1);
@@ -30,7 +30,7 @@ internal sealed class TlsStation : IDisposable
     /// <param name="loggers">Where warnings go.</param>
     /// <param name="time">The clock for expiry dates.</param>
     /// <exception cref="CertificateFileException">The files are wrong.</exception>
-    public TlsStation(
+    public NodeTls(
         PeerTlsFiles? peer, HttpTlsFiles? http, CallbackTlsFiles callback, ILoggerFactory loggers, TimeProvider time)
     {
         _logger = loggers.CreateLogger(TlsTrace.Category);
@@ -39,7 +39,7 @@ internal sealed class TlsStation : IDisposable
         Http = http is null ? null : new HttpTls(http, loggers, time);
         Callback = new CallbackTls(callback, loggers, time);
         _watch = time.CreateTimer(
-            static state => ((TlsStation)state!).Look(), this, WatchInterval, Timeout.InfiniteTimeSpan);
+            static state => ((NodeTls)state!).Look(), this, WatchInterval, Timeout.InfiniteTimeSpan);
     }
 
     public PeerTls? Peer { get; }

@@ -10,7 +10,7 @@ namespace XCron.Daemon.State.Store;
 /// Each entry also has the second before which its task has no run. So the tasks that are due soon are found without
 /// reading the others.
 /// </remarks>
-internal sealed class PlaceIndex
+internal sealed class LocationIndex
 {
     /// <summary>A value that is not a valid place.</summary>
     public const uint None = uint.MaxValue;

@@ -7,7 +7,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// is claimed. So after a delay by a slow disk or target, callbacks do not go out all at once. Runs are only claimed if
 /// there are tokens for them, or will be when a slow disk has written their claims. Thread-safe.
 /// </summary>
-internal sealed class QueuePace(TimeProvider time)
+internal sealed class QueueLimiter(TimeProvider time)
 {
     /// <summary>The size of a burst, in seconds of the rate. This is 2.5 % of what ten seconds allow.</summary>
     private const double BurstSeconds = 0.25;

@@ -8,7 +8,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Tests.Api.Backups;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class BackupStationTests : IDisposable
+internal sealed class BackupLoopTests : IDisposable
 {
     private const long HourMs = 3_600_000;
 
@@ -20,9 +20,9 @@ internal sealed class BackupStationTests : IDisposable
     private readonly ManualResetEventSlim _diskWorks = new(true);
     private readonly TaskCompletionSource _hangs = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _reserveBytes;
-    private BackupStation _station;
+    private BackupLoop _station;
 
-    public BackupStationTests() => _station = Start();
+    public BackupLoopTests() => _station = Start();
 
     private string[] Files => [.. new DirectoryInfo(_folder).GetFiles().Select(static file => file.Name).Order()];
 
@@ -110,7 +110,7 @@ internal sealed class BackupStationTests : IDisposable
     [TestCase("no majority")]
     public async Task A_failure_keeps_the_old_backups_and_is_tried_again_soon(string cause)
     {
-        var retryMs = (long)BackupStation.RetryAfter.TotalMilliseconds;
+        var retryMs = (long)BackupLoop.RetryAfter.TotalMilliseconds;
         await CreateAsync();
         await TurnAsync();
 
@@ -167,7 +167,7 @@ internal sealed class BackupStationTests : IDisposable
         return _station.TurnAsync(CancellationToken.None);
     }
 
-    private BackupStation Start() => new(
+    private BackupLoop Start() => new(
         new BackupOptions { To = _folder, Keep = 2 },
         () => new BackupSeries(new DirectoryStore(_folder, _folder, ReserveBytes), Prefix, NullLogger.Instance),
         _api.Parts.State with { Time = _clock },

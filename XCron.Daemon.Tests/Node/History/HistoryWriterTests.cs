@@ -10,7 +10,7 @@ namespace XCron.Daemon.Tests.Node.History;
 [TestFixture(true)]
 [TestFixture(false)]
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
+internal sealed class HistoryWriterTests(bool isSqlite) : IDisposable
 {
     private const long HourMs = 3_600_000;
     private const long DayMs = 24 * HourMs;
@@ -80,7 +80,7 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
 
         var node = Start();
         node.Restore(5, term: 2);
-        node.Station.Recorder.SessionRenewed(new(Self, new()));
+        node.Writer.Recorder.SessionRenewed(new(Self, new()));
         node.Apply(6, 8, term: 3);
         await node.TurnAsync();
 
@@ -232,7 +232,7 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
         await node.WorkAsync(41, 100, turnMs: HourMs);
 
         await node.ExpectAsync(Numbers(1, 100), isWhole: true);
-        var files = node.Station.Coverage.Files;
+        var files = node.Writer.Coverage.Files;
         Assert.That(files[^4].Span.SinceMs, Is.AtLeast(files[^3].Span.UntilMs), "it holds when the others are gone");
     }
 
@@ -241,7 +241,7 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
     {
         var damaged = Start();
         await damaged.WorkAsync(1, 70);
-        _stores[0].Delete(damaged.Station.Coverage.Files[^1].Name);
+        _stores[0].Delete(damaged.Writer.Coverage.Files[^1].Name);
 
         var node = Start();
         node.Apply(1, 71);
@@ -296,7 +296,7 @@ internal sealed class HistoryStationTests(bool isSqlite) : IDisposable
         // Only whole files expire, so two nodes can differ by one of the seven that a full history has.
         Assert.That(copied, Is.AtLeast(kept * 6 / 7), $"of {kept}");
         Assert.That((string?[])[node.Trouble, full.Trouble], Is.All.EqualTo(FindingKinds.HistoryShort));
-        Assert.That(node.Station.Reach, Is.LessThan(TimeSpan.FromSeconds(turns * 10)));
+        Assert.That(node.Writer.Reach, Is.LessThan(TimeSpan.FromSeconds(turns * 10)));
     }
 
     [Test]

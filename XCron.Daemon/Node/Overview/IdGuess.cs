@@ -7,7 +7,7 @@ namespace XCron.Daemon.Node.Overview;
 /// <param name="Pattern">The family with * in place of that part.</param>
 /// <param name="Endpoint">The endpoint, also with * in place of that part.</param>
 /// <param name="Needed">How many families must differ in that part.</param>
-internal readonly record struct IdPlace(string Pattern, string Endpoint, int Needed)
+internal readonly record struct IdGuess(string Pattern, string Endpoint, int Needed)
 {
     private const int Few = 2;
 
@@ -21,7 +21,7 @@ internal readonly record struct IdPlace(string Pattern, string Endpoint, int Nee
     /// <param name="family">That of the task. Its endpoint if it has no name.</param>
     /// <param name="name">That of the task, or empty.</param>
     /// <param name="url">That of the task.</param>
-    public static IEnumerable<IdPlace> AllOf(string family, string name, string url)
+    public static IEnumerable<IdGuess> AllOf(string family, string name, string url)
     {
         // In order-V1St_GXR-Z5jd, the id can have further hyphens.
         var separator = "/:.".FirstOrDefault(family.Contains, family.FirstOrDefault("-_".Contains));

@@ -4,25 +4,25 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Node.Firing;
 
 /// <summary>Says that a limit cannot be reached, and which setting needs which value.</summary>
-internal static class PlaceWarnings
+internal static class SlotWarnings
 {
     /// <summary>The highest value of both settings.</summary>
     public const int MaxSetting = 65_536;
 
     /// <summary>Null if one host can get its max_per_host.</summary>
-    public static string? OfSettings(PlaceLimits places) => places.ShareOfOneHost >= places.MaxPerHost
+    public static string? OfSettings(SlotLimits places) => places.ShareOfOneHost >= places.MaxPerHost
         ? null
         : $"[callback] max_per_host is {places.MaxPerHost}, but with max_concurrent {places.MaxConcurrent}, one host "
             + $"gets only {places.ShareOfOneHost} callbacks at once. {RemedyFor(places, places.MaxPerHost).English}";
 
     /// <summary>Empty if a queue with this max_concurrent can have as many requests open at one host.</summary>
-    public static Wording[] OfQueue(PlaceLimits places, int slots) => places.Reach(slots) >= slots
+    public static Wording[] OfQueue(SlotLimits places, int slots) => places.Reach(slots) >= slots
         ? []
         : [ChangeWarnings.QueueOutOfReach(slots, places.Reach(slots), RemedyFor(places, slots, places.ForQueues))];
 
-    private static Wording RemedyFor(PlaceLimits places, int wanted, int further = 0)
+    private static Wording RemedyFor(SlotLimits places, int wanted, int further = 0)
     {
-        var concurrent = PlaceLimits.ConcurrentFor(wanted);
+        var concurrent = SlotLimits.ConcurrentFor(wanted);
         if (concurrent > MaxSetting)
             return ChangeWarnings.NoSettingAllows;
 

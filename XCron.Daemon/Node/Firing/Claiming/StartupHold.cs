@@ -8,7 +8,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// sets it. So it claims nothing in its first seconds. After a real outage, these add little. With a wrong clock, they
 /// keep runs from being early and periodic tasks from pausing. Only for the thread of the timing loop.
 /// </summary>
-internal sealed class OutageDoubt(TimeSpan patience, ITaskReader tasks, TimeProvider time, ILogger logger)
+internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProvider time, ILogger logger)
 {
     private const long LongOutageMs = 15 * 60 * 1000;
 

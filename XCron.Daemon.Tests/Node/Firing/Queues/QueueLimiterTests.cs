@@ -3,15 +3,15 @@ using XCron.Daemon.Node.Firing.Sending;
 namespace XCron.Daemon.Tests.Node.Firing.Queues;
 
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
-internal sealed class QueuePaceTests
+internal sealed class QueueLimiterTests
 {
     private const int Many = 1_000_000;
 
     private readonly ManualClock _clock = new(1_700_000_000_000);
-    private readonly QueuePace _pace;
+    private readonly QueueLimiter _pace;
     private readonly long _since;
 
-    public QueuePaceTests() => (_pace, _since) = (new QueuePace(_clock), _clock.GetTimestamp());
+    public QueueLimiterTests() => (_pace, _since) = (new QueueLimiter(_clock), _clock.GetTimestamp());
 
     [TestCase(0, 0, ExpectedResult = int.MaxValue)]
     [TestCase(100, 0, ExpectedResult = 0)]

@@ -7,7 +7,7 @@ using XCron.Daemon.Node.Tls;
 namespace XCron.Daemon.Hosting;
 
 /// <summary>Adds TLS to ports of the web server. Each new connection uses the current certificate.</summary>
-internal static class TlsDoors
+internal static class TlsListeners
 {
     private const byte HandshakeRecord = 0x16;
 

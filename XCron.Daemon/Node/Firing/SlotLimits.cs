@@ -7,7 +7,7 @@ namespace XCron.Daemon.Node.Firing;
 /// <param name="MaxConcurrent">The setting for the node.</param>
 /// <param name="MaxPerHost">The setting for each host.</param>
 /// <param name="Spare">For how many further requests the node has descriptors and memory.</param>
-internal readonly record struct PlaceLimits(int MaxConcurrent, int MaxPerHost, int Spare)
+internal readonly record struct SlotLimits(int MaxConcurrent, int MaxPerHost, int Spare)
 {
     public const int DefaultConcurrent = 256;
     public const int DefaultPerHost = 64;

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// none yet, one for each, so that dozens of stuck targets do not delay others. The attempts of a queue with a
 /// max_concurrent take the further places for queues first. Not thread-safe.
 /// </summary>
-internal sealed class TargetPlaces(PlaceLimits limits, Endpoints endpoints)
+internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 {
     private readonly Dictionary<TargetId, CallbackTarget> _targets = [];
 

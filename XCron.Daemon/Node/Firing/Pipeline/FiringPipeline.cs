@@ -15,7 +15,7 @@ namespace XCron.Daemon.Node.Firing.Pipeline;
 /// are sent, and their results are recorded. Register this as an observer of the state before starting it. A
 /// simulation calls <see cref="TurnTiming"/> instead of <see cref="StartTiming"/>, and then there is no thread.
 /// </summary>
-internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposable
+internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDisposable
 {
     /// <summary>How long to wait for the recording of results after the deadline for callbacks.</summary>
     private static readonly TimeSpan RecordLimit = TimeSpan.FromSeconds(2);
@@ -58,7 +58,7 @@ internal sealed class FiringStation : IStateObserver, IDisposable, IAsyncDisposa
     /// <param name="handler">What sends the requests; by default the one for real targets. Disposed with this.</param>
     /// <param name="start">Starts background work and returns its task; by default on the thread pool.</param>
     /// <param name="longestSleepMs">See <see cref="TimingLoop.LongestSleepMs"/>.</param>
-    public FiringStation(
+    public FiringPipeline(
         ITaskReader tasks,
         IReplica replica,
         Func<bool> maySend,

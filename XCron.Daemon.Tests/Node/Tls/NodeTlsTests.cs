@@ -7,7 +7,7 @@ using XCron.Daemon.Tests.Node.Firing;
 namespace XCron.Daemon.Tests.Node.Tls;
 
 /// <summary>Certificates that end soon are told, by the clock of the test.</summary>
-internal sealed class TlsStationTests
+internal sealed class NodeTlsTests
 {
     private static readonly DateTimeOffset Start = new(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
 
@@ -30,7 +30,7 @@ internal sealed class TlsStationTests
     public void A_certificate_is_told_of_once_a_day_from_14_days_before_its_end()
     {
         Write("web", days: 15);
-        using var station = Station();
+        using var tls = NewTls();
 
         Pass(TimeSpan.FromHours(23));
         Assert.That(_told, Is.Empty);
@@ -51,12 +51,12 @@ internal sealed class TlsStationTests
     public void Another_in_its_place_that_ends_soon_is_told_of_at_once()
     {
         Write("web", days: 3);
-        using var station = Station();
+        using var tls = NewTls();
         Pass(TimeSpan.FromMinutes(1));
 
         Write("web", days: 4);
         Pass(TimeSpan.FromMinutes(2));
-        var seconds = station.SecondsLeft().Single();
+        var seconds = tls.SecondsLeft().Single();
         Write("web", days: 400);
         Pass(TimeSpan.FromDays(2));
 
@@ -65,7 +65,7 @@ internal sealed class TlsStationTests
         Assert.That(TimeSpan.FromSeconds(seconds.Seconds), Is.EqualTo(TimeSpan.FromDays(4) - TimeSpan.FromMinutes(3)));
     }
 
-    private TlsStation Station() => new(
+    private NodeTls NewTls() => new(
         null,
         new HttpTlsFiles(PathOf("web.pem"), PathOf("web.key")),
         new CallbackTlsFiles(),
