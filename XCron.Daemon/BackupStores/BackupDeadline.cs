@@ -12,7 +12,8 @@ internal sealed class BackupDeadline : IDisposable
 
     public BackupDeadline(TimeProvider time, CancellationToken stopping)
     {
-        (_silence, _duration) = (new(MaxSilence, time), new(MaxDuration, time));
+        _silence = new(MaxSilence, time);
+        _duration = new(MaxDuration, time);
         _any = CancellationTokenSource.CreateLinkedTokenSource(_silence.Token, _duration.Token, stopping);
         Token = _any.Token;
     }

@@ -98,7 +98,8 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
         public Task CompleteAsync(CancellationToken cancellationToken)
         {
             file.Dispose();
-            var (read, piece) = (new ContentHash(), new byte[ReadBytes]);
+            var read = new ContentHash();
+            var piece = new byte[ReadBytes];
             using (var stored = File.OpenRead(temporary))
             {
                 while (!cancellationToken.IsCancellationRequested && stored.Read(piece) is > 0 and var count)

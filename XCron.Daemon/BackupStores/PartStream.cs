@@ -59,7 +59,8 @@ internal sealed class PartStream(IBackupUpload upload, byte[] part, BackupDeadli
     private async Task AddPartAsync()
     {
         // Emptied first, so that a writer which is disposed after a failure does not send the part again.
-        (var filled, _count) = (new ArraySegment<byte>(part, 0, _count), 0);
+        var filled = new ArraySegment<byte>(part, 0, _count);
+        _count = 0;
         deadline.Token.ThrowIfCancellationRequested();
         await upload.AddAsync(filled, deadline);
         deadline.NoteProgress();

@@ -32,7 +32,8 @@ internal static class S3Client
         }
         else
         {
-            (config.ServiceURL, config.ForcePathStyle) = (options.S3Endpoint, options.HasBucketInPath);
+            config.ServiceURL = options.S3Endpoint;
+            config.ForcePathStyle = options.HasBucketInPath;
             config.AuthenticationRegion = aws.Region.Length > 0 ? aws.Region : UsualRegion;
         }
 

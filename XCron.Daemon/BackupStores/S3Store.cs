@@ -19,7 +19,8 @@ internal sealed class S3Store : IBackupStore
     private S3Store(BackupOptions options)
     {
         var path = options.To["s3://".Length..].TrimEnd('/').Split('/', 2);
-        (_bucket, _folder) = (path[0], path is [_, var folder] ? $"{folder}/" : "");
+        _bucket = path[0];
+        _folder = path is [_, var folder] ? $"{folder}/" : "";
         _client = S3Client.Open(options);
     }
 

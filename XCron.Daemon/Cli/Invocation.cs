@@ -67,7 +67,8 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     /// <param name="hasReadDate">Then it names the zone, if this machine has another offset.</param>
     public void ShowTimesIn(Zone zone, bool hasReadDate = true)
     {
-        var (now, there) = (Times.Now, new LocalTimes(shell.Time, zone.Clock));
+        var now = Times.Now;
+        var there = new LocalTimes(shell.Time, zone.Clock);
         if (hasReadDate && (Times.Problem is not null || there.WithOffset(now) != Times.WithOffset(now)))
             Terminal.Note($"Dates and times are in the task's zone, {zone.Timezone}.");
         Times = there;

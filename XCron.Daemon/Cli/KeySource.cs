@@ -11,7 +11,11 @@ internal sealed class KeySource
     private readonly string? _path;
     private string _key;
 
-    private KeySource(string key, string? path) => (_key, _path) = (key, path);
+    private KeySource(string key, string? path)
+    {
+        _key = key;
+        _path = path;
+    }
 
     /// <summary>A signed JWT has three parts.</summary>
     public bool IsToken => _key.AsSpan().Count('.') == 2;

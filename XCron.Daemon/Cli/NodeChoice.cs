@@ -36,7 +36,8 @@ internal sealed class NodeChoice(IReadOnlyList<string> nodes, HttpClient[] clien
             return untried[0];
 
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        var (responds, questions) = (new bool[nodes.Count], new List<Task>());
+        var responds = new bool[nodes.Count];
+        var questions = new List<Task>();
         if (_used is null)
             await AskWithHeadStartAsync([untried[0]]);
         if (!responds[untried[0]])

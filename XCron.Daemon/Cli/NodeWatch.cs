@@ -25,7 +25,8 @@ internal sealed class NodeWatch : IAsyncDisposable
     public NodeWatch(
         Func<CancellationToken, Task> probe, TimeSpan maxSilence, TimeProvider time, CancellationToken interrupt)
     {
-        (_end, _time) = (CancellationTokenSource.CreateLinkedTokenSource(interrupt), time);
+        _end = CancellationTokenSource.CreateLinkedTokenSource(interrupt);
+        _time = time;
         NoteProgress();
         _watching = WatchAsync(probe, maxSilence);
     }

@@ -13,7 +13,8 @@ internal sealed class WatchedBody : HttpContent
 
     public WatchedBody(IAsyncEnumerable<ReadOnlyMemory<byte>> pieces, NodeWatch watch)
     {
-        (_pieces, _watch) = (pieces, watch);
+        _pieces = pieces;
+        _watch = watch;
         Headers.ContentType = new("application/json");
     }
 

@@ -34,7 +34,8 @@ internal static class NamePattern
     /// <summary>Each word between two stars is taken where it first occurs, so nothing is tried twice.</summary>
     private static bool MatchesPart(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text)
     {
-        var (firstStar, lastStar) = (pattern.IndexOf((byte)'*'), pattern.LastIndexOf((byte)'*'));
+        var firstStar = pattern.IndexOf((byte)'*');
+        var lastStar = pattern.LastIndexOf((byte)'*');
         if (firstStar < 0)
             return text.SequenceEqual(pattern);
         if (!text.StartsWith(pattern[..firstStar]))

@@ -135,7 +135,12 @@ internal sealed record TaskRunResponse : RunResponse
     /// <summary>Copies the fields of the run.</summary>
     [SetsRequiredMembers]
     public TaskRunResponse(RunResponse run, string taskId, int type, string url)
-        : base(run) => (TaskId, Type, Url) = (taskId, type, url);
+        : base(run)
+    {
+        TaskId = taskId;
+        Type = type;
+        Url = url;
+    }
 
     [Description("The task's id.")]
     public required string TaskId { get; init; }

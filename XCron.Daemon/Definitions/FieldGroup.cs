@@ -17,7 +17,10 @@ internal sealed class FieldGroup
         Create = TableOf(prefix, fields.Where(static field => !field.IsOnlyInUpdate), FieldUse.Create);
         Update = TableOf(prefix, fields, FieldUse.Update);
         for (var position = 0; position < fields.Length; position++)
-            (fields[position].Table, fields[position].Position) = (Update, position);
+        {
+            fields[position].Table = Update;
+            fields[position].Position = position;
+        }
     }
 
     public FieldTable Create { get; }

@@ -105,7 +105,8 @@ internal sealed class HolidayFiles
     {
         var file = new YearFile();
         FileReader.ReadObject(ref json, file);
-        var (year, days) = (file.Year, file.Days);
+        var year = file.Year;
+        var days = file.Days;
         if (days.Keys.Where(date => Math.Abs(date.Year - year) > 1).ToList() is [var stray, ..])
             json.Fail(ApiError.BadRequest($"holiday_cn has {stray:O} in the file of {year}; must be near that year"));
         if (!_years.TryAdd(year, days))

@@ -15,7 +15,8 @@ internal static class OrderOptions
 
     private static Wording? FindMistake(in TaskDraft task)
     {
-        var (isInOrder, hasNeeds) = (task.IsSet(TaskFields.InOrder), task.IsSet(TaskFields.Needs));
+        var isInOrder = task.IsSet(TaskFields.InOrder);
+        var hasNeeds = task.IsSet(TaskFields.Needs);
         if (!isInOrder && !hasNeeds)
             return null;
         if (task.IsOneShot)

@@ -57,7 +57,8 @@ internal static class RetryOptions
     /// <summary>If a create gives only one limit, the default of the other one is adapted to it.</summary>
     private static ApiError? CompleteBackoff(ref TaskDraft task)
     {
-        var (minMs, maxMs) = (task.Number(TaskFields.MinBackoff), task.Number(TaskFields.MaxBackoff));
+        var minMs = task.Number(TaskFields.MinBackoff);
+        var maxMs = task.Number(TaskFields.MaxBackoff);
         if (maxMs >= minMs)
             return null;
         if (task.IsUpdate || (task.Has(TaskFields.MinBackoff) && task.Has(TaskFields.MaxBackoff)))

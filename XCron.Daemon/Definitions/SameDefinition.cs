@@ -16,7 +16,8 @@ internal static class SameDefinition
     {
         if (repeated.Bytes.SequenceEqual(first.Bytes))
             return true;
-        var (left, right) = (InLowerCase(repeated), InLowerCase(first));
+        var left = InLowerCase(repeated);
+        var right = InLowerCase(first);
         if (left.StartAtMs - right.StartAtMs == laterMs)
             left.StartAtMs = right.StartAtMs;
         if (left.EndAtMs - right.EndAtMs == laterMs)
@@ -25,8 +26,10 @@ internal static class SameDefinition
             left.Set = right.Set;
         if (!hasRetry && left.Type == TaskType.OneShot && MayHaveDefaultRetry(right))
         {
-            (left.RetryForMs, left.MaxAttempts) = (right.RetryForMs, right.MaxAttempts);
-            (left.MinBackoffMs, left.MaxBackoffMs) = (right.MinBackoffMs, right.MaxBackoffMs);
+            left.RetryForMs = right.RetryForMs;
+            left.MaxAttempts = right.MaxAttempts;
+            left.MinBackoffMs = right.MinBackoffMs;
+            left.MaxBackoffMs = right.MaxBackoffMs;
         }
 
         return left.Equals(right);

@@ -24,7 +24,8 @@ internal static class ShownOptions
         reader.Read();
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            var (name, start) = (reader.GetString()!, (int)reader.BytesConsumed);
+            var name = reader.GetString()!;
+            var start = (int)reader.BytesConsumed;
             reader.Skip();
             task.Options.Add(name, new RawJson(buffer.WrittenMemory[start..(int)reader.BytesConsumed]));
         }

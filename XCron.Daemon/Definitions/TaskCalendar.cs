@@ -93,7 +93,11 @@ internal static class TaskCalendar
         // An update can only set a due time. If the new plan needs more than that, or moves debts, the owner makes it.
         if (new RecordAccount(record).DebtCount == 0
             && planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
-            (update.NextDueMs, update.NextDelayMs, update.Plan) = (claim.NextDueMs, claim.NextDelayMs, claim.Plan);
+        {
+            update.NextDueMs = claim.NextDueMs;
+            update.NextDelayMs = claim.NextDelayMs;
+            update.Plan = claim.Plan;
+        }
     }
 
     /// <summary>

@@ -250,7 +250,8 @@ internal sealed class ClusterView(
 
     private MemberFigures Show(RaftStatus status, Member member, Dictionary<NodeId, PeerAnswer> answers)
     {
-        var (heard, answer) = (liveness.Find(member.Id), answers.GetValueOrDefault(member.Id));
+        var heard = liveness.Find(member.Id);
+        var answer = answers.GetValueOrDefault(member.Id);
         var condition = answer?.Reply.Condition;
         var isUp = !liveness.IsSilent(member.Id) || IsReached(member.Id, answers.Values);
         return new MemberFigures

@@ -172,7 +172,8 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         {
             if (connection.IdleFor is not { } idle || idle < idleFor)
                 continue;
-            (longest, idleFor) = (connection, idle);
+            longest = connection;
+            idleFor = idle;
         }
 
         if (longest is not null)

@@ -51,7 +51,8 @@ internal static class Daemon
     /// <exception cref="LogDamagedException">The node could not start because its data is damaged.</exception>
     private static async Task<int?> LiveAsync(ConfigurationWatch watch, SystemdStatus systemd, CancellationToken stop)
     {
-        var (options, file) = (watch.Reloader.Current.Options, watch.Reloader.Current.File.Name);
+        var options = watch.Reloader.Current.Options;
+        var file = watch.Reloader.Current.File.Name;
         await using var app = DaemonHost.Build(options);
         await using var stopping = stop.Register(app.Lifetime.StopApplication);
         var loggers = app.Services.GetRequiredService<ILoggerFactory>();

@@ -83,7 +83,8 @@ internal static class DaemonHost
     /// </summary>
     public static void Map(WebApplication app, XCronOptions options, Scheduler scheduler, ClusterNode raft)
     {
-        var (api, readiness) = (scheduler.Api, scheduler.Readiness);
+        var api = scheduler.Api;
+        var readiness = scheduler.Readiness;
         ConnectionLimit.Map(app, api.RefuseAsync);
         app.UseWhen(
             context => context.Connection.LocalPort == options.Get(Settings.MonitorPort),

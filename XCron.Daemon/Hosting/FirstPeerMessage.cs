@@ -40,7 +40,8 @@ internal static class FirstPeerMessage
             while (true)
             {
                 var read = await request.BodyReader.ReadAsync(limit.Token);
-                var (wanted, arrived) = (LengthOf(read.Buffer), read.Buffer.Length);
+                var wanted = LengthOf(read.Buffer);
+                var arrived = read.Buffer.Length;
                 request.BodyReader.AdvanceTo(read.Buffer.Start, arrived < wanted ? read.Buffer.End : read.Buffer.Start);
                 if (wanted > MostBytes || arrived >= wanted || read.IsCompleted)
                     return wanted <= Math.Min(MostBytes, arrived);

@@ -38,7 +38,8 @@ internal static class PoolThreads
     private static int StartTogether(int count, Action<Action> start)
     {
         var gate = new object();
-        var (waiting, isOver) = (0, false);
+        var waiting = 0;
+        var isOver = false;
         var started = 0;
         try
         {

@@ -88,7 +88,9 @@ internal sealed class Readiness(
     /// </summary>
     public async Task ReportAsync(ILogger logger, CancellationToken stopping)
     {
-        var (warnings, lastReady, hasWarned) = (new LogThrottle(time), time.GetTimestamp(), false);
+        var warnings = new LogThrottle(time);
+        var lastReady = time.GetTimestamp();
+        var hasWarned = false;
         while (true)
         {
             await Task.Delay(PollInterval, time, stopping);
@@ -96,7 +98,8 @@ internal sealed class Readiness(
             {
                 if (hasWarned)
                     logger.ReadyAgain();
-                (lastReady, hasWarned) = (time.GetTimestamp(), false);
+                lastReady = time.GetTimestamp();
+                hasWarned = false;
             }
             else if (_stage is null && time.GetElapsedTime(lastReady) >= ReportedAfter
                 && warnings.MaySay(string.Concat(reason.Where(char.IsLetter)))) // numbers in a reason keep changing

@@ -75,7 +75,10 @@ internal sealed class Scheduler : IAsyncDisposable
     public Scheduler(XCronOptions options, Surroundings around)
     {
         _steadyTime = new SteadyTime(around.Clock);
-        (_options, _around, _raft, _time) = (options, around, around.Raft, new ClusterTime(_steadyTime));
+        _options = options;
+        _around = around;
+        _raft = around.Raft;
+        _time = new ClusterTime(_steadyTime);
         _logger = around.Loggers.CreateLogger(DaemonTrace.Category);
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);

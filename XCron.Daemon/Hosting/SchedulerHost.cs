@@ -33,7 +33,8 @@ internal sealed class SchedulerHost : IAsyncDisposable
     public SchedulerHost(XCronOptions options, ILoggerFactory loggers, NodeTls tls)
     {
         var clock = TimeProvider.System;
-        (_options, _logger) = (options, loggers.CreateLogger(DaemonTrace.Category));
+        _options = options;
+        _logger = loggers.CreateLogger(DaemonTrace.Category);
         var peer = PartOptions.Peer(options);
         Cluster = ClusterNode.Open(PartOptions.Node(options, tls, peer.Secrets), loggers);
         _bind = new BindCheck(options.Get(Settings.Bind), options.Self, options.MachineAddresses);
@@ -98,7 +99,8 @@ internal sealed class SchedulerHost : IAsyncDisposable
         _rates.Start();
         if (_options.MustBeReachable)
         {
-            var (clock, stopping) = (TimeProvider.System, _stopping.Token);
+            var clock = TimeProvider.System;
+            var stopping = _stopping.Token;
             var names = new NameLookups(Dns.GetHostAddresses, clock, _logger);
             _checkingBind = _bind.RunAsync(names, () => Cluster.WhyNotReady is null, clock, _logger, stopping);
         }

@@ -36,7 +36,10 @@ internal sealed class SharedSettings(XCronOptions started)
     {
         var options = _options;
         if (options != _digested || options.Credentials.Any(static one => one.Client?.SecretFile is not null))
-            (_current, _digested) = (DigestsOf(options), options);
+        {
+            _current = DigestsOf(options);
+            _digested = options;
+        }
     }
 
     /// <summary>A setting that only one of the two versions knows is no difference.</summary>

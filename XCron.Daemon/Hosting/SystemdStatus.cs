@@ -38,7 +38,9 @@ internal sealed class SystemdStatus : IAsyncDisposable
 
     private async Task RunAsync(SystemdNotifier systemd, TimeProvider time)
     {
-        var (start, hasStarted, told) = (time.GetTimestamp(), false, "");
+        var start = time.GetTimestamp();
+        var hasStarted = false;
+        var told = "";
         while (true)
         {
             var reason = _reasonNotReady();

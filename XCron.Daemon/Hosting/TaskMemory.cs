@@ -55,7 +55,8 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
     /// <param name="moreBytes">What counts as used in addition to the stored tasks.</param>
     public ApiError? Refusal(long moreBytes)
     {
-        var (used, limit) = (tasks.TaskBytes, _limit);
+        var used = tasks.TaskBytes;
+        var limit = _limit;
         return used + moreBytes < limit.Bytes ? null : new ApiError(
             ApiCode.Overloaded,
             used < limit.Bytes

@@ -53,7 +53,8 @@ internal sealed class TestCalls(
 
     private async Task<CallbackTest> CallAsync(TaskDefinition definition, TaskId id, CancellationToken aborted)
     {
-        var (started, nowMs) = (time.GetTimestamp(), time.GetUtcNow().ToUnixTimeMilliseconds());
+        var started = time.GetTimestamp();
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         return TestOf(await firing.SendTestAsync(id, definition, nowMs, aborted), started);
     }
 
@@ -62,7 +63,8 @@ internal sealed class TestCalls(
         if (member.Id == raft.Self)
             return await CallAsync(definition, NextId(), aborted);
 
-        var (started, limit) = (time.GetTimestamp(), TimeSpan.FromMilliseconds(definition.TimeoutMs));
+        var started = time.GetTimestamp();
+        var limit = TimeSpan.FromMilliseconds(definition.TimeoutMs);
         using var late = new CancellationTokenSource(limit + (2 * peer.ConnectTimeout), time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(late.Token, aborted);
         var request = new TestRequest

@@ -38,7 +38,8 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
                 is not ScheduleParse.Parsed parsed)
             return null;
 
-        var (timeMs, days) = (first.CreateTimeMs, new HashSet<DateOnly>());
+        var timeMs = first.CreateTimeMs;
+        var days = new HashSet<DateOnly>();
         while (days.Count < ComparedRuns
             && (timeMs = parsed.Schedule.NextAfter(timeMs)) is not 0 and <= UnixTime.LastDueMs)
         {

@@ -137,7 +137,10 @@ internal sealed class CalendarPlanner
             task = task with { QueuedDueMs = 0 };
             var usedMs = Math.Max(beforeMs, new RecordAccount(task).PassedDueMs);
             if (plan.QueuedMark != 0)
-                (plan.UsedMark, plan.UsedMs) = (plan.QueuedMark - 1, usedMs);
+            {
+                plan.UsedMark = plan.QueuedMark - 1;
+                plan.UsedMs = usedMs;
+            }
         }
 
         if (HasAllRuns(task, terms))
@@ -216,7 +219,12 @@ internal sealed class CalendarPlanner
             && (nextMs <= account.ForgottenUntilMs || known.Exists(timeMs => timeMs >= nextMs && IsDue(timeMs))))
         {
             if (!known.Contains(nextMs) && !IsSameDay(nextMs, usedMs))
-                (claim.ScheduledMs, claim.Missed, claim.Reason) = (nextMs, 1, SkipReason.Calendar);
+            {
+                claim.ScheduledMs = nextMs;
+                claim.Missed = 1;
+                claim.Reason = SkipReason.Calendar;
+            }
+
             nextMs = due.NextAfter(usedMs);
         }
 

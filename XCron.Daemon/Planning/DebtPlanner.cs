@@ -82,7 +82,8 @@ internal static class DebtPlanner
     /// <param name="skippedMs">The last time that the command skips, or 0.</param>
     public static OwedTimes? NamePassed(TaskRecord task, DueTimes? due, long untilMs, long skippedMs)
     {
-        var (owed, timeMs) = (Name(task, due, untilMs), task.NextDueMs);
+        var owed = Name(task, due, untilMs);
+        var timeMs = task.NextDueMs;
         if (timeMs > skippedMs || !task.Skips(timeMs))
             return owed;
 
@@ -106,7 +107,8 @@ internal static class DebtPlanner
         if (due is null || task is not { Ledger.Terms.OnlyLatest: false, IsInOrder: false, Followers.IsEmpty: false })
             return null;
 
-        var (coming, timeMs) = (new OwedTimes(), due.NextAfter(nowMs));
+        var coming = new OwedTimes();
+        var timeMs = due.NextAfter(nowMs);
         for (var count = 0; count < Ledger.MaxWaiting && timeMs != 0 && timeMs <= untilMs; count++)
         {
             Add(coming, timeMs);
@@ -135,7 +137,8 @@ internal static class DebtPlanner
         var timeMs = isListed
             ? due.NextAfter(Math.Max(task.NextDueMs, Math.Max(ledger.SettledUntilMs, last.ScheduledMs)))
             : task.NextDueMs;
-        var (owed, room) = (new OwedTimes(), Math.Max(isListed ? 0 : 1, Ledger.MaxWaiting - ledger.Debts.Length));
+        var owed = new OwedTimes();
+        var room = Math.Max(isListed ? 0 : 1, Ledger.MaxWaiting - ledger.Debts.Length);
         for (; timeMs != 0 && timeMs <= nowMs && room > 0; timeMs = due.NextAfter(timeMs))
         {
             if (ledger.Find(timeMs) is null && room-- > 0)
@@ -150,7 +153,10 @@ internal static class DebtPlanner
     private static void Add(OwedTimes owed, long timeMs)
     {
         if (owed.Times is [.., { More: 0 } single])
-            (single.StepMs, single.More) = (timeMs - single.FirstMs, 1);
+        {
+            single.StepMs = timeMs - single.FirstMs;
+            single.More = 1;
+        }
         else if (owed.Times is [.., var even] && even.FirstMs + ((even.More + 1) * even.StepMs) == timeMs)
             even.More++;
         else

@@ -18,7 +18,9 @@ internal sealed class BareExpression
 
     private BareExpression(string fields, string zonePrefix)
     {
-        (_fields, _zonePrefix, Words) = (fields, zonePrefix, ScheduleParser.WordsOf(fields));
+        _fields = fields;
+        _zonePrefix = zonePrefix;
+        Words = ScheduleParser.WordsOf(fields);
         Line = CrontabLine.Read(Words, Dialect.Cron, out var refusal);
         Refusal = refusal;
         _ambiguity = new(() => Ambiguity.Of(this, _zonePrefix), LazyThreadSafetyMode.PublicationOnly);

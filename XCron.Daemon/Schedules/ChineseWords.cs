@@ -54,7 +54,8 @@ internal static class ChineseWords
         }
         else
         {
-            (hours, rest) = (Hours(outline), outline.IsOnTheMinute ? Minutes(outline) : Seconds(outline));
+            hours = Hours(outline);
+            rest = outline.IsOnTheMinute ? Minutes(outline) : Seconds(outline);
         }
 
         return hours.Length == 0 && days == "每天" ? rest : $"{Concat(days, hours)}，{rest}";

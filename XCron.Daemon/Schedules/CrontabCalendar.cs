@@ -125,7 +125,9 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
     /// <summary>Returns how many times of a matching day are before the given second of the day.</summary>
     private int TimesBefore(int secondOfDay)
     {
-        var (hour, minute, second) = (secondOfDay / 3600, secondOfDay / 60 % 60, secondOfDay % 60);
+        var hour = secondOfDay / 3600;
+        var minute = secondOfDay / 60 % 60;
+        var second = secondOfDay % 60;
         var perMinute = BitOperations.PopCount(fields.Seconds);
         var count = Below(fields.Hours, hour) * BitOperations.PopCount(fields.Minutes) * perMinute;
         if (!IsIn(fields.Hours, hour))
@@ -136,7 +138,9 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
 
     private int TimeAtOrAfter(int secondOfDay)
     {
-        var (hour, minute, second) = (secondOfDay / 3600, secondOfDay / 60 % 60, secondOfDay % 60);
+        var hour = secondOfDay / 3600;
+        var minute = secondOfDay / 60 % 60;
+        var second = secondOfDay % 60;
         if (IsIn(fields.Hours, hour))
         {
             if (IsIn(fields.Minutes, minute) && From(fields.Seconds, second) is var laterSecond and >= 0)
@@ -151,7 +155,9 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
 
     private int TimeAtOrBefore(int secondOfDay)
     {
-        var (hour, minute, second) = (secondOfDay / 3600, secondOfDay / 60 % 60, secondOfDay % 60);
+        var hour = secondOfDay / 3600;
+        var minute = secondOfDay / 60 % 60;
+        var second = secondOfDay % 60;
         if (IsIn(fields.Hours, hour))
         {
             if (IsIn(fields.Minutes, minute) && UpTo(fields.Seconds, second) is var earlierSecond and >= 0)

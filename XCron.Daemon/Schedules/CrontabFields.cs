@@ -51,7 +51,8 @@ internal sealed class CrontabFields
     /// <summary>Returns the days that the day fields name in a month of this shape, with day n as bit n.</summary>
     public ulong DaysOf(DayOfWeek firstWeekday, int length)
     {
-        var (ofMonth, ofWeek) = ((ulong)DaysOfMonth, OnWeekdays(DaysOfWeek, firstWeekday));
+        var ofMonth = (ulong)DaysOfMonth;
+        var ofWeek = OnWeekdays(DaysOfWeek, firstWeekday);
         if (!Signs.AreNone)
         {
             ofMonth |= Signs.OfMonth(firstWeekday, length);

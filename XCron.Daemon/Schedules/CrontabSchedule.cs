@@ -30,7 +30,8 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
         if (after >= Latest)
             return 0;
 
-        var (clock, next) = (zone.Clock, None);
+        var clock = zone.Clock;
+        var next = None;
         foreach (var line in times.Calendars)
         {
             next = CrontabUnion.Earlier(
@@ -53,7 +54,8 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
         if (at <= notBefore)
             return 0;
 
-        var (clock, latest) = (zone.Clock, None);
+        var clock = zone.Clock;
+        var latest = None;
         foreach (var line in times.Calendars)
         {
             latest = Math.Max(
@@ -68,13 +70,16 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
     {
         var moment = Math.Max(Earliest, ToSeconds(afterUnixMs)) + 1;
         var last = Math.Min(Latest, ToSeconds(upToUnixMs));
-        var (clock, all, onClock) = (zone.Clock, times.All, times.OnClock);
+        var clock = zone.Clock;
+        var all = times.All;
+        var onClock = times.OnClock;
         var shown = clock.LatestShown(moment - 1);
         var count = 0L;
         while (moment <= last)
         {
             var segment = clock.At(moment);
-            var (first, end) = (moment + segment.Offset, Math.Min(segment.End, last + 1) + segment.Offset);
+            var first = moment + segment.Offset;
+            var end = Math.Min(segment.End, last + 1) + segment.Offset;
 
             // Times that the clock skips run once together, right after the gap. Times that it repeats count again
             // only for lines that follow the clock.

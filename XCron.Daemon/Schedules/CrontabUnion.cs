@@ -25,7 +25,8 @@ internal sealed class CrontabUnion
     public CrontabUnion(IReadOnlyList<CrontabFields> lines, WorkRule? rule = null)
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThan(lines.Count, MaxLines);
-        (Lines, _rule) = (lines, rule);
+        Lines = lines;
+        _rule = rule;
         _calendars = new CrontabCalendar[lines.Count];
         _timesPerDay = lines.Count == 1 ? [] : new int[1 << lines.Count];
         for (var line = 0; line < lines.Count; line++)
@@ -111,7 +112,9 @@ internal sealed class CrontabUnion
     /// <summary>Returns how many times of day before the given second any of the lines has.</summary>
     private int TimesBefore(int lines, int secondOfDay)
     {
-        var (count, linesBefore, perHour) = (0, 0, 0);
+        var count = 0;
+        var linesBefore = 0;
+        var perHour = 0;
         for (var hour = 0; lines != 0 && hour * 3600 < secondOfDay; hour++)
         {
             var inHour = 0;
@@ -121,7 +124,11 @@ internal sealed class CrontabUnion
             // Mostly an hour is like the one before it.
             var seconds = Math.Min(3600, secondOfDay - hour * 3600);
             if (inHour != linesBefore || seconds < 3600)
-                (linesBefore, perHour) = (inHour, TimesInHourBefore(inHour, seconds));
+            {
+                linesBefore = inHour;
+                perHour = TimesInHourBefore(inHour, seconds);
+            }
+
             count += perHour;
         }
 

@@ -3,7 +3,12 @@ namespace XCron.Daemon.Schedules;
 /// <summary>A scheduler's way to read the fields of a cron expression.</summary>
 internal sealed class Dialect
 {
-    private Dialect(string id, string name, string wrapper) => (Id, Name, Wrapper) = (id, name, wrapper);
+    private Dialect(string id, string name, string wrapper)
+    {
+        Id = id;
+        Name = name;
+        Wrapper = wrapper;
+    }
 
     /// <summary>That of crontab(5), which xcron uses for expressions without a wrapper.</summary>
     public static Dialect Cron { get; } = new("xcron", "xcron", "");

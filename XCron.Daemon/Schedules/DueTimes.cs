@@ -22,7 +22,9 @@ internal sealed class DueTimes
     public DueTimes(ISchedule schedule, long taskId, long startMs, long endMs, long jitterMs)
     {
         _schedule = startMs == 0 && endMs == 0 ? schedule : new WindowedSchedule(schedule, startMs, endMs);
-        (_taskId, _jitterMs, _endMs) = (taskId, jitterMs, endMs);
+        _taskId = taskId;
+        _jitterMs = jitterMs;
+        _endMs = endMs;
     }
 
     /// <summary>Returns the first due time after the given time; 0 for none.</summary>

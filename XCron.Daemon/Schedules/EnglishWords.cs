@@ -85,7 +85,8 @@ internal static class EnglishWords
 
     private static string Seconds(Outline outline)
     {
-        var (seconds, minutes) = (outline.Seconds, outline.Minutes);
+        var seconds = outline.Seconds;
+        var minutes = outline.Minutes;
         if (minutes[0] == 0 && Sets.StepAround(minutes, 60) is > 0 and var around && seconds is [var second])
             return $"{Every(around, "minute")} at second {second}";
 

@@ -130,7 +130,8 @@ internal ref struct FieldParser
 
     private void Range(int first, bool firstIsName)
     {
-        var (last, step) = (first, 1);
+        var last = first;
+        var step = 1;
         var isRange = Skip('-');
         if (isRange)
         {

@@ -37,7 +37,8 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
 
     public WorkCrontabSchedule(IReadOnlyList<CrontabFields> lines, Zone zone, WorkRule rule)
     {
-        (_zone, _rule) = (zone, rule);
+        _zone = zone;
+        _rule = rule;
         _times = new CrontabUnion(lines, rule);
         _schedule = new CrontabSchedule(_times, zone);
     }

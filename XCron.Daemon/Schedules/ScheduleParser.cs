@@ -220,7 +220,8 @@ internal static partial class ScheduleParser
 
     private static ScheduleParse ParseBare(BareExpression expression, Zone zone, long startUnixMs)
     {
-        var (line, refusal) = (expression.Line, expression.Refusal);
+        var line = expression.Line;
+        var refusal = expression.Refusal;
         if (line?.HasNewSyntax != false && expression.Ambiguity is { Verdict: Verdict.Refused } ambiguity)
             return refusal is NeverFires ? new NeverFires(ambiguity.Text) : ambiguity.Refusal;
         return line is null ? refusal! : ScheduleOf(line, zone, startUnixMs);

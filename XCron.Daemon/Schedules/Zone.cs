@@ -20,8 +20,13 @@ internal sealed partial class Zone
     // Written by the thread that reloads, and read by all that compute times.
     private volatile ZoneClock _clock;
 
-    private Zone(string timezone, string directory, byte[] file, ZoneClock clock) =>
-        (Timezone, _directory, _file, _clock) = (timezone, directory, file, clock);
+    private Zone(string timezone, string directory, byte[] file, ZoneClock clock)
+    {
+        Timezone = timezone;
+        _directory = directory;
+        _file = file;
+        _clock = clock;
+    }
 
     /// <summary>A default that needs no file.</summary>
     public static Zone Utc { get; } = new("UTC", "", [], new ZoneClock(static _ => 0));
@@ -53,7 +58,8 @@ internal sealed partial class Zone
         if (FixedOffsetOf(Timezone) is not null || Load(Timezone, _directory) is not var (file, rules)
             || file.AsSpan().SequenceEqual(_file))
             return false;
-        (_file, _clock) = (file, new ZoneClock(rules.OffsetAt));
+        _file = file;
+        _clock = new ZoneClock(rules.OffsetAt);
         return true;
     }
 

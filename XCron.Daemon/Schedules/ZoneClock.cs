@@ -73,7 +73,9 @@ internal sealed class ZoneClock(Func<long, int> offsetAt)
             {
                 var change = FindChange(probed, probe, offset);
                 segments.Add(new ZoneSegment(start, change, offset));
-                (start, probe, offset) = (change, change, offsetAt(change));
+                start = change;
+                probe = change;
+                offset = offsetAt(change);
             }
 
             probed = probe == end - 1 ? end : probe;

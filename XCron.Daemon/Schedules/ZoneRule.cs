@@ -46,14 +46,22 @@ internal sealed partial class ZoneRule
 
         // The latest change decides. It can belong to a neighboring year. If summer ends just as the next one begins,
         // it lasts all year.
-        var (latest, offset) = (long.MinValue, _standard);
+        var latest = long.MinValue;
+        var offset = _standard;
         var thisYear = DateTimeOffset.FromUnixTimeSeconds(unixSeconds).Year;
         for (var year = Math.Max(1, thisYear - 1); year <= Math.Min(9999, thisYear + 1); year++)
         {
             if (_end.In(year) is var end && end <= unixSeconds && end > latest)
-                (latest, offset) = (end, _standard);
+            {
+                latest = end;
+                offset = _standard;
+            }
+
             if (_begin.In(year) is var begin && begin <= unixSeconds && begin >= latest)
-                (latest, offset) = (begin, _summer);
+            {
+                latest = begin;
+                offset = _summer;
+            }
         }
 
         return offset;

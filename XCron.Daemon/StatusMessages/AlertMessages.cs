@@ -113,7 +113,8 @@ internal static class AlertMessages
     /// <param name="zone">For the time at which it began.</param>
     public static Message OfEnd(Finding found, bool isRemoved, Zone zone)
     {
-        var (name, began) = (found.Name, Phrase.TimeInZone(found.Since!.Value.UnixMs, zone));
+        var name = found.Name;
+        var began = Phrase.TimeInZone(found.Since!.Value.UnixMs, zone);
         Phrase title = found.Kind switch
         {
             _ when isRemoved => new($"Node {name} is no longer a member", $"节点 {name} 已不再是集群成员"),

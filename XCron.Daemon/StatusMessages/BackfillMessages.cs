@@ -15,7 +15,8 @@ internal static class BackfillMessages
     public static Message Of(BackfillProgress backfill)
     {
         var zone = ZoneCatalog.TryFind(backfill.Timezone, out var found) ? found : Zone.Utc;
-        var (name, left) = (backfill.Name ?? backfill.TaskId, backfill.Total - backfill.Done);
+        var name = backfill.Name ?? backfill.TaskId;
+        var left = backfill.Total - backfill.Done;
         var title = new Phrase($"The backfill of {name} has stopped", $"{name} 的补跑已停止");
         var rest = new Phrase(
             $"{left} of {Phrase.Count(backfill.Total, "run", "runs")} {(left == 1 ? "has" : "have")} yet to pass "

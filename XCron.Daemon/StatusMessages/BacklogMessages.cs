@@ -8,7 +8,8 @@ internal static class BacklogMessages
 {
     public static Message Of(Finding found, Zone zone)
     {
-        var (name, runs) = (found.Name, Phrase.Count(found.Count, "run waits", "runs wait"));
+        var name = found.Name;
+        var runs = Phrase.Count(found.Count, "run waits", "runs wait");
         Phrase title = found is { RunningOut: true, AtRisk: > 0 }
             ? new(
                 $"{runs} in queue {name}, and about {Phrase.Count(found.AtRisk, "will miss its", "will miss their")} "

@@ -26,7 +26,8 @@ internal static partial class CommandLines
     /// <param name="zone">That of the chain, in which the command reads a date.</param>
     public static string Backfill(string target, long sinceMs, long untilMs, bool again, Zone zone)
     {
-        var (first, last) = (zone.DateOf(sinceMs), zone.DateOf(untilMs - 1));
+        var first = zone.DateOf(sinceMs);
+        var last = zone.DateOf(untilMs - 1);
         return $"xcron backfill {target} --from "
             + $"{(zone.StartOf(first) == sinceMs ? $"{first:O}" : Exact(sinceMs, zone))} "
             + $"--to {(zone.EndOf(last) == untilMs - 1 ? $"{last:O}" : Exact(untilMs - 1, zone))}"

@@ -81,7 +81,8 @@ internal static class FamilyMessages
     private static Message OfRetrying(Finding found, Zone zone)
     {
         var since = Phrase.TimeInZone(found.Since!.Value.UnixMs, zone);
-        var (endpoint, error) = (PlainText.Of(found.Endpoint ?? ""), PlainText.Of(found.Detail ?? "").TrimEnd('.'));
+        var endpoint = PlainText.Of(found.Endpoint ?? "");
+        var error = PlainText.Of(found.Detail ?? "").TrimEnd('.');
         Phrase? cause = endpoint.Length == 0 ? null
             : error.Length == 0 ? new($"They wait for {endpoint}.", $"它们在等待 {endpoint}。")
             : new(

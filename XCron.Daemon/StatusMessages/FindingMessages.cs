@@ -37,7 +37,8 @@ internal static class FindingMessages
 
     private static Message? OfNode(Finding found, Zone zone)
     {
-        var (name, detail) = (found.Name, DetailOf(found));
+        var name = found.Name;
+        var detail = DetailOf(found);
         return found.Kind switch
         {
             FindingKinds.NodeDown or FindingKinds.MemberGone when found.Detail == Findings.HoldsLostChanges => Say(
@@ -259,8 +260,8 @@ internal static class FindingMessages
 
     private static Message OfOutage(Finding found, Zone zone)
     {
-        var (from, to) =
-            (Phrase.Time(found.Since!.Value.UnixMs, zone), Phrase.TimeInZone(found.Until!.Value.UnixMs, zone));
+        var from = Phrase.Time(found.Since!.Value.UnixMs, zone);
+        var to = Phrase.TimeInZone(found.Until!.Value.UnixMs, zone);
         if (found.Detail == FindingKinds.WritesFailing)
         {
             return Say("xcron could not write reliably", "xcron 曾经无法正常写入", new(
@@ -285,7 +286,8 @@ internal static class FindingMessages
 
     private static Message? OfTasks(Finding found)
     {
-        var (count, names) = (found.Count, NamesOf(found));
+        var count = found.Count;
+        var names = NamesOf(found);
         return found.Kind switch
         {
             FindingKinds.TimesWaiting => RunMessages.Of(found.WaitsFor!, LabelsOf(found)),
@@ -364,7 +366,8 @@ internal static class FindingMessages
     {
         var isFailing = found.Kind == FindingKinds.TasksFailing;
         var over = found.More ? new("More than ", "超过 ") : found.Rest ? new("", "另有 ") : Phrase.None;
-        var (one, further) = (isFailing ? "task" : "run", found.Rest ? "further " : "");
+        var one = isFailing ? "task" : "run";
+        var further = found.Rest ? "further " : "";
         var count = Phrase.Count(found.Count, $"{further}{one} is", $"{further}{one}s are");
         return Say(
                 $"{over.English}{count} {(isFailing ? "failing" : "outstanding")}",

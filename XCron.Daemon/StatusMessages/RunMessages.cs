@@ -112,7 +112,8 @@ internal static class RunMessages
             return new(
                 $", and blocks {Phrase.Count(run.Waiting, "later run", "later runs")}", $"，阻塞了之后的 {run.Waiting} 次执行");
 
-        var (named, hasMore) = (waiters.Take(MaxNamedWaiters).ToArray(), waiters.Length > MaxNamedWaiters);
+        var named = waiters.Take(MaxNamedWaiters).ToArray();
+        var hasMore = waiters.Length > MaxNamedWaiters;
         return new(
             $", and blocks {Phrase.Count(run.Waiting, "run", "runs")} of "
                 + $"{string.Join(", ", named)}{(hasMore ? " and more" : "")}",
@@ -124,7 +125,8 @@ internal static class RunMessages
         if (run.PausedBy is null)
             return null;
 
-        var (who, note) = (Cut(run.PausedBy, MaxAnswerBytes), Cut(run.PauseNote ?? "", MaxAnswerBytes));
+        var who = Cut(run.PausedBy, MaxAnswerBytes);
+        var note = Cut(run.PauseNote ?? "", MaxAnswerBytes);
         return note.Length == 0
             ? new($"The task was paused by {who}.", $"任务由 {who} 暂停。")
             : new($"The task was paused by {who}: \"{note}\".", $"任务由 {who} 暂停：“{note}”。");

@@ -12,7 +12,10 @@ internal static class HexText
     public static void Write(ReadOnlySpan<byte> bytes, Span<char> text)
     {
         for (var i = 0; i < bytes.Length; i++)
-            (text[2 * i], text[(2 * i) + 1]) = (Digits[bytes[i] >> 4], Digits[bytes[i] & 0xf]);
+        {
+            text[2 * i] = Digits[bytes[i] >> 4];
+            text[(2 * i) + 1] = Digits[bytes[i] & 0xf];
+        }
     }
 
     /// <summary>The same as <see cref="Guid.ToString()"/>.</summary>

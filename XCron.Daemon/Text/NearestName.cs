@@ -12,7 +12,10 @@ internal static class NearestName
         {
             var distance = Distance(misspelt.ToLowerInvariant(), name.ToLowerInvariant());
             if (distance < least && distance <= Math.Max(misspelt.Length, name.Length) / 2)
-                (nearest, least) = (name, distance);
+            {
+                nearest = name;
+                least = distance;
+            }
         }
 
         return nearest;

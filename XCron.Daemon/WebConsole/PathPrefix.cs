@@ -68,7 +68,8 @@ internal sealed partial class PathPrefix(string configured, Func<string, bool> i
                 path = rest;
         }
 
-        (request.PathBase, request.Path) = (new PathString(prefix), new PathString(path));
+        request.PathBase = new PathString(prefix);
+        request.Path = new PathString(path);
         return isValid;
     }
 }

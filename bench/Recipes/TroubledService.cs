@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using static bench.Harness.TimedCases;
 
 namespace bench.Recipes;
 

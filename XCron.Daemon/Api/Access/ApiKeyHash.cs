@@ -24,7 +24,10 @@ internal sealed partial record ApiKeyHash
 
     private ApiKeyHash(ApiRole role, string label, string hex, NamePrefix? prefix)
     {
-        (Role, _label, Hex, Prefix) = (role, label, hex, prefix);
+        Role = role;
+        _label = label;
+        Hex = hex;
+        Prefix = prefix;
         _bytes = Convert.FromHexString(hex);
         Holder = new Identity(hex, role, prefix) { Label = ConfiguredLabel, LogName = Label };
     }

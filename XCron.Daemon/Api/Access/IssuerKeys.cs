@@ -141,7 +141,8 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
         // Casdoor reports errors with HTTP 200. Only a list withdraws keys, also an empty one.
         if (JsonNode.Parse(keySet)?["keys"] is not JsonArray)
             throw new InvalidDataException("the response of its jwks_uri has no list of keys");
-        var (found, set) = (ParseDiscovery(discovery), new JsonWebKeySet(keySet));
+        var found = ParseDiscovery(discovery);
+        var set = new JsonWebKeySet(keySet);
         SecurityKey[] keys = [.. set.GetSigningKeys().OfType<AsymmetricSecurityKey>()];
         return OidcOptions.IsSafe(found.AuthorizationEndpoint) && OidcOptions.IsSafe(found.TokenEndpoint)
             ? new(keys, new(new Uri(found.AuthorizationEndpoint), new Uri(found.TokenEndpoint)))

@@ -104,7 +104,8 @@ internal sealed class BackupLoop(
         _waitsForTasks = !isWritten;
         if (isWritten)
         {
-            var (name, seconds) = (series.Newest!.ToString(), _time.GetElapsedTime(started).TotalSeconds);
+            var name = series.Newest!.ToString();
+            var seconds = _time.GetElapsedTime(started).TotalSeconds;
             logger.BackupWritten(name, UrlSecrets.Hide(options.To), seconds);
             await series.PruneAsync(options.Keep, deadline);
         }
@@ -112,7 +113,12 @@ internal sealed class BackupLoop(
         return true;
     }
 
-    private void Wait(TimeSpan wait, long since) => (_wait, _since, _waitsForTasks) = (wait, since, false);
+    private void Wait(TimeSpan wait, long since)
+    {
+        _wait = wait;
+        _since = since;
+        _waitsForTasks = false;
+    }
 
     private void Fail(Exception error, BackupDeadline deadline)
     {

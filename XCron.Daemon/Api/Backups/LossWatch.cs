@@ -76,8 +76,8 @@ internal sealed class LossWatch(
     private async Task LookAsync(CancellationToken cancellationToken)
     {
         using var store = open();
-        var (files, own) =
-            (await store.ListAsync(BackupName.Beginning, cancellationToken), BackupName.ShortIdOf(clusterId()));
+        var files = await store.ListAsync(BackupName.Beginning, cancellationToken);
+        var own = BackupName.ShortIdOf(clusterId());
         _others =
         [
             .. from name in files.Select(static file => BackupName.Parse(file.Name)).OfType<BackupName>()

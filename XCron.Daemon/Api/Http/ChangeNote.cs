@@ -41,14 +41,17 @@ internal static class ChangeNote
         var error = Reader.ReadDocument((byte[])[(byte)'{', .. body.Span[member], (byte)'}'], box);
 
         // One comma goes with it: the next one, or else the one before it.
-        var (rest, start, end) = (body.ToArray(), member.Start.Value, member.End.Value);
+        var rest = body.ToArray();
+        var start = member.Start.Value;
+        var end = member.End.Value;
         var next = end + rest.AsSpan(end).IndexOfAnyExcept(" \t\r\n"u8);
         if (next >= end && rest[next] == ',')
             end = next + 1;
         else if (rest.AsSpan(0, start).LastIndexOf((byte)',') is >= 0 and var comma)
             start = comma;
         rest.AsSpan(start..end).Fill((byte)' ');
-        (body, note) = (rest, box.Value!);
+        body = rest;
+        note = box.Value!;
         return error ?? (Find(rest, out _) is null ? null : Reader.Fields.Duplicate(0));
     }
 
@@ -62,7 +65,8 @@ internal static class ChangeNote
         {
             for (json.Read(); json.Read() && json is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 };)
             {
-                var (start, isNote) = ((int)json.TokenStartIndex, json.ValueSpan.SequenceEqual(Field.Utf8Name));
+                var start = (int)json.TokenStartIndex;
+                var isNote = json.ValueSpan.SequenceEqual(Field.Utf8Name);
                 json.Skip();
                 found ??= isNote ? start..(int)json.BytesConsumed : null;
             }

@@ -29,7 +29,8 @@ internal sealed class CreateTaskEndpoint(
         var isDryRun = false;
         using (var body = await RequestBody.ReadAsync(context.Request, settings.MaxRequestBytes))
         {
-            var (json, note) = (body.Json, "");
+            var json = body.Json;
+            var note = "";
             var error = body.Error ?? QueryParameters.ReadNone(context.Request.QueryString)
                 ?? ChangeNote.Take(ref json, out note);
             if (error is not null)

@@ -210,7 +210,11 @@ internal sealed class EventFeed(
                 return null;
             var isCut = _gatheredBytes > MostGatheredBytes || Math.Max(_ended.Count, _tasks.Count) == MostGathered;
             var changes = new Changes(_tasks, _ended, _left, [.. _readers], _hasNewReader, isCut);
-            (_tasks, _ended, _left, _gatheredBytes, _hasNewReader) = ([], [], [], 0, false);
+            _tasks = [];
+            _ended = [];
+            _left = [];
+            _gatheredBytes = 0;
+            _hasNewReader = false;
             return changes;
         }
     }

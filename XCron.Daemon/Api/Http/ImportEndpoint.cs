@@ -54,7 +54,8 @@ internal sealed class ImportEndpoint(
         if (Array.Find(
             [DryRun, Paused, Replace, Part], flag => query[flag] is not (null or "true" or "false")) is { } wrong)
             return query.Refuse(wrong, query[wrong]!);
-        var (note, isPaused) = (query[ChangeNote.Field.Name] ?? "", query[Paused] == "true");
+        var note = query[ChangeNote.Field.Name] ?? "";
+        var isPaused = query[Paused] == "true";
         if (!ChangeNote.Fits(note))
             return query.Refuse(ChangeNote.Field.Name, note);
         if ((isPaused || note.Length > 0) && await state.RefuseUntilUpgradedAsync(

@@ -18,7 +18,11 @@ internal readonly struct RequestBody : IDisposable
 
     private RequestBody(ApiError error) => Error = error;
 
-    private RequestBody(ReadOnlyMemory<byte> json, long heldBytes) => (Json, _heldBytes) = (json, heldBytes);
+    private RequestBody(ReadOnlyMemory<byte> json, long heldBytes)
+    {
+        Json = json;
+        _heldBytes = heldBytes;
+    }
 
     private RequestBody(PipeReader reader, in ReadOnlySequence<byte> bytes, long heldBytes = 0)
     {
@@ -77,7 +81,8 @@ internal readonly struct RequestBody : IDisposable
     /// </remarks>
     private static async ValueTask<RequestBody> ReadOnAsync(HttpRequest request, int maxBytes)
     {
-        var (reader, heldBytes) = (request.BodyReader, 0L);
+        var reader = request.BodyReader;
+        var heldBytes = 0L;
         var connection = request.HttpContext.Features.Get<IClientConnection>();
         connection?.BeginWait();
         try
@@ -120,7 +125,8 @@ internal readonly struct RequestBody : IDisposable
     {
         if (BodyDecoding.IsPlain(Json.Span))
             return this;
-        var (json, heldBytes) = (Json.ToArray(), _heldBytes);
+        var json = Json.ToArray();
+        var heldBytes = _heldBytes;
         ClientMemory.Hold(heldBytes);
         Dispose();
         var error = BodyDecoding.Decode(ref json, request.Headers.ContentEncoding.ToString(), maxBytes, ref heldBytes);

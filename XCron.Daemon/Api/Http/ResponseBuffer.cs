@@ -51,6 +51,8 @@ internal sealed class ResponseBuffer(bool mayRefuse) : IBufferWriter<byte>, IDis
             throw new InsufficientMemoryException(ClientMemory.Refusal.Message);
         _held += more;
         _full.Add(Bytes.AsMemory(0, _written));
-        (_latest, _written, _size) = (new byte[bytes], 0, _size + bytes);
+        _latest = new byte[bytes];
+        _written = 0;
+        _size = _size + bytes;
     }
 }

@@ -95,7 +95,8 @@ internal static class ResponseWriter
             return new() { Uuid = requestId, Code = ApiCode.Ok, Data = data };
 
         var isChinese = HttpCaller.LanguageOf(context.Request) == Language.Chinese;
-        var (message, forForm) = (error.Text.Write(isChinese), error.Text.Write(isChinese, isForForm: true));
+        var message = error.Text.Write(isChinese);
+        var forForm = error.Text.Write(isChinese, isForForm: true);
         return new()
         {
             Uuid = requestId,

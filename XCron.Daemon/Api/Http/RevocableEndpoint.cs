@@ -15,7 +15,8 @@ internal sealed class RevocableEndpoint(IApiEndpoint endpoint, ApiKeys keys, Tim
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId)
     {
         // The reload runs on another thread, which must not touch the context.
-        var (caller, lifetime) = (keys.Find(context.Request), context.Features.Get<IHttpRequestLifetimeFeature>());
+        var caller = keys.Find(context.Request);
+        var lifetime = context.Features.Get<IHttpRequestLifetimeFeature>();
         var gate = new Lock();
         await using var expiry = caller?.Token is { } token
             ? time.CreateTimer(_ => Abort(), null, Until(token.Expires), Timeout.InfiniteTimeSpan)

@@ -30,8 +30,10 @@ internal sealed class SignInEndpoint(ApiKeys keys)
         {
             if (issuer.Known is null)
                 await issuer.DemandAsync();
-            (answer["client_id"], answer["scope"]) = (options.ClientId, options.Scope);
-            (answer["audience"], answer["issuer"]) = (options.Audience, options.Issuer);
+            answer["client_id"] = options.ClientId;
+            answer["scope"] = options.Scope;
+            answer["audience"] = options.Audience;
+            answer["issuer"] = options.Issuer;
             answer["authorization_endpoint"] = issuer.Known?.Addresses?.Authorization.AbsoluteUri;
             answer["token_endpoint"] = issuer.Known?.Addresses?.Token.AbsoluteUri;
         }

@@ -49,7 +49,8 @@ internal sealed class AuditNotes
     /// <summary>Adds a task with the fields in which its new definition differs.</summary>
     public void AddUpdate(TaskRecord task, ReadOnlyMemory<byte> definition)
     {
-        var (before, after) = (TaskDraft.Decode(task.DefinitionBytes), TaskDraft.Decode(definition));
+        var before = TaskDraft.Decode(task.DefinitionBytes);
+        var after = TaskDraft.Decode(definition);
         var fields = TaskFields.All.Where(field => !after.IsSame(field, in before))
             .Select(field => field == TaskFields.Name ? $"name to {NameOf(task.Id, definition.Span)}" : field.Path);
 

@@ -21,7 +21,9 @@ internal static class OrderFaults
 
     public static ApiError ErrorOf(OrderFault fault, PrefixGuard? guard)
     {
-        var (task, other, problem) = (Show(fault.Task, guard), Show(fault.Other, guard), ProblemOf(fault.Kind));
+        var task = Show(fault.Task, guard);
+        var other = Show(fault.Other, guard);
+        var problem = ProblemOf(fault.Kind);
         var follows = fault.Kind == OrderFaultKind.PredecessorNotInOrder;
         if (fault.Cause == fault.Task)
         {

@@ -86,7 +86,9 @@ internal sealed class ListedTasks(Invocation cli)
     /// <summary>The state does not tell: a paused task has no next run, and does not finish either.</summary>
     private async Task<bool> HasEndedAsync(TaskResponse task)
     {
-        var (nowMs, startMs, endMs) = (cli.Times.Now.UnixMs, TimeOf(task, "start_at"), TimeOf(task, "end_at"));
+        var nowMs = cli.Times.Now.UnixMs;
+        var startMs = TimeOf(task, "start_at");
+        var endMs = TimeOf(task, "end_at");
         if (endMs <= nowMs)
             return true;
 

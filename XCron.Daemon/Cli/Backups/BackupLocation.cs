@@ -33,7 +33,8 @@ internal sealed class BackupLocation
 
     public BackupLocation(Invocation cli, string path)
     {
-        (_cli, _path) = (cli, path);
+        _cli = cli;
+        _path = path;
         var shown = UrlSecrets.Hide(path);
         if (!BackupOptions.IsValid(path) && !Directory.Exists(path))
             throw CommandException.Usage($"{shown}: must be a directory, or a bucket such as s3://bucket/xcron/");
@@ -47,7 +48,8 @@ internal sealed class BackupLocation
     /// <returns>The full name of what was opened, and its content.</returns>
     public static async Task<(string Path, FileStream? File)> OpenAsync(Invocation cli, string path)
     {
-        var (slash, isBucket) = (path.LastIndexOf('/') + 1, BackupOptions.IsBucket(path));
+        var slash = path.LastIndexOf('/') + 1;
+        var isBucket = BackupOptions.IsBucket(path);
         var isFile = isBucket
             ? slash > "s3://".Length && Path.GetExtension(path) is ".gz" or ".jsonl"
             : !Directory.Exists(path);
@@ -135,7 +137,8 @@ internal sealed class BackupLocation
     {
         var (content, bytes) = await store.ReadAsync(name, deadline.Token);
         await using var _ = content;
-        var (file, step) = (CreateTemporary(), new byte[StepBytes]);
+        var file = CreateTemporary();
+        var step = new byte[StepBytes];
         try
         {
             while (await content.ReadAsync(step, deadline.Token) is > 0 and var count)

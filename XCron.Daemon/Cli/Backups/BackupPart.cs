@@ -37,8 +37,10 @@ internal sealed class BackupPart
     public static async Task<BackupPart> FindAsync(
         FileStream file, string? prefix, string[] names, bool followsNeeds, CancellationToken cancellationToken)
     {
-        var (part, missing) = (new BackupPart(), names.ToHashSet(StringComparer.Ordinal));
-        var (chained, taken) = (new List<TaskLine>(), new Queue<TaskLine>());
+        var part = new BackupPart();
+        var missing = names.ToHashSet(StringComparer.Ordinal);
+        var chained = new List<TaskLine>();
+        var taken = new Queue<TaskLine>();
         await foreach (var (line, key) in ReadAsync(file, cancellationToken))
         {
             if (key != BackupLines.TaskKey)
@@ -94,7 +96,8 @@ internal sealed class BackupPart
         FileStream file, [EnumeratorCancellation] CancellationToken cancellationToken)
     {
         using var piece = new MemoryStream();
-        var (number, dropped) = (1L, new Dictionary<string, long>(StringComparer.Ordinal));
+        var number = 1L;
+        var dropped = new Dictionary<string, long>(StringComparer.Ordinal);
         await foreach (var (line, key) in ReadAsync(file, cancellationToken))
         {
             for (; number < line.Number; number++)

@@ -196,7 +196,8 @@ internal static class RestoreCommand
 
     private static async Task<BackupPart?> FindPartAsync(Invocation cli, string path, FileStream file)
     {
-        var (prefix, names) = (cli.Get(Prefix), cli.Get(Only) ?? []);
+        var prefix = cli.Get(Prefix);
+        var names = cli.Get(Only) ?? [];
         if (prefix is "" || names.Contains(""))
             throw CommandException.Usage("--prefix or --only is empty");
         try

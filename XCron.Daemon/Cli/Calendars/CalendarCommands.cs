@@ -34,7 +34,8 @@ internal static class CalendarCommands
         var table = new Table(new Column("NAME", MinCells: 16), "WEEKDAYS", "OFF", "ON", "THROUGH", "TASKS");
         foreach (var one in list.Calendars)
         {
-            var (weekdays, through) = (string.Join(',', one.Weekdays), one.Through ?? "-");
+            var weekdays = string.Join(',', one.Weekdays);
+            var through = one.Through ?? "-";
             table.Add(one.Name, weekdays, $"{one.Off.Count()}", $"{one.On.Count()}", through, $"{one.Tasks}");
         }
 

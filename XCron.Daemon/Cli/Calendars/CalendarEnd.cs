@@ -45,7 +45,8 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
 
     private DateOnly Extend(DateOnly[] later)
     {
-        var (first, last) = (later.Min(), later.Max());
+        var first = later.Min();
+        var last = later.Max();
         if (_stated is { } end && last.Year > end.Year && first > end.AddMonths(1) && Loaded.Contains(last)
             && later.DistinctBy(static date => date.Month).Count() < MinMonthsOfYear)
         {

@@ -80,7 +80,8 @@ internal static partial class DayList
             return null;
         if (DayWords.Refusal(lead, entries[0].Days) is { } refusal)
             return refusal;
-        var (mark, shown) = (DayWords.MarkOf(lead, entries[0].Days), Shown.Text(lead.Trim()));
+        var mark = DayWords.MarkOf(lead, entries[0].Days);
+        var shown = Shown.Text(lead.Trim());
         if (AboutTheFile().IsMatch(lead) || (mark == DayMark.None && !namesComeFirst))
             return $"{shown} stands before the date; put the date first, or begin a remark with #";
 

@@ -18,7 +18,11 @@ internal sealed class DayTable
     private readonly DayColumn[] _columns;
     private readonly List<(TableRow Row, DaySpan Days)> _rows = [];
 
-    private DayTable(DayColumn[] columns, DaysFile file) => (_columns, _file) = (columns, file);
+    private DayTable(DayColumn[] columns, DaysFile file)
+    {
+        _columns = columns;
+        _file = file;
+    }
 
     /// <summary>Returns false, and adds nothing, if the lines have no header.</summary>
     /// <param name="lines">After <see cref="WrittenDates.Plain"/>.</param>

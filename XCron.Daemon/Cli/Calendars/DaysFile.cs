@@ -42,7 +42,8 @@ internal sealed class DaysFile
     /// <param name="lastWanted">Later dates are left out.</param>
     public DaysFile(string text, DateOnly? firstWanted = null, DateOnly? lastWanted = null)
     {
-        (_firstWanted, LastWanted) = (firstWanted, lastWanted);
+        _firstWanted = firstWanted;
+        LastWanted = lastWanted;
         Format = text.TrimStart().StartsWith('{') ? DaysFormat.HolidayCn
             : IcsComponent.Begins(text) ? DaysFormat.Ics
             : DaysFormat.ListOrTable;
@@ -142,7 +143,8 @@ internal sealed class DaysFile
 
         string Alone(FileValue day)
         {
-            var (date, isOff) = (JsonOf((day as FileValue.Table)?["date"]), (day as FileValue.Table)?["isOffDay"]);
+            var date = JsonOf((day as FileValue.Table)?["date"]);
+            var isOff = (day as FileValue.Table)?["isOffDay"];
             return $$"""{"year": {{year}}, "days": [{"date": {{date}}, "isOffDay": {{JsonOf(isOff)}} }]}""";
         }
 

@@ -103,7 +103,8 @@ internal sealed partial class IcsComponent(int line, string name)
         var lines = text.Split('\n');
         for (var index = 0; index < lines.Length; index++)
         {
-            var (number, content) = (index + 1, new StringBuilder(lines[index]));
+            var number = index + 1;
+            var content = new StringBuilder(lines[index]);
             while (index + 1 < lines.Length && lines[index + 1] is [] or [' ' or '\t', ..])
                 content.Append(lines[++index] is [_, .. var rest] ? rest : "");
             if (content.ToString().Trim(' ', '\t', '\uFEFF') is not "" and var whole)

@@ -53,7 +53,8 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
             return default;
         }
 
-        var (start, length) = (TimeOf(begin, begin.Value), source["DTEND"] ?? source["DURATION"]);
+        var start = TimeOf(begin, begin.Value);
+        var length = source["DTEND"] ?? source["DURATION"];
         var end = length is null ? start : length.Name == "DTEND" ? TimeOf(length, length.Value) : After(start, length);
         if (end < start)
             Error ??= length!.Refuse("must not be before DTSTART");
@@ -92,7 +93,8 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         else if (rule is { Count: null, Until: null } && through is null)
             Error ??= text.Refuse("it has no end, so give --through with the last date that you need");
         DateOnly? until = rule?.Until is { } written ? ReadUntil(text, written) : null;
-        var (last, limit) = (new[] { until, through }.Min(), first.AddYears(IcsRule.MaxYears));
+        var last = new[] { until, through }.Min();
+        var limit = first.AddYears(IcsRule.MaxYears);
         if (last > limit)
             Error ??= text.Refuse($"must end within {IcsRule.MaxYears} years of DTSTART; --through ends it earlier");
         return Error is null ? rule!.Dates(first, last ?? limit) : [];

@@ -97,7 +97,8 @@ internal sealed partial class IcsFile
 
     private static FileProblem? RefuseMeaning(IcsComponent source, DayMark mark, bool isWhole)
     {
-        var (summary, title) = (source["SUMMARY"], TitleOf(source));
+        var summary = source["SUMMARY"];
+        var title = TitleOf(source);
         if (summary?.Parameter("ENCODING") is not null)
             return new(summary.Line, "SUMMARY has an ENCODING; must be plain text");
         if (mark == DayMark.Unclear)
@@ -195,7 +196,8 @@ internal sealed partial class IcsFile
         var (days, isWhole) = dates.ReadFirst();
         if (dates.Error is not null)
             return null;
-        var (mark, kind) = (MarkOf(source, days), DayKinds.Of(KindsOf(source)));
+        var mark = MarkOf(source, days);
+        var kind = DayKinds.Of(KindsOf(source));
         if (mark != DayMark.Working && WhyNotFree(source, mark, kind) is { } reason)
             return LeaveOut(source, reason);
         if (RefuseMeaning(source, mark, isWhole || (mark == DayMark.Working && days.Count == 1)) is { } refusal)
@@ -227,7 +229,8 @@ internal sealed partial class IcsFile
 
     private string? WhyNotFree(IcsComponent source, DayMark mark, DayKind kind)
     {
-        var (title, kinds) = (TitleOf(source), KindsOf(source));
+        var title = TitleOf(source);
+        var kinds = KindsOf(source);
         var isObservance = kind == DayKind.Observance || DayKinds.Of(title) == DayKind.Observance
             || title.Contains("(observance)", StringComparison.OrdinalIgnoreCase)
             || GoogleObservance().IsMatch(source["DESCRIPTION"]?.Text ?? "");

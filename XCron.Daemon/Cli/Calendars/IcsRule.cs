@@ -25,7 +25,8 @@ internal sealed partial class IcsRule
     private IcsRule(Dictionary<string, string> parts)
     {
         _parts = parts;
-        (_months, _monthDays) = (Numbers("BYMONTH"), Numbers("BYMONTHDAY"));
+        _months = Numbers("BYMONTH");
+        _monthDays = Numbers("BYMONTHDAY");
         _weekdays = [.. Values("BYDAY").Select(static day =>
             (day.Length == 2 ? 0 : Number(day[..^2]), Array.IndexOf(Weekdays, day[^2..])))];
     }
@@ -73,7 +74,8 @@ internal sealed partial class IcsRule
 
     private IEnumerable<DateOnly> Matches(DateOnly first, DateOnly last)
     {
-        var (interval, positions) = (Numbers("INTERVAL").FirstOrDefault(1), Numbers("BYSETPOS"));
+        var interval = Numbers("INTERVAL").FirstOrDefault(1);
+        var positions = Numbers("BYSETPOS");
         var period = PeriodOf(first);
         for (var number = 0; period.First <= last; number++, period = PeriodOf(period.Last.AddDays(1)))
         {
@@ -89,7 +91,8 @@ internal sealed partial class IcsRule
     private DaySpan PeriodOf(DateOnly date)
     {
         var weekStart = Array.IndexOf(Weekdays, _parts.GetValueOrDefault("WKST", "MO"));
-        var (week, month) = (date.AddDays(-(((int)date.DayOfWeek - weekStart + 7) % 7)), date.AddDays(1 - date.Day));
+        var week = date.AddDays(-(((int)date.DayOfWeek - weekStart + 7) % 7));
+        var month = date.AddDays(1 - date.Day);
         return Frequency switch
         {
             "YEARLY" => new(new(date.Year, 1, 1), new(date.Year, 12, 31)),

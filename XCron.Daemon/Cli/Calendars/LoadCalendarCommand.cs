@@ -81,7 +81,8 @@ internal static class LoadCalendarCommand
     {
         List<DaysFile> files = [];
         List<string> errors = [];
-        var (from, through) = (DateOf(cli, From), DateOf(cli, Through));
+        var from = DateOf(cli, From);
+        var through = DateOf(cli, Through);
         if (from > through)
             throw CommandException.Usage($"--from is {from:O}; must not be after --through ({through:O})");
         var legacy = new LegacyEncoding(cli.Get(EncodingName));

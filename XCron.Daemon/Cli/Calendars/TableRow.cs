@@ -18,7 +18,9 @@ internal sealed record TableRow(int Line, string[] Cells, bool IsOpen)
     {
         for (; index < lines.Length; index++)
         {
-            var (line, cells, cell) = (index + 1, new List<string>(), new StringBuilder());
+            var line = index + 1;
+            var cells = new List<string>();
+            var cell = new StringBuilder();
             var isOpen = Split(lines[index], separator, isQuoted: false, cells, cell);
 
             // A cell can have several lines, but a forgotten quote must not swallow the next date.

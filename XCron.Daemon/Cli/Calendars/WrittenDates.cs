@@ -87,7 +87,8 @@ internal static partial class WrittenDates
         var month = date.Groups["name"] is { Success: true } name
             ? Array.IndexOf(MonthNames, name.Value.ToUpperInvariant()) + 1
             : Number("month") ?? beginning.Month;
-        var (year, day) = (Number("year") ?? beginning.Year, Number("day"));
+        var year = Number("year") ?? beginning.Year;
+        var day = Number("day");
         return year > 0 && month is >= 1 and <= 12 && day >= 1 && day <= DateTime.DaysInMonth(year, month)
             ? new DateOnly(year, month, day.Value)
             : null;

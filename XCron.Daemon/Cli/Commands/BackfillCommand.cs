@@ -63,7 +63,8 @@ internal static class BackfillCommand
         if (TimeArgument.DateOf(cli.Get(From)) > TimeArgument.DateOf(cli.Get(To)))
             throw CommandException.Usage($"--to is {cli.Get(To)}; must not be before --from");
         var zone = (await TaskDates.FindFirstAsync(cli.Api, task)).Text("timezone") ?? "UTC";
-        (body["since"], body["until"]) = (EdgeOf(cli, From, zone), EdgeOf(cli, To, zone));
+        body["since"] = EdgeOf(cli, From, zone);
+        body["until"] = EdgeOf(cli, To, zone);
         body["again"] = cli.Get(Again);
         if (ZoneCatalog.TryFind(zone, out var known))
             cli.ShowTimesIn(known);
@@ -129,7 +130,8 @@ internal static class BackfillCommand
 
     private static void Show(Invocation cli, BackfillResponse plan)
     {
-        var (first, last) = (cli.Times.WithOffset(plan.Times[0]), cli.Times.WithOffset(plan.Times[^1]));
+        var first = cli.Times.WithOffset(plan.Times[0]);
+        var last = cli.Times.WithOffset(plan.Times[^1]);
         List<Styled[]> lines =
         [
             [plan.Times.Count == 1 ? $"1 time: {first}" : $"{Words.Count(plan.Times.Count, "time")}: {first} "

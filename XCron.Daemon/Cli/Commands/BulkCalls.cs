@@ -20,7 +20,8 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
     public async Task<ChangeTasksResponse> SendAsync(JsonObject filters, bool isDryRun, bool listsIds = false)
     {
         var body = filters.DeepClone().AsObject();
-        (body["action"], body["dry_run"]) = (action, isDryRun);
+        body["action"] = action;
+        body["dry_run"] = isDryRun;
         if (until is not null)
             body["until"] = until.ToApi();
         if (listsIds)

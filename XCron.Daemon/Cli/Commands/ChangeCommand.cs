@@ -48,7 +48,8 @@ internal sealed class ChangeCommand(string verb)
 
     private async Task<int> RunAsync(Invocation cli)
     {
-        var (names, hasFilter) = (cli.Get(Tasks) ?? [], TaskFilters.Query(cli).Count > 0);
+        var names = cli.Get(Tasks) ?? [];
+        var hasFilter = TaskFilters.Query(cli).Count > 0;
         if (names.Length > 0 == hasFilter)
             throw CommandException.Usage($"name the tasks to {verb}, or use a filter such as --prefix, but not both");
 
@@ -87,7 +88,8 @@ internal sealed class ChangeCommand(string verb)
 
     private async Task<ChangeTasksResponse> ChangeMatchingAsync(Invocation cli, Moment? until)
     {
-        var (calls, filters) = (new BulkCalls(cli, verb, until), TaskFilters.Body(cli));
+        var calls = new BulkCalls(cli, verb, until);
+        var filters = TaskFilters.Body(cli);
         var listed = cli.Asks && !cli.IsDryRun ? await calls.ListAsync(filters) : null;
 
         // A node of 0.3 lists no ids, so the command compares the tasks by itself.
@@ -134,7 +136,8 @@ internal sealed class ChangeCommand(string verb)
             await cli.ConfirmAsync($"Delete {(tasks is [var only] ? only.Label : Words.Count(tasks.Count, "task"))}?");
         }
 
-        var (changed, refused) = (new List<MatchedTask>(), new List<MatchedTask>());
+        var changed = new List<MatchedTask>();
+        var refused = new List<MatchedTask>();
         foreach (var task in tasks)
         {
             var match = new MatchedTask { TaskId = task.TaskId, Name = task.Text("name") };
@@ -167,7 +170,8 @@ internal sealed class ChangeCommand(string verb)
     /// <summary>A task can be deleted only after those that follow or need it. Otherwise the order stays.</summary>
     private static List<TaskResponse> FollowersFirst(List<TaskResponse> tasks)
     {
-        var (ordered, left) = (new List<TaskResponse>(), tasks);
+        var ordered = new List<TaskResponse>();
+        var left = tasks;
         while (left.Count > 0)
         {
             var awaited = left.SelectMany(task => task.Needs.Append(task.Predecessor)).ToHashSet();

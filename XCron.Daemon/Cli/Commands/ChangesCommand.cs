@@ -33,7 +33,8 @@ internal static class ChangesCommand
     {
         var limit = cli.Get(Limit) ?? (cli.Terminal.Width is not null && !cli.IsJson ? TerminalRows : int.MaxValue);
         var dates = await TaskDates.OfNameAsync(cli, cli.Get(Task), Since, Until);
-        var (since, until) = (dates.GetTime(Since), dates.GetEnd(Until));
+        var since = dates.GetTime(Since);
+        var until = dates.GetEnd(Until);
         var request = ApiRequest.Get(
             "listChanges",
             await KeyOfAsync(cli, cli.Get(Task)),

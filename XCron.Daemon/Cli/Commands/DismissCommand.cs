@@ -41,7 +41,8 @@ internal static class DismissCommand
 
     private static async Task<int> RunAsync(Invocation cli)
     {
-        var (at, until) = (cli.GetTime(At), cli.GetEnd(Until, isIncluded: true));
+        var at = cli.GetTime(At);
+        var until = cli.GetEnd(Until, isIncluded: true);
         if (at is not null && until is not null)
             throw CommandException.Usage("use --at or --until, but not both");
         if (cli.Get(Continue) && (cli.Get(Chain) || until is not null))
@@ -56,7 +57,8 @@ internal static class DismissCommand
 
         var task = (await cli.Api.FindTaskAsync(cli.Get(Task)!)).Data;
         var dates = await TaskDates.OfAsync(cli, task, At, Until);
-        (at, until) = (await dates.GetRunAsync(At, task), dates.GetEnd(Until, isIncluded: true));
+        at = await dates.GetRunAsync(At, task);
+        until = dates.GetEnd(Until, isIncluded: true);
         dates.ShowInZone();
 
         var steps = cli.Get(Chain) ? await FindStepsAsync(cli.Api, task) : [task];

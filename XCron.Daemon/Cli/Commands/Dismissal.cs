@@ -33,7 +33,8 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
     /// <returns>The exit code.</returns>
     public async Task<int> DismissAsync(bool skips)
     {
-        var (task, losses) = (steps[0], await ListAllAsync());
+        var task = steps[0];
+        var losses = await ListAllAsync();
         var reply = await SendAsync(skips, losses);
         var response = reply.Data;
         var changed = steps.FindAll(step => (step.Watched && IsPlanned)

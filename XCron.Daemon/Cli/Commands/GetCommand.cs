@@ -146,9 +146,12 @@ internal static class GetCommand
     /// <summary>Attempts in a row with the same error and worker are one line.</summary>
     private static IEnumerable<(Styled, Styled)> AttemptsOf(RunResponse[] attempts)
     {
-        for (var (index, newest) = (0, 0); index < attempts.Length; index++)
+        var newest = 0;
+        for (var index = 0; index < attempts.Length; index++)
         {
-            var (number, error, worker) = (attempts[index].Attempt, attempts[index].Error, attempts[index].Worker);
+            var number = attempts[index].Attempt;
+            var error = attempts[index].Error;
+            var worker = attempts[index].Worker;
             if (attempts.ElementAtOrDefault(index + 1) is { } next
                 && (next.Attempt, next.Error, next.Worker) == (number - 1, error, worker))
                 continue;

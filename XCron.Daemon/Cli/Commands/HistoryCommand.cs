@@ -94,7 +94,9 @@ internal static class HistoryCommand
     private static async Task<int> RunAsync(Invocation cli)
     {
         var dates = await TaskDates.OfNameAsync(cli, cli.Get(Task), Since, Until, EndedSince, EndedUntil);
-        var (since, until, endedSince) = (dates.GetTime(Since), dates.GetEnd(Until), dates.GetTime(EndedSince));
+        var since = dates.GetTime(Since);
+        var until = dates.GetEnd(Until);
+        var endedSince = dates.GetTime(EndedSince);
         var isCsv = cli.Get(AsCsv) || cli.Get(ForExcel);
         if (isCsv && cli.IsJson)
             throw CommandException.Usage("--csv and --json are both given; use only one of them");
@@ -172,7 +174,8 @@ internal static class HistoryCommand
     private static async Task WriteTableAsync(Invocation cli, Listing<PastRunResponse> rows, bool showsTask)
     {
         const int MaxRows = 10_000;
-        var (table, count) = (NewTable(), 0L);
+        var table = NewTable();
+        var count = 0L;
         await foreach (var (row, _) in rows.ReadAsync())
         {
             table.Add(CellsOf(cli, row, showsTask));

@@ -58,7 +58,8 @@ internal static class NodeCommand
         var table = new Table("NODE", "ROLE", "STATE", "SHARDS", "LAG", new("VERSION", MinCells: 7), "ID", "CLUSTER");
 
         // A terminal has no room for the cluster's id in each row, and a script expects only rows.
-        var (cluster, isPipe) = (reply.Data.ClusterId, cli.Terminal.Width is null);
+        var cluster = reply.Data.ClusterId;
+        var isPipe = cli.Terminal.Width is null;
         foreach (var member in reply.Data.Members)
         {
             table.Add(
@@ -114,7 +115,8 @@ internal static class NodeCommand
     private static async Task<int> RemoveAsync(Invocation cli)
     {
         var member = await FindAsync(cli);
-        var (body, subject) = (new JsonObject { ["host"] = member.Host }, $"the node {member.Host}");
+        var body = new JsonObject { ["host"] = member.Host };
+        var subject = $"the node {member.Host}";
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would remove {subject}.", body);
         await cli.ConfirmAsync(

@@ -32,7 +32,8 @@ internal sealed class OlderRepair(Invocation cli, bool retries, Moment? until)
 
     public async Task<ChangeTasksResponse> RepairAsync()
     {
-        var (runs, errors) = (0L, new List<MatchedTask>());
+        var runs = 0L;
+        var errors = new List<MatchedTask>();
         foreach (var task in _tasks)
         {
             try

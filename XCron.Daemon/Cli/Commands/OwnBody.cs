@@ -22,7 +22,8 @@ internal sealed record OwnBody(string Field, string Json)
     /// <summary>Null if no option is given.</summary>
     public static async Task<OwnBody?> ReadAsync(Invocation cli, Option<string> bodyOption, Option<string> textOption)
     {
-        var (body, text) = (cli.Get(bodyOption), cli.Get(textOption));
+        var body = cli.Get(bodyOption);
+        var text = cli.Get(textOption);
         if (cli.Get(FileOfText) is { } file)
         {
             text = (body ?? text) is null

@@ -124,7 +124,8 @@ internal static class RetryCommand
     private static async Task<int> SendAsync(Invocation cli, TaskResponse task, RepairRequest request)
     {
         var reply = await PlanAsync(cli, request);
-        var (plan, time) = (reply.Data, reply.Data.ScheduledTime!.Value);
+        var plan = reply.Data;
+        var time = reply.Data.ScheduledTime!.Value;
         var what = $"{task.Label} for {cli.Times.Exact(time)}";
         if (plan.Existing)
         {

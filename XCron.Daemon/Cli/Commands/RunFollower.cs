@@ -35,7 +35,8 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
 
     private async Task<ApiReply<TaskRunResponse>> ReadAsync()
     {
-        for (var (began, failures) = (cli.Time.GetTimestamp(), 0); ; failures++)
+        var began = cli.Time.GetTimestamp();
+        for (var failures = 0; ; failures++)
         {
             ApiReply<TaskRunResponse>? run;
             try

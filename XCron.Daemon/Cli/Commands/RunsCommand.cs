@@ -79,7 +79,8 @@ internal static class RunsCommand
     private static async Task<int> RunAsync(Invocation cli)
     {
         var dates = await TaskDates.OfNameAsync(cli, cli.Get(Task), Since, Until);
-        var (since, until) = (dates.GetTime(Since), dates.GetEnd(Until));
+        var since = dates.GetTime(Since);
+        var until = dates.GetEnd(Until);
         var task = cli.Get(Task) is { } text ? (await cli.Api.FindTaskAsync(text)).Data : null;
 
         // Future runs have no end.

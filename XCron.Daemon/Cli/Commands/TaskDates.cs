@@ -60,7 +60,8 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
         if (DayOf(option) is not { } day)
             return cli.GetTime(option);
 
-        var (start, endMs) = (new Moment(zone!.StartOf(day)), zone.EndOf(day));
+        var start = new Moment(zone!.StartOf(day));
+        var endMs = zone.EndOf(day);
         var due = await RunCommand.NextDueAsync(cli, first!, start.UnixMs - 1);
         var hasDueTime = due?.UnixMs <= endMs;
         if (hasDueTime && (await RunCommand.NextDueAsync(cli, first!, due!.Value.UnixMs))?.UnixMs <= endMs)

@@ -109,7 +109,8 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
     {
         try
         {
-            var (next, lastMs) = ((Moment?)rows[0].ScheduledTime, rows[^1].ScheduledTime.UnixMs);
+            var next = (Moment?)rows[0].ScheduledTime;
+            var lastMs = rows[^1].ScheduledTime.UnixMs;
             for (var began = cli.Time.GetTimestamp(); ;)
             {
                 var response = await RepairRequest.SendAllAsync(cli.Api, task.TaskId, next);

@@ -47,7 +47,8 @@ internal static class UpdateCommand
     private static async Task<int> UpdateAllAsync(Invocation cli)
     {
         cli.MayMeanCallback = cli.Get(Url) is null;
-        var (fields, body) = (TaskOptions.FieldsOf(cli, cli.Get(Url)), await TaskOptions.ReadBodyAsync(cli));
+        var fields = TaskOptions.FieldsOf(cli, cli.Get(Url));
+        var body = await TaskOptions.ReadBodyAsync(cli);
         if (cli.Get(Schedule) is { } schedule)
             fields["format"] = TaskOptions.ReadSchedule(cli, Schedule.Name, schedule).Format;
         var hasFields = fields.Count > 1 || fields["callback"]!.AsObject().Count > 0 || body is not null
@@ -81,7 +82,11 @@ internal static class UpdateCommand
         fields.Insert(0, "task_id", task.TaskId);
         if (cli.Get(TaskOptions.Timezone) is null && task.Type == 2 && task.Text("timezone") is { } zone
             && cli.Get(Unset)?.Contains("timezone") != true && cli.GetLocalTime(Schedule, zone) is not null)
-            (fields["format"], fields["timezone"]) = (cli.Get(Schedule), zone);
+        {
+            fields["format"] = cli.Get(Schedule);
+            fields["timezone"] = zone;
+        }
+
         var unset = (cli.Get(Unset) ?? []).Select(TaskOptions.FieldOf)
             .ToLookup(static path => path.StartsWith($"{Headers}.", StringComparison.Ordinal));
         var callback = fields["callback"]!.AsObject();

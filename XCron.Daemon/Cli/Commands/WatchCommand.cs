@@ -39,7 +39,8 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
         if (task?.Text("name") is { } name && cli.Get(TaskFilters.Prefix) is null)
             query.Add(("name_prefix", name));
 
-        var (watch, request) = (new WatchCommand(cli, task), ApiRequest.Get("events", query));
+        var watch = new WatchCommand(cli, task);
+        var request = ApiRequest.Get("events", query);
         for (var events = await cli.Api.OpenAsync(request); ; events = await ConnectAgainAsync(cli, request))
         {
             cli.Terminal.Note(Styled.Dim($"Watching {cli.Api.Node}. Press Ctrl-C to stop."));

@@ -22,8 +22,11 @@ internal sealed class JsonFile
     private int _line = 1;
     private int _counted;
 
-    private JsonFile(string text, List<FileProblem> errors) =>
-        (_utf8, _errors) = (Encoding.UTF8.GetBytes(text), errors);
+    private JsonFile(string text, List<FileProblem> errors)
+    {
+        _utf8 = Encoding.UTF8.GetBytes(text);
+        _errors = errors;
+    }
 
     /// <summary>After an error, the result has what came before it.</summary>
     public static FileValue.Table Read(string text, List<FileProblem> errors)

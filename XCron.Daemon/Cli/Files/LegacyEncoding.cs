@@ -35,8 +35,9 @@ internal sealed partial class LegacyEncoding(string? name)
 
     private static Encoding? Find(string label)
     {
-        var (pages, encoder, decoder) =
-            (CodePagesEncodingProvider.Instance, EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
+        var pages = CodePagesEncodingProvider.Instance;
+        var encoder = EncoderFallback.ExceptionFallback;
+        var decoder = DecoderFallback.ExceptionFallback;
         try
         {
             return ushort.TryParse(label.TrimStart('c', 'C', 'p', 'P'), CultureInfo.InvariantCulture, out var page)

@@ -20,7 +20,8 @@ internal sealed partial class TomlFile
     /// <summary>After an error, the result has what could be read.</summary>
     public static FileValue.Table Read(string text, List<FileProblem> errors)
     {
-        var (file, root) = (new TomlFile(text), new FileValue.Table(0));
+        var file = new TomlFile(text);
+        var root = new FileValue.Table(0);
         if (EncodingCheck.FindDamage(text) is { } damage)
         {
             errors.Add(damage);
@@ -95,7 +96,8 @@ internal sealed partial class TomlFile
     /// <summary>Returns the table that a header begins.</summary>
     private FileValue.Table Open(FileValue.Table root, TableSyntaxBase header)
     {
-        var (names, line) = (NamesOf(header.Name), LineOf(header));
+        var names = NamesOf(header.Name);
+        var line = LineOf(header);
         if (header is not TableArraySyntax)
         {
             var named = Descend(root, names, line);
@@ -104,7 +106,8 @@ internal sealed partial class TomlFile
             return named;
         }
 
-        var (parent, table) = (Descend(root, names[..^1], line), new FileValue.Table(line));
+        var parent = Descend(root, names[..^1], line);
+        var table = new FileValue.Table(line);
         parent.Fields.TryAdd(names[^1], new FileValue.Array(line));
         if (parent[names[^1]] is FileValue.Array array)
             array.Items.Add(table);
@@ -135,7 +138,8 @@ internal sealed partial class TomlFile
     {
         foreach (var pair in pairs.OfType<KeyValueSyntax>())
         {
-            var (names, line) = (NamesOf(pair.Key), LineOf(pair));
+            var names = NamesOf(pair.Key);
+            var line = LineOf(pair);
             var parent = Descend(table, names[..^1], line);
             if (!parent.Fields.TryAdd(names[^1], ValueOf(pair.Value, line)))
                 NoteTwice(names, line, parent[names[^1]]!);

@@ -17,7 +17,11 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
 
     /// <summary>For the zone of a task.</summary>
     public LocalTimes(TimeProvider time, ZoneClock zone)
-        : this(time, tz: null, static _ => { }) => (_zone, IsOfTask) = (zone, true);
+        : this(time, tz: null, static _ => { })
+    {
+        _zone = zone;
+        IsOfTask = true;
+    }
 
     /// <summary>Commands read a time without an offset in the local zone. So these times must show theirs.</summary>
     public bool IsOfTask { get; }

@@ -5,7 +5,11 @@ namespace XCron.Daemon.Cli.Output;
 /// <summary>A piece of one line, with its colour. Its text is always safe for a terminal, whoever wrote it.</summary>
 internal readonly struct Styled
 {
-    private Styled(string? text, string? code) => (Text, Code) = (PlainText.Of(text ?? ""), code);
+    private Styled(string? text, string? code)
+    {
+        Text = PlainText.Of(text ?? "");
+        Code = code;
+    }
 
     public string Text { get => field ?? ""; }
 

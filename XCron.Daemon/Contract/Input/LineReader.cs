@@ -29,12 +29,18 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
         if (Unread.IsEmpty)
             return null;
 
-        var (search, length, isTooLong) = (new EndSearch(), 0, false);
+        var search = new EndSearch();
+        var length = 0;
+        var isTooLong = false;
         bool hasEnded;
         while (!(hasEnded = search.Advance(Unread, ref length)) && !_isAtEnd)
         {
             if (isTooLong |= length > maxLineBytes)
-                (_start, length) = (_end, 0);
+            {
+                _start = _end;
+                length = 0;
+            }
+
             await FillAsync(cancellationToken);
         }
 
@@ -69,7 +75,8 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
         if (_start > 0)
         {
             Unread.CopyTo(_buffer);
-            (_start, _end) = (0, _end - _start);
+            _end -= _start;
+            _start = 0;
         }
 
         if (_end == _buffer.Length)
@@ -128,7 +135,10 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
                 if (next == '{' && _expectDepth == 0 && !_isInString && bytes[..position].EndsWith("\"expect\":"u8))
                     _expectDepth = _depth;
                 if (_isInString)
-                    (_isInString, _isEscaped) = (_isEscaped || next != '"', !_isEscaped && next == '\\');
+                {
+                    _isInString = _isEscaped || next != '"';
+                    _isEscaped = !_isEscaped && next == '\\';
+                }
                 else
                     Pass(next);
             }

@@ -6,7 +6,8 @@ internal static class CompactJson
     public static byte[] Of(ReadOnlySpan<byte> json)
     {
         var compact = new List<byte>(json.Length);
-        var (isInString, isEscaped) = (false, false);
+        var isInString = false;
+        var isEscaped = false;
         foreach (var next in json)
         {
             if (isInString || next > ' ')

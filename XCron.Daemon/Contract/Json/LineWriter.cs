@@ -18,7 +18,8 @@ internal sealed class LineWriter : IDisposable
 
     public LineWriter(PipeWriter destination, bool isBackup)
     {
-        (_destination, IsBackup) = (destination, isBackup);
+        _destination = destination;
+        IsBackup = isBackup;
         Json = new(_line, new JsonWriterOptions { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping });
     }
 

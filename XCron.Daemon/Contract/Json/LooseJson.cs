@@ -71,7 +71,8 @@ internal static partial class LooseJson
     {
         if (text is ['"', ..])
             return StringLength(text);
-        for (var (index, depth) = (0, 0); index < text.Length;)
+        var depth = 0;
+        for (var index = 0; index < text.Length;)
         {
             var sign = text[index];
             if (depth <= 0 && sign is ',' or '}')

@@ -109,7 +109,8 @@ internal sealed class ObjectReader<T>(string prefix = "")
 
     private ulong ReadFields(ref StrictJson json, T target)
     {
-        var (table, seen) = (Fields, 0UL);
+        var table = Fields;
+        var seen = 0UL;
         while (true)
         {
             var field = IsLenient ? NextKnownField(ref json, table, ref seen) : json.NextField(table, ref seen);

@@ -241,7 +241,8 @@ internal ref struct StrictJson
     /// <summary>Skips the current value, and returns its bytes in the document.</summary>
     public ReadOnlyMemory<byte> SkipValue()
     {
-        var (start, depth) = ((int)_reader.TokenStartIndex, _reader.CurrentDepth);
+        var start = (int)_reader.TokenStartIndex;
+        var depth = _reader.CurrentDepth;
         var isInside = _reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray;
         while (isInside)
             isInside = Advance() && _reader.CurrentDepth > depth;

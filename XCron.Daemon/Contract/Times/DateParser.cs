@@ -42,7 +42,8 @@ internal static partial class DateParser
         if (!parts["hour"].Success)
             return ParsedTime.Wrong(FieldRefusals.NoTimeOfDay);
 
-        var (either, other) = (Number(parts["either"]), Number(parts["other"]));
+        var either = Number(parts["either"]);
+        var other = Number(parts["other"]);
         if (either != other && Math.Max(either, other) <= 12)
             return ParsedTime.Wrong(FieldRefusals.DayOrMonthFirst);
         var (month, day) = parts["either"].Success
@@ -65,7 +66,9 @@ internal static partial class DateParser
     /// <summary>The time as if its zone were UTC, or null if no clock shows it.</summary>
     private static decimal? WallMs(GroupCollection parts, int month, int day)
     {
-        var (year, hour, minute) = (Number(parts["year"]), Number(parts["hour"]), Number(parts["minute"]));
+        var year = Number(parts["year"]);
+        var hour = Number(parts["hour"]);
+        var minute = Number(parts["minute"]);
         var seconds = parts["second"] is { Success: true, Value: var second }
             ? decimal.Parse(second.Replace(',', '.'), CultureInfo.InvariantCulture)
             : 0;
@@ -90,7 +93,8 @@ internal static partial class DateParser
             return zone is null ? local : local.InZone(zone);
         }
 
-        var (hours, minutes) = (Number(parts["hours"]), Number(parts["minutes"]));
+        var hours = Number(parts["hours"]);
+        var minutes = Number(parts["minutes"]);
         if (hours > MaxOffsetHours || minutes >= 60)
             return ParsedTime.Wrong(FieldRefusals.ImpossibleOffset(MaxOffsetHours));
         var offset = new TimeSpan(hours, minutes, 0) * (parts["sign"].ValueSpan is "-" ? -1 : 1);

@@ -23,7 +23,8 @@ internal static class BackupRules
     /// <summary>Returns a sentence for each broken rule.</summary>
     public static IEnumerable<string> Broken(ConfigurationValues values, ProcessEnvironment environment)
     {
-        var (to, hasEndpoint) = (values.Get(BackupTo), values.Get(S3Endpoint).Length > 0);
+        var to = values.Get(BackupTo);
+        var hasEndpoint = values.Get(S3Endpoint).Length > 0;
         if (to.Length == 0)
             yield break;
 

@@ -27,7 +27,8 @@ internal static class ConfigurationLoader
     /// <summary>Returns the running configuration, with the reloadable settings of the newer one.</summary>
     public static ConfigurationOutcome.Run Merge(ConfigurationOutcome.Run running, ConfigurationOutcome.Run newer)
     {
-        var (values, old) = (running.Values.WithReloadableOf(newer.Values), running.Options);
+        var values = running.Values.WithReloadableOf(newer.Values);
+        var old = running.Options;
         var options = Bind(
             values, running.Environment, old.Self, old.DefaultTimezone, old.Tls, newer.Options.Credentials,
             newer.Options.SharedSecrets);

@@ -39,7 +39,8 @@ internal sealed class ConfigurationValues
             return;
         }
 
-        var (reading, overrides) = (key.Read(setting.Value), !IsDefault(key));
+        var reading = key.Read(setting.Value);
+        var overrides = !IsDefault(key);
         var slip = ValueMistakes.SlipOf(setting, overrides);
         if (reading.Requirement is null)
             _written[key] = new(reading.Value, $"{setting.Value}", setting.Where, overrides, slip);

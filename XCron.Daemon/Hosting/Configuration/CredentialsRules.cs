@@ -24,8 +24,12 @@ internal sealed class CredentialsRules
     private readonly ProcessEnvironment _environment;
     private readonly List<string> _errors;
 
-    private CredentialsRules(string where, ProcessEnvironment environment, List<string> errors) =>
-        (_where, _environment, _errors) = (where, environment, errors);
+    private CredentialsRules(string where, ProcessEnvironment environment, List<string> errors)
+    {
+        _where = where;
+        _environment = environment;
+        _errors = errors;
+    }
 
     public static List<ServiceCredentials> Read(TomlSettings? file, ProcessEnvironment environment, List<string> errors)
     {
@@ -59,7 +63,8 @@ internal sealed class CredentialsRules
             Refuse("name_prefix", "must be the beginning of task names, such as \"pay/\", or \"\" for all tasks");
         if (!Has("token_url") && !Has("client_cert") && !Has("client_key"))
             Refuse("token_url", "or client_cert must be given");
-        var (client, files) = (ReadClient(), ReadFiles());
+        var client = ReadClient();
+        var files = ReadFiles();
         if (files is not null && origin?.Scheme == Uri.UriSchemeHttp && client?.TokenUrl.Scheme != Uri.UriSchemeHttps)
             Refuse("client_cert", "is never shown, because origin is not https");
         return _errors.Count > errorsBefore

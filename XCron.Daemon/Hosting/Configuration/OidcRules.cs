@@ -67,7 +67,8 @@ internal static class OidcRules
             || !fields.All(static one => Fields.Contains(one.Key) && one.Value.Text is [_, ..]))
             return null;
         NamePrefix? prefix = null;
-        var (group, subject) = (Text("group"), Text("sub"));
+        var group = Text("group");
+        var subject = Text("sub");
         return ApiRoles.Parse(Text("role")) is { } role && (group is null) != (subject is null)
             && (Text("prefix") is not { } names || NamePrefix.TryParse(names, out prefix))
             ? new RoleRule(role, group, subject, prefix)

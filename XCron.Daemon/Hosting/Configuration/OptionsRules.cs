@@ -137,8 +137,9 @@ internal static class MachineRules
                 yield return $"{name}: https needs {OpenSsl.Missing}.";
         }
 
-        var (concurrent, snapshot, segment) = (
-            values.Get(MaxConcurrent), values.Get(SnapshotLogBytes), values.Get(SegmentBytes));
+        var concurrent = values.Get(MaxConcurrent);
+        var snapshot = values.Get(SnapshotLogBytes);
+        var segment = values.Get(SegmentBytes);
         if (environment.Descriptors.Clients(concurrent, snapshot, segment) is null)
         {
             yield return $"{values.WhereFirst(MaxConcurrent, SnapshotLogBytes, SegmentBytes)}: this process may open "

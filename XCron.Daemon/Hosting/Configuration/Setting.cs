@@ -112,8 +112,11 @@ internal sealed partial class TomlSettings
     private readonly List<Setting> _settings = [];
     private readonly List<string> _errors = [];
 
-    private TomlSettings(string fileName, IReadOnlyDictionary<string, string> variables) =>
-        (_fileName, _variables) = (fileName, variables);
+    private TomlSettings(string fileName, IReadOnlyDictionary<string, string> variables)
+    {
+        _fileName = fileName;
+        _variables = variables;
+    }
 
     public IReadOnlyList<Setting> Settings => _settings;
 

@@ -36,7 +36,10 @@ internal sealed class AlertAddress : IEquatable<AlertAddress>
 
     private AlertAddress(AlertProduct product, string prefix, Uri url, string secret)
     {
-        (Product, _prefix, Url, Secret) = (product, prefix, url, secret);
+        Product = product;
+        _prefix = prefix;
+        Url = url;
+        Secret = secret;
         _secrets = product == AlertProduct.Mail ? [secret] :
         [
             .. url.AbsolutePath.Split('/')

@@ -113,7 +113,8 @@ internal static partial class AlertFormat
 
         static string LineOf(AlertLine line, Func<string, string> inert, string bold = "*")
         {
-            var (subject, text) = (SubjectOf(line, Inert), TextOf(line, inert));
+            var subject = SubjectOf(line, Inert);
+            var text = TextOf(line, inert);
             return line.Link is null
                 ? $"• {bold}{subject}{bold} {text}"
                 : $"• <{ChatText.EscapeForSlack(line.Link)}|{subject}> {text}";
@@ -170,7 +171,8 @@ internal static partial class AlertFormat
 
         static string LineOf(AlertLine line)
         {
-            var (subject, text) = (Escape(SubjectOf(line, ChatText.Of)), Escape(TextOf(line, ChatText.Of)));
+            var subject = Escape(SubjectOf(line, ChatText.Of));
+            var text = Escape(TextOf(line, ChatText.Of));
             return line.Link is null
                 ? $"• <b>{subject}</b> {text}"
                 : $"• <a href=\"{Escape(line.Link)}\">{subject}</a> {text}";

@@ -55,7 +55,10 @@ internal sealed class AlertLoop
         TimeProvider time,
         ILogger logger)
     {
-        (_options, _outbox, _time, _logger) = (options, new(send, time), time, logger);
+        _options = options;
+        _outbox = new(send, time);
+        _time = time;
+        _logger = logger;
         _addresses = new AddressWatch(
             tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time, logger);
         _nodes = new(new NodeDetector(tasks, self, options, figures, time), tasks, replica, time);
@@ -142,7 +145,8 @@ internal sealed class AlertLoop
         {
             foreach (var to in addresses.Where(to => !running.ContainsKey(to)))
             {
-                var (notifier, ending) = (_notifierOf(to), CancellationTokenSource.CreateLinkedTokenSource(stopping));
+                var notifier = _notifierOf(to);
+                var ending = CancellationTokenSource.CreateLinkedTokenSource(stopping);
                 var stop = ending.Token;
                 var loop = Guard("Sending alerts").RepeatAsync(() => notifier.TurnAsync(stop), interval, stop);
                 running[to] = (ending, loop);

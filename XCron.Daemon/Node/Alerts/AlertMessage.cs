@@ -32,9 +32,16 @@ internal sealed class AlertMessage
         AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long told, long upTo,
         long nowMs = 0, NamePrefix? team = null, IEnumerable<Incident>? all = null)
     {
-        (_nowMs, _team, AllIncidents) = (nowMs, team, all ?? incidents);
+        _nowMs = nowMs;
+        _team = team;
+        AllIncidents = all ?? incidents;
         _families = FamilyNews.Of(AllIncidents, tasks);
-        (_options, _tasks, _told, Incidents, Count, UpTo) = (options, tasks, told, incidents, incidents.Count, upTo);
+        _options = options;
+        _tasks = tasks;
+        _told = told;
+        Incidents = incidents;
+        Count = incidents.Count;
+        UpTo = upTo;
         Lines = [.. incidents.Index().GroupBy(one => CauseOf(one.Item, one.Index), static one => one.Item)
             .Select(same =>
                 same.Key is FamilyNews news && same.Count() > 1 ? LineOf(news, [.. same]) : LineOf([.. same]))];
@@ -43,7 +50,9 @@ internal sealed class AlertMessage
 
     private AlertMessage(AlertOptions options)
     {
-        (_options, Incidents, AllIncidents) = (options, [], []);
+        _options = options;
+        Incidents = [];
+        AllIncidents = [];
         Summary = Say(AlertMessages.TestSummary);
         Lines = [new AlertLine("xcron", Say(AlertMessages.Test), LinkTo("alerts"))];
     }
@@ -208,7 +217,8 @@ internal sealed class AlertMessage
     {
         var latest = same.MaxBy(static one => one.LastNews())!;
         var what = !news.IsOver ? TaskNews.Failed : latest.Dismissed ? TaskNews.Dismissed : TaskNews.Recovered;
-        var (example, filter) = (MessageOf(latest), news.Name.IsPattern ? "match" : "family");
+        var example = MessageOf(latest);
+        var filter = news.Name.IsPattern ? "match" : "family";
         return new(
             Say(AlertMessages.OfFamily(what, news.Name.Text, same.Length).WithFullStop()),
             Say(Phrase.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.Body)),

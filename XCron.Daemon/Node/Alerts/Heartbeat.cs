@@ -37,7 +37,12 @@ internal sealed class Heartbeat(
     {
         // A new URL is requested at once.
         if (options.HeartbeatUrl != _url)
-            (_url, _last, _isFailing) = (options.HeartbeatUrl, null, false);
+        {
+            _url = options.HeartbeatUrl;
+            _last = null;
+            _isFailing = false;
+        }
+
         if (_url.Length == 0 || Notifier.SenderOf(AlertTurns.Heartbeat, tasks) != self)
         {
             // If all nodes fail, the turn comes back at once.

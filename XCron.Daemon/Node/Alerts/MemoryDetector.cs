@@ -39,7 +39,8 @@ internal sealed class MemoryDetector(ITaskReader tasks, OwnerSession self, Func<
         var counters = tasks.Counters;
         var done = percent * (counters.Completed + counters.Expired) / Math.Max(1, counters.Tasks);
         var lasting = percent - Math.Min(done, MaxDonePercent);
-        var (begins, ends) = (lasting >= BeginsAtPercent, lasting < EndsBelowPercent);
+        var begins = lasting >= BeginsAtPercent;
+        var ends = lasting < EndsBelowPercent;
         if (ends || !(begins || open.ContainsKey((IncidentKind.MemoryNearlyFull, 0))))
             _measured = (0, "");
         else if (Math.Abs(percent - _measured.Percent) >= StepPercent)

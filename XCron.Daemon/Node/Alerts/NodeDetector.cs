@@ -123,12 +123,14 @@ internal sealed class NodeDetector(
 
     private Reading ReadLateness(MemberHealth own)
     {
-        var (nowMs, ownership) = (time.GetUtcNow().ToUnixTimeMilliseconds(), tasks.Ownership);
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var ownership = tasks.Ownership;
         if (!ownership.Owners.SequenceEqual(_ownership.Owners))
             _longestWait.NoteTakeover(nowMs);
         _ownership = ownership;
 
-        var (overdueMs, atStartMs) = (figures.OldestOverdueMs(), figures.TakeLateAtStartMs());
+        var overdueMs = figures.OldestOverdueMs();
+        var atStartMs = figures.TakeLateAtStartMs();
         var waitMs = _longestWait.Look(overdueMs, nowMs);
         var late = TimeSpan.FromMilliseconds(Math.Max(overdueMs, atStartMs));
         var begins = TimeSpan.FromMilliseconds(Math.Max(waitMs, atStartMs)) > options.LateAfter;

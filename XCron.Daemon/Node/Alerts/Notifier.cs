@@ -72,11 +72,16 @@ internal sealed class Notifier(
 
         if (SenderOf(to.Hash, tasks) != self)
         {
-            (_hasTurn, _newsSince) = (false, null);
+            _hasTurn = false;
+            _newsSince = null;
 
             // Another node has delivered, so earlier failures must not delay the next message.
             if (_waitsSince is not null && AlertTurns.LastFailure(to.Hash, tasks.Alerts) is null)
-                (_waitsSince, _wait) = (null, TimeSpan.Zero);
+            {
+                _waitsSince = null;
+                _wait = TimeSpan.Zero;
+            }
+
             return;
         }
 
@@ -129,7 +134,8 @@ internal sealed class Notifier(
     /// </summary>
     private AlertState ReadState()
     {
-        var (state, team) = (tasks.Alerts, to.Tasks);
+        var state = tasks.Alerts;
+        var team = to.Tasks;
         var incidents = state.Incidents.Select(incident => incident.Kind switch
         {
             _ when incident.IsShare() => incident.Name == StoredFindings.ShareOf(to.Hash) ? incident : null,
@@ -205,10 +211,14 @@ internal sealed class Notifier(
             return;
         var record = RecordOf(answer.IsOk ? message.UpTo : 0);
         record.SentMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        (record.Title, record.Error) = (message.Summary, answer.Error);
+        record.Title = message.Summary;
+        record.Error = answer.Error;
         if (answer.IsOk)
         {
-            (_newsSince, _waitsSince, _refused, _wait) = (null, null, null, TimeSpan.Zero);
+            _newsSince = null;
+            _waitsSince = null;
+            _refused = null;
+            _wait = TimeSpan.Zero;
             if (IsForPeople)
                 _families.NoteSent(message);
         }

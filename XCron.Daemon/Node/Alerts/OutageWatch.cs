@@ -58,7 +58,8 @@ internal sealed class OutageWatch(
 
     public void SessionRenewed(LiveSession session)
     {
-        var (atMs, minMs) = (session.LastRenewal.NowMs, Math.Max(MinGapMs, 2 * session.LastRenewal.HoldMs));
+        var atMs = session.LastRenewal.NowMs;
+        var minMs = Math.Max(MinGapMs, 2 * session.LastRenewal.HoldMs);
         if (atMs - _aliveMs >= minMs && Math.Abs(NowMs - atMs) < minMs && !session.LastRenewal.Draining
             && tasks.Counters.Tasks > 0)
             _afterGap ??= tasks.Freeze();
@@ -76,7 +77,8 @@ internal sealed class OutageWatch(
         }
 
         NoteAlive(atMs);
-        (_beforeAlive, _hasStopped) = (tasks.Applied.Value, session.LastRenewal.Draining);
+        _beforeAlive = tasks.Applied.Value;
+        _hasStopped = session.LastRenewal.Draining;
     }
 
     /// <summary>Only for a single node, which does not renew. A result can be committed late too.</summary>
@@ -89,7 +91,10 @@ internal sealed class OutageWatch(
     public void StateReplaced()
     {
         _afterGap?.Dispose();
-        (_aliveMs, _beforeAlive, _hasStopped, _afterGap) = (0, -1, false, null);
+        _aliveMs = 0;
+        _beforeAlive = -1;
+        _hasStopped = false;
+        _afterGap = null;
         foreach (var live in tasks.Ownership.Live)
             NoteAlive(live.LastRenewal.NowMs);
     }
@@ -127,14 +132,18 @@ internal sealed class OutageWatch(
         {
             var rank = 1 + tasks.Ownership.Live.Count(live => live.Session.Node.Value < Self.Value);
             if (time.GetElapsedTime(seen) >= rank * LooksBetweenReports * Look)
-                (_unreported, _failing) = (outage, null);
+            {
+                _unreported = outage;
+                _failing = null;
+            }
         }
     }
 
     /// <summary>Whether the outages in the state leave less than a minute of this one.</summary>
     private bool IsReported(Finding outage)
     {
-        var (fromMs, toMs) = (outage.Since!.Value.UnixMs, outage.Until!.Value.UnixMs);
+        var fromMs = outage.Since!.Value.UnixMs;
+        var toMs = outage.Until!.Value.UnixMs;
         var knownMs = tasks.OpenIncidents.FindingsOf(FindingKinds.Outage).Sum(known =>
             Math.Max(0, Math.Min(toMs, known.Until!.Value.UnixMs) - Math.Max(fromMs, known.Since!.Value.UnixMs)));
         return toMs - fromMs - knownMs < MinGapMs;
@@ -154,7 +163,8 @@ internal sealed class OutageWatch(
         if (gap.ToMs - NowMs >= gap.MinMs)
             return null;
 
-        var (count, firstMs) = (0L, gap.ToMs);
+        var count = 0L;
+        var firstMs = gap.ToMs;
         foreach (var task in gap.Tasks.Tasks())
         {
             if (task.NextDueMs == 0 || task.NextRunMs > gap.ToMs || task.NextRunMs < gap.FromMs

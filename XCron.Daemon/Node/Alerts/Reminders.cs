@@ -27,7 +27,8 @@ internal sealed class Reminders(
     {
         if (!tasks.Version.Has(Rule.Reminders) || options.To.All(to => Notifier.SenderOf(to.Hash, tasks) != self))
             return;
-        var (state, nowMs) = (tasks.Alerts, time.GetUtcNow().ToUnixTimeMilliseconds());
+        var state = tasks.Alerts;
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
 
         // What no address has received yet is still news.
         var told = state.Addresses.Select(static address => address.Told).DefaultIfEmpty().Max();

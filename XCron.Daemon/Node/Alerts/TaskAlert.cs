@@ -27,7 +27,9 @@ internal sealed class TaskAlert
     /// <param name="team">The prefix of the address, or null if it sees all tasks.</param>
     public TaskAlert(Incident incident, ITaskReader? tasks, AlertOptions options, long nowMs, NamePrefix? team)
     {
-        (_incident, _tasks, _zone) = (incident, tasks, options.Zone);
+        _incident = incident;
+        _tasks = tasks;
+        _zone = options.Zone;
         if (tasks?.Find(Id) is not { } task)
         {
             Own = AsStored();
@@ -35,7 +37,8 @@ internal sealed class TaskAlert
         }
 
         var reports = new RunReports(tasks, team, options.Zone, nowMs);
-        (_account, _zone) = (tasks.AccountOf(task), reports.ZoneOf(task));
+        _account = tasks.AccountOf(task);
+        _zone = reports.ZoneOf(task);
         Blocker = Backlog.Of(task, tasks, nowMs) is { } backlog ? reports.Of(backlog, task) : null;
         var failed = IsOver || IsOutstanding ? null
             : _account.OfRun(incident.RunSequence) is { IsUnsettled: true } time ? time

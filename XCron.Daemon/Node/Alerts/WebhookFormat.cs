@@ -63,7 +63,8 @@ internal static class WebhookFormat
 
     private static void WriteTask(Utf8JsonWriter json, Incident incident, TaskAlert details)
     {
-        var (own, blocker) = (details.Own, details.Blocker);
+        var own = details.Own;
+        var blocker = details.Blocker;
         json.WriteString("task_id"u8, own.TaskId);
 
         // The command is about the run that blocks. If that is another one, next_repair has its id.

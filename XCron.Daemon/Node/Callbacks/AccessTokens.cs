@@ -94,10 +94,13 @@ internal sealed class AccessTokens(OAuthClient client)
         var reply = await _request.SendAsync(send, time);
         lock (_gate)
         {
-            (_last, _repliedAt, _fetch) = (reply, time.GetTimestamp(), null);
+            _last = reply;
+            _repliedAt = time.GetTimestamp();
+            _fetch = null;
             if (reply.Token is not null)
             {
-                (_granted, _askedAt) = (reply, askedAt);
+                _granted = reply;
+                _askedAt = askedAt;
                 _refusals.NoteNewToken();
             }
         }

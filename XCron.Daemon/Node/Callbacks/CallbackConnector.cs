@@ -57,7 +57,8 @@ internal sealed class CallbackConnector(
             handler.ConnectCallback = (context, token) => ConnectAsync(context.InitialRequestMessage, token);
             handler.PlaintextStreamFilter = (made, _) => ValueTask.FromResult<Stream>(new CallbackStream(
                 made.PlaintextStream, _addresses.TryGetValue(made.PlaintextStream, out var address) ? address : null));
-            (handler.UseProxy, handler.Proxy) = (proxy is not null, proxy);
+            handler.UseProxy = proxy is not null;
+            handler.Proxy = proxy;
             return handler;
         },
         proxy,
@@ -131,7 +132,8 @@ internal sealed class CallbackConnector(
     /// <summary>Tries one of the <see cref="ClosedPorts"/>. Unless it refuses again, it is no longer one.</summary>
     private async ValueTask<bool> IsStillClosedAsync(AttemptRequest attempt, CancellationToken cancellationToken)
     {
-        var (host, port) = (attempt.RequestUri!.IdnHost, attempt.RequestUri.Port);
+        var host = attempt.RequestUri!.IdnHost;
+        var port = attempt.RequestUri.Port;
         try
         {
             if (Array.FindAll(await FindAsync(host, cancellationToken), rules.Allows) is [var address]

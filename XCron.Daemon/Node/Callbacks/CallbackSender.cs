@@ -106,7 +106,8 @@ internal sealed class CallbackSender(
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<CallbackAnswer> SendAsync(Call call, bool keepsText, CancellationToken stopping)
     {
-        var (record, definition) = (call.Record, call.Definition);
+        var record = call.Record;
+        var definition = call.Definition;
         AttemptRoute.Current = call.Route;
         var timeoutMs = definition?.TimeoutMs ?? Notice.TimeoutMs;
         using var attempt = _timeouts.Begin(TimeSpan.FromMilliseconds(timeoutMs), stopping);

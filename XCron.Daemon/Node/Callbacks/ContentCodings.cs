@@ -24,7 +24,8 @@ internal static class ContentCodings
         if (codings.Length > MaxCodings || !codings.All(IsKnown))
             return body with { HasUnknownCoding = true };
 
-        var (bytes, why) = (body.Bytes.ToArray(), body.WhyUnknown);
+        var bytes = body.Bytes.ToArray();
+        var why = body.WhyUnknown;
         try
         {
             for (var index = codings.Length - 1; index >= 0; index--)

@@ -43,7 +43,8 @@ internal sealed partial class MailAccount
     {
         if (Address().Match(text) is not { Success: true, Groups: var parts })
             return null;
-        var (scheme, user) = (parts["scheme"].Value, Uri.UnescapeDataString(parts["user"].Value));
+        var scheme = parts["scheme"].Value;
+        var user = Uri.UnescapeDataString(parts["user"].Value);
         var query = parts["query"].Value.Split('&').Select(static pair => pair.Split('=', 2))
             .ToLookup(static pair => pair[0], static pair => Uri.UnescapeDataString(pair[^1]));
         var account = new MailAccount

@@ -45,8 +45,13 @@ internal sealed class NameLookups
     private readonly ILogger _logger;
     private readonly LogThrottle _seldom;
 
-    public NameLookups(Func<string, IPAddress[]> lookUp, TimeProvider time, ILogger logger) =>
-        (_lookUp, _time, _logger, _seldom) = (lookUp, time, logger, new LogThrottle(time));
+    public NameLookups(Func<string, IPAddress[]> lookUp, TimeProvider time, ILogger logger)
+    {
+        _lookUp = lookUp;
+        _time = time;
+        _logger = logger;
+        _seldom = new LogThrottle(time);
+    }
 
     /// <exception cref="SocketException">The name has no address, or no DNS server responded.</exception>
     /// <exception cref="ShortageException">No thread was free or could be started.</exception>

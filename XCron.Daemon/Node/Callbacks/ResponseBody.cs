@@ -48,7 +48,9 @@ internal sealed partial record ResponseBody
     {
         // Each further read overwrites what the buffer has behind the kept bytes.
         var buffer = ArrayPool<byte>.Shared.Rent(maxKeptBytes + BufferBytes);
-        var (keptBytes, totalBytes, end) = (0, 0L, ResponseEnd.Complete);
+        var keptBytes = 0;
+        var totalBytes = 0L;
+        var end = ResponseEnd.Complete;
         try
         {
             var stream = await response.Content.ReadAsStreamAsync(cancellationToken);
@@ -128,7 +130,8 @@ internal sealed partial record ResponseBody
 
     private static Encoding Find(string name)
     {
-        var (encoder, decoder) = (EncoderFallback.ExceptionFallback, DecoderFallback.ExceptionFallback);
+        var encoder = EncoderFallback.ExceptionFallback;
+        var decoder = DecoderFallback.ExceptionFallback;
         try
         {
             return CodePagesEncodingProvider.Instance.GetEncoding(name, encoder, decoder)

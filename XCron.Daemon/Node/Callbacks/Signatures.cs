@@ -20,7 +20,8 @@ internal static class Signatures
         if (secrets.Count == 0)
             return;
         var head = HeadOf(request, id, timestamp);
-        var (standard, full) = (secrets[0].Sign(id, timestamp, body), secrets[0].Sign(head, body));
+        var standard = secrets[0].Sign(id, timestamp, body);
+        var full = secrets[0].Sign(head, body);
         for (var other = 1; other < secrets.Count; other++)
         {
             standard += $" {secrets[other].Sign(id, timestamp, body)}";

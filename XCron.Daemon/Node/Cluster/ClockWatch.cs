@@ -31,7 +31,8 @@ internal sealed class ClockWatch(Member peer, PeersTrace trace)
         // If a renewal is delayed, the other clock seems to be behind. The next renewal is on time again, because it is
         // proposed only after this one was applied. So the higher one of two measurements counts.
         var now = (Least: offset - error, Most: offset + error);
-        var (former, isFirst) = (_former ?? now, _former is null);
+        var former = _former ?? now;
+        var isFirst = _former is null;
         _former = now;
         if (isFirst && now.Most < -Limit)
             return;

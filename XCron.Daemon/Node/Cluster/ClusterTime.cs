@@ -46,7 +46,8 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     {
         get
         {
-            var (start, far) = (GetUtcNow() - own.GetElapsedTime(_start), SteadyTime.LeastStep);
+            var start = GetUtcNow() - own.GetElapsedTime(_start);
+            var far = SteadyTime.LeastStep;
             return _heard is [_, ..] heard
                 && Array.TrueForAll(heard, bounds => start < bounds.Earliest - far || start > bounds.Latest + far);
         }

@@ -49,7 +49,8 @@ internal sealed class Liveness(
         get
         {
             var members = raft.Membership.Members;
-            var (ahead, behind) = (0, 0);
+            var ahead = 0;
+            var behind = 0;
             foreach (var other in members.Where(member => member.Id != raft.Self))
             {
                 var side = _clocks.GetValueOrDefault(other.Id)?.Side;

@@ -24,7 +24,8 @@ internal sealed class MemberDrain(IRaftAccess raft, ITaskReader tasks, PeerOptio
         if (members.Length == 1 || member is null)
             return true;
 
-        var (start, drainedAt) = (timeProvider.GetTimestamp(), long.MaxValue);
+        var start = timeProvider.GetTimestamp();
+        var drainedAt = long.MaxValue;
         while (tasks.Ownership.Find(member.Id) is { LastRenewal: var last } && (last.Busy || last.Applied < drainedAt)
             && timeProvider.GetElapsedTime(start) < options.DrainTimeout + options.RequestTimeout)
         {

@@ -40,14 +40,17 @@ internal sealed class WriteTally(TimeSpan look, TimeSpan requestTimeout)
         {
             // A write that took longer than its timeout was in a paused process.
             _first = now - proposed > requestTimeout ? now - requestTimeout : proposed;
-            (_lead, _longestGap) = (0, TimeSpan.Zero);
+            _lead = 0;
+            _longestGap = TimeSpan.Zero;
         }
         else if (now - _last > _longestGap)
         {
             _longestGap = now - _last;
         }
 
-        (_lead, _successesInRow, _last) = (Math.Min(_lead + 1, MaxLead), 0, now);
+        _lead = Math.Min(_lead + 1, MaxLead);
+        _successesInRow = 0;
+        _last = now;
     }
 
     public void NoteSuccess(TimeSpan now)

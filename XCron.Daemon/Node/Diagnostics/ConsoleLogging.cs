@@ -42,7 +42,10 @@ internal static class ConsoleLogging
         else if (isJson)
         {
             logging.AddJsonConsole(static json =>
-                (json.UseUtcTimestamp, json.TimestampFormat) = (true, "yyyy-MM-dd'T'HH:mm:ss.fff'Z'"));
+            {
+                json.UseUtcTimestamp = true;
+                json.TimestampFormat = "yyyy-MM-dd'T'HH:mm:ss.fff'Z'";
+            });
         }
         else
         {

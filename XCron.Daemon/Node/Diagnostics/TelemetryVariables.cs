@@ -146,7 +146,8 @@ internal sealed partial class TelemetryVariables
     private void FitBatch(string processor)
     {
         const string DefaultBatch = "512";
-        var (queue, batch) = ($"{processor}_MAX_QUEUE_SIZE", $"{processor}_MAX_EXPORT_BATCH_SIZE");
+        var queue = $"{processor}_MAX_QUEUE_SIZE";
+        var batch = $"{processor}_MAX_EXPORT_BATCH_SIZE";
         _values.TryAdd(queue, MostWaiting);
         if (int.Parse(_values.GetValueOrDefault(batch, DefaultBatch), CultureInfo.InvariantCulture)
             <= int.Parse(_values[queue], CultureInfo.InvariantCulture))

@@ -36,8 +36,11 @@ internal sealed class FailureFlood(TimeProvider time, ILogger logger)
         {
             if (!isLast && time.GetElapsedTime(_windowStart) < Window)
                 return;
-            (leftOut, _isFlood) = (_leftOut, _failures > MaxLines);
-            (_windowStart, _failures, _leftOut) = (time.GetTimestamp(), 0, 0);
+            leftOut = _leftOut;
+            _isFlood = _failures > MaxLines;
+            _windowStart = time.GetTimestamp();
+            _failures = 0;
+            _leftOut = 0;
         }
 
         if (leftOut > 0)

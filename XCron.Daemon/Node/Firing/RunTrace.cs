@@ -130,10 +130,12 @@ internal static class RunTrace
     {
         if (!logger.IsEnabled(LogLevel.Information))
             return;
-        var (name, id) = (task.Definition.Name, RunId.Format(task.Id, run.Sequence));
+        var name = task.Definition.Name;
+        var id = RunId.Format(task.Id, run.Sequence);
         var time = DateTimeOffset.FromUnixTimeMilliseconds(run.ScheduledMs)
             .ToString("yyyy-MM-ddTHH:mm:ss.fffZ", CultureInfo.InvariantCulture);
-        var (status, at) = (run.Status.ToString().ToLowerInvariant(), At(run));
+        var status = run.Status.ToString().ToLowerInvariant();
+        var at = At(run);
         logger.RunFinished(task.Id, name, run.Sequence == 0 ? "-" : id, time, status, run.Attempt, run.Error, at);
     }
 
@@ -155,7 +157,8 @@ internal static class RunTrace
     private static void WriteTraceId(TaskId task, long runSequence, Span<byte> id)
     {
         // A Feistel network: two runs never have the same id, and all bits look random, as samplers expect.
-        var (high, low) = ((ulong)task.Value, (ulong)runSequence);
+        var high = (ulong)task.Value;
+        var low = (ulong)runSequence;
         low ^= Mix(high);
         high ^= Mix(low);
         low ^= Mix(high);

@@ -68,7 +68,9 @@ internal sealed class HistoryCopier(
 
     private CopyReply? ReadPiece(HistoryFile file, Gap gap)
     {
-        var (span, bytes, newestFirst) = (file.Span.Within(gap)!.Value, 0, new List<HistoryRow>());
+        var span = file.Span.Within(gap)!.Value;
+        var bytes = 0;
+        var newestFirst = new List<HistoryRow>();
         var query = new HistoryQuery { After = span.After, Until = span.Until };
         if (reader.Read(file, query, Take) is not null)
             return null;

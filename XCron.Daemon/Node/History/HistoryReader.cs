@@ -83,7 +83,8 @@ internal sealed class HistoryReader(HistoryWriter station, TimeSpan timeLimit, T
 
     private HistoryPage Find(HistoryQuery query, int limit, Position applied)
     {
-        var (coverage, started) = (station.Coverage, time.GetTimestamp());
+        var coverage = station.Coverage;
+        var started = time.GetTimestamp();
         var isCurrent = coverage.Spans.Count > 0 && coverage.Until >= applied;
         var page = new HistoryPage { Newest = isCurrent ? coverage.Spans[0] : null };
         foreach (var file in coverage.Files)
@@ -98,7 +99,11 @@ internal sealed class HistoryReader(HistoryWriter station, TimeSpan timeLimit, T
 
             query = query with { Until = span.After };
             if (page.Next is null && IsLate() && file != coverage.Files[^1])
-                (page.Next, page.IsOutOfTime) = (span.After, true);
+            {
+                page.Next = span.After;
+                page.IsOutOfTime = true;
+            }
+
             if (page.Next is not null)
                 break;
         }
@@ -115,7 +120,11 @@ internal sealed class HistoryReader(HistoryWriter station, TimeSpan timeLimit, T
             else if (matches)
                 page.Rows.Add(row);
             else if (IsLate() && Position.Of(row) <= query.Until)
-                (page.Next, page.IsOutOfTime) = (Position.Of(row).Before, true);
+            {
+                page.Next = Position.Of(row).Before;
+                page.IsOutOfTime = true;
+            }
+
             return page.Next is null;
         }
     }

@@ -114,8 +114,11 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         }
     }
 
-    public void CommandBegins(LogEntry entry, Author? author) =>
-        (_command, _author) = (new(entry.Term.Value, entry.Index.Value, 0), author);
+    public void CommandBegins(LogEntry entry, Author? author)
+    {
+        _command = new(entry.Term.Value, entry.Index.Value, 0);
+        _author = author;
+    }
 
     public void SessionRenewed(LiveSession session) => _renewsSelf |= session.Session == self;
 
@@ -253,7 +256,8 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         while (_waitingBytes > MaxWaitingBytes || _waiting.Count > MaxWaitingPieces)
         {
             var dropped = _waiting.Dequeue();
-            (_waitingBytes, _droppedUntil) = (_waitingBytes - dropped.Rows.Length, dropped.Span.Until);
+            _waitingBytes = _waitingBytes - dropped.Rows.Length;
+            _droppedUntil = dropped.Span.Until;
         }
 
         if (_waitingBytes > MaxWaitingBytes / 4)

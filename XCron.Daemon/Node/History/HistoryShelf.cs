@@ -122,13 +122,15 @@ internal sealed class HistoryShelf(
         string? error = null;
         foreach (var found in listed.ExceptBy(_coverage.Files.Select(static file => file.Name), static one => one.Name))
             error = (found.IsAside ? null : Try(found.Name, () => Load(found.Name))) ?? error;
-        (_isLoaded, _condition) = (true, _condition with { HasUnread = error is not null });
+        _isLoaded = true;
+        _condition = _condition with { HasUnread = error is not null };
 
         Expire(listed);
         _open.RemoveWhere(name => name != _written && name != _coverage.Files[0].Name);
         foreach (var file in _coverage.Files.Where(file => !file.IsSealed && !_open.Contains(file.Name)))
             error = Try(file.Name, () => Replace(file.Name, store.Seal(file))) ?? error;
-        (_written, _condition) = ("", _condition with { Error = error });
+        _written = "";
+        _condition = _condition with { Error = error };
     }
 
     private void Load(string name)
@@ -176,9 +178,11 @@ internal sealed class HistoryShelf(
     {
         var now = time.GetTimestamp();
         var earnedMs = (long)(MaxExpiryPace * time.GetElapsedTime(_tidied, now).TotalMilliseconds);
-        (_expiryCreditMs, _tidied) = (Math.Min(DayMs, _expiryCreditMs + earnedMs), now);
+        _expiryCreditMs = Math.Min(DayMs, _expiryCreditMs + earnedMs);
+        _tidied = now;
 
-        var (bytes, (totalBytes, freeBytes)) = (listed.Sum(static one => one.Bytes), store.MeasureDisk());
+        var bytes = listed.Sum(static one => one.Bytes);
+        var (totalBytes, freeBytes) = store.MeasureDisk();
         var keptBytes = Math.Min(MaxKeptOnFullDiskBytes, Math.Min(totalBytes / 100, (bytes + freeBytes) / MinFiles));
         _allowedBytes = Math.Min(
             options.MaxBytes, Math.Max(keptBytes, bytes + freeBytes - (long)(FreeDiskShare * totalBytes)));
@@ -218,7 +222,8 @@ internal sealed class HistoryShelf(
     {
         // A file that was written while the clock was ahead is as old as the next one. One from a clock that was behind
         // expires only after the files before it.
-        var (files, nowMs) = (new Stack<(string, long, long)>(), NowMs);
+        var files = new Stack<(string, long, long)>();
+        var nowMs = NowMs;
         var laterMs = Math.Min(nowMs, _coverage.Files.Count == 0 ? 0 : _coverage.Files[0].Span.UntilMs);
         foreach (var file in _coverage.Files.Skip(1))
         {

@@ -19,7 +19,8 @@ internal sealed class NodeHistory
         Writer = new(store, options, self, () => raft.Status?.Membership.ClusterId, interval, time, logger);
         Reader = new(Writer, interval, time);
         Copier = new(Writer, Reader, Others, dialer, peer, time);
-        (_copying, _interval) = (new TurnGuard("Copying the history", time, logger), interval);
+        _copying = new TurnGuard("Copying the history", time, logger);
+        _interval = interval;
 
         // Other nodes ask for the status of this one before it has started.
         IEnumerable<Member> Others() => raft.Status?.Membership.Members.Where(member => member.Id != raft.Self) ?? [];

@@ -80,7 +80,9 @@ internal sealed class RowBuffer
     public byte[] Take()
     {
         var rows = _rows[..Bytes];
-        (Bytes, NewestMs, OldestMs) = (0, 0, long.MaxValue);
+        Bytes = 0;
+        NewestMs = 0;
+        OldestMs = long.MaxValue;
         return rows;
     }
 

@@ -60,7 +60,8 @@ internal static class SqliteRows
     public static void Insert(SqliteDatabase database, HistoryPiece piece, bool isOlder)
     {
         var (first, last) = NumbersIn(database);
-        var (insert, number) = (database.Prepare(InsertSql), isOlder ? first - piece.CountRows() : last + 1);
+        var insert = database.Prepare(InsertSql);
+        var number = isOlder ? first - piece.CountRows() : last + 1;
         for (var rows = new WireReader(piece.Rows.Span); !rows.AtEnd && rows.ReadTag() != 0; number++)
         {
             raw.sqlite3_clear_bindings(insert);

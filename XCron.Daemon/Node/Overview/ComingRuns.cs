@@ -214,7 +214,9 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
     public static ScheduleKey? Of(in TaskFrame task, byte[] terms, CalendarTable calendars)
     {
         var definition = task.Definition.Bytes;
-        var (termsBytes, endAtMs, runsLeft) = (0, 0L, long.MaxValue);
+        var termsBytes = 0;
+        var endAtMs = 0L;
+        var runsLeft = long.MaxValue;
         CalendarTerms? work = null;
         var reader = new WireReader(definition);
         while (!reader.AtEnd)

@@ -47,7 +47,9 @@ internal sealed class DueCount(ITaskReader tasks, TimeProvider time, TimeSpan ah
             if (_uncounted is not null && HasCountedAll(_next!, _uncounted, started))
             {
                 _uncounted.Dispose();
-                (_known, _next, _uncounted) = (_next, null, null);
+                _known = _next;
+                _next = null;
+                _uncounted = null;
             }
 
             _known?.Reach(fromMs + (stepMs * due.Length));

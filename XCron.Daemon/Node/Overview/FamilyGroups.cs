@@ -77,7 +77,8 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
             _ids.Add(job.Key);
             _entries.TryAdd(job.Key.Pattern, new());
             var merged = _entries[job.Key.Pattern];
-            (merged.IsPattern, merged.Places) = (true, []);
+            merged.IsPattern = true;
+            merged.Places = [];
             foreach (var family in families.Where(family => family != job.Key.Pattern))
             {
                 merged.Group.Add(_entries[family].Group);

@@ -26,7 +26,8 @@ internal readonly record struct IdGuess(string Pattern, string Endpoint, int Nee
         // In order-V1St_GXR-Z5jd, the id can have further hyphens.
         var separator = "/:.".FirstOrDefault(family.Contains, family.FirstOrDefault("-_".Contains));
         var maxParts = separator is '-' or '_' ? 2 : int.MaxValue;
-        var (parts, ids) = (family.Split(separator, maxParts), name.Split(separator, maxParts));
+        var parts = family.Split(separator, maxParts);
+        var ids = name.Split(separator, maxParts);
         var path = url.Split('?', '#')[0].Split('/');
         for (var index = name.Length == 0 ? PartsOfOrigin : 0; index < parts.Length; index++)
         {

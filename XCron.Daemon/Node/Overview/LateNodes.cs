@@ -23,7 +23,9 @@ internal sealed class LateNodes
 
     public LateNodes(ITaskReader tasks, SlotLimits places, long nowMs, long lateByMs)
     {
-        (_tasks, _nowMs, _lateByMs) = (tasks, nowMs, lateByMs);
+        _tasks = tasks;
+        _nowMs = nowMs;
+        _lateByMs = lateByMs;
         _nodes = [.. IncidentsOf(tasks).Select(static incident => incident.Subject)];
         foreach (var ((_, host), claims) in ReadClaims())
         {

@@ -101,10 +101,13 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
             return null;
 
         // The oldest go first. Those of the same age are mixed, and one that expires takes no turn.
-        var (ahead, all, wanted) = (0.0, 0.0, 0.0);
+        var ahead = 0.0;
+        var all = 0.0;
+        var wanted = 0.0;
         foreach (var sameAge in _groups.GroupBy(static one => one.Key.AgeMs).OrderByDescending(static one => one.Key))
         {
-            var (together, expired) = (sameAge.Sum(static one => one.Value.All), 0.0);
+            var together = sameAge.Sum(static one => one.Value.All);
+            var expired = 0.0;
             foreach (var ((_, leftMs), runs) in sameAge)
             {
                 var lateShare = 1 - Math.Clamp(((perSecond * leftMs / 1000) - ahead) / together, 0, 1);

@@ -22,8 +22,12 @@ internal sealed class QueueBacklogs
     // For each queue with a backlog. Only searches use it, and they wait for each other.
     private Dictionary<string, Verdict> _verdicts = [];
 
-    public QueueBacklogs(ITaskReader tasks, TimeProvider time) =>
-        (_tasks, _time, _results) = (tasks, time, new(Search, time));
+    public QueueBacklogs(ITaskReader tasks, TimeProvider time)
+    {
+        _tasks = tasks;
+        _time = time;
+        _results = new(Search, time);
+    }
 
     private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -55,7 +59,8 @@ internal sealed class QueueBacklogs
     {
         foreach (var queue in _tasks.Queues.All)
         {
-            var (former, limits) = (ProgressOf(queue), queue.Limits);
+            var former = ProgressOf(queue);
+            var limits = queue.Limits;
             if (former.Limits == limits)
                 continue;
             var resumedMs = former.Limits.IsPaused ? NowMs : former.ResumedMs;

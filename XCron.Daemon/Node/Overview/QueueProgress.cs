@@ -66,7 +66,8 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
                 return null;
 
             // The complete samples are exact, but only the time up to now shows that the queue has stalled.
-            var (steps, newest) = (_samples.Sum(static sample => sample.Steps), _samples[^1]);
+            var steps = _samples.Sum(static sample => sample.Steps);
+            var newest = _samples[^1];
             var perMs = (double)steps / (nowMs - oldest.FirstMs);
             if (newest.FirstMs > oldest.FirstMs)
                 perMs = Math.Min(perMs, (double)(steps - newest.Steps) / (newest.FirstMs - oldest.FirstMs));

@@ -151,12 +151,15 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             _outcomes.Clear();
             _failing.Clear();
             _expired.Clear();
-            (_forgottenUntilMs, _failedForgottenUntilMs) = (0, tasks.Failures.ForgottenUntilMs);
+            _forgottenUntilMs = 0;
+            _failedForgottenUntilMs = tasks.Failures.ForgottenUntilMs;
         }
 
         // Freeze the state at this log entry, so that no run is counted both from the histories and from a later
         // change.
-        var (view, failures, counters) = (tasks.Freeze(), tasks.Failures.Read(), tasks.Counters);
+        var view = tasks.Freeze();
+        var failures = tasks.Failures.Read();
+        var counters = tasks.Counters;
         var before = Seeded;
         Seeded = (Start ?? Task.Run)(async () =>
         {
@@ -190,7 +193,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         long latestMs;
         lock (_lock)
-            (latestMs, _early) = (_latestScheduledMs, _early ?? new(tasks, Time));
+        {
+            latestMs = _latestScheduledMs;
+            _early = _early ?? new(tasks, Time);
+        }
+
         return _early.Find(latestMs);
     }
 
@@ -343,8 +350,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         var failed = new OrderedDictionary<RunCursor, TaskRun>();
         foreach (var run in failures.Reverse().Select(TaskRun.Of))
             failed[run.Place] = run;
-        var (outcomes, latestScheduledMs) = (new OutcomeCounts(), 0L);
-        var (seenRuns, seenSkips, forgottenUntilMs, failedForgottenUntilMs) = (0L, 0L, 0L, 0L);
+        var outcomes = new OutcomeCounts();
+        var latestScheduledMs = 0L;
+        var seenRuns = 0L;
+        var seenSkips = 0L;
+        var forgottenUntilMs = 0L;
+        var failedForgottenUntilMs = 0L;
         foreach (var record in view.Tasks(onlyOld: true))
         {
             if (!record.Runs.IsEmpty || record.HasFailed)

@@ -63,7 +63,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// <summary>The run that blocks a task in order.</summary>
     public TaskTime Of(Backlog backlog, TaskRecord waiter)
     {
-        var (root, isSeen) = (backlog.Root, team?.Covers(backlog.Root.Name) != false);
+        var root = backlog.Root;
+        var isSeen = team?.Covers(backlog.Root.Name) != false;
         var run = isSeen && root.Task is { } task ? Of(task, backlog.Time!, backlog.Cause!.Value) : new TaskTime
         {
             Name = isSeen ? ResponseValue.OrNull(root.Name) : null,
@@ -97,7 +98,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         var isActive = backfill.Times.Count > 0;
         var step =
             isActive ? tasks.Order.Down(first).Find(one => one.Id.Value == backfill.Steps[backfill.Step].TaskId) : null;
-        var (stopped, isSeen) = (step?.Backfill?.StoppedRun, step is not null && team?.Covers(step) != false);
+        var stopped = step?.Backfill?.StoppedRun;
+        var isSeen = step is not null && team?.Covers(step) != false;
         var stoppedBy = stopped is not null ? BackfillWords.Run : ResponseValue.OrNull(backfill.StoppedBy);
         return new BackfillProgress
         {
@@ -140,7 +142,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
 
     private TaskTime Of(TaskRecord task, TimeAccount time, DebtCause cause)
     {
-        var (last, open) = (time.Result, time.Latest?.Open);
+        var last = time.Result;
+        var open = time.Latest?.Open;
         var job = open is { CanExpire: true } ? open.Job : null;
         var sequence = time.Latest?.Sequence ?? last?.Sequence ?? 0;
         var work = open is { IsUnderWay: true } ? Work.None : time.Work;

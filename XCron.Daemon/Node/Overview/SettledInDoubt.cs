@@ -72,7 +72,8 @@ internal sealed class SettledInDoubt(ITaskReader tasks)
             .Select(static entry => entry.Decode()).ToLookup(static change => change.TaskId);
         foreach (var task in ids.Select(id => tasks.Find(new TaskId(id))).OfType<TaskRecord>())
         {
-            var (account, id) = (tasks.AccountOf(task), task.Id.Value);
+            var account = tasks.AccountOf(task);
+            var id = task.Id.Value;
             var own = changes[id].Concat(changes[0].Where(summary => summary.Tasks.Contains(id)))
                 .OrderBy(static change => change.Order).ToList();
             var failed = account.Rows.FindAll(run => IsDismissedFailure(run) && nowMs - run.EndMs < ShownMs

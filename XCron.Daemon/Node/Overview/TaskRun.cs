@@ -30,7 +30,10 @@ internal sealed record TaskRun
     private TaskRun(TaskId task, EncodedDefinition definition, TaskQueue? queue = null)
     {
         Task = task;
-        (Type, Name, Url, Queue) = (TaskType.Unspecified, "", "", TaskQueue.Default);
+        Type = TaskType.Unspecified;
+        Name = "";
+        Url = "";
+        Queue = TaskQueue.Default;
         var reader = new WireReader(definition.Bytes);
         while (!reader.AtEnd)
         {

@@ -106,7 +106,11 @@ internal sealed class UndoneFamily(bool isProblem)
         Selected += run.IsSelected ? 1 : 0;
         var canBeSent = (run.Traits & (UndoneTraits.PastDeadline | UndoneTraits.InDoubt)) == 0;
         if ((!task.IsRunning, canBeSent, run.Last?.EndMs ?? 0) is var rank && rank.CompareTo(_exampleRank) > 0)
-            (_exampleRank, Example) = (rank, (task.Id, run.Last, EndpointUrl.Of(task.Definition.Utf8Url)));
+        {
+            _exampleRank = rank;
+            Example = (task.Id, run.Last, EndpointUrl.Of(task.Definition.Utf8Url));
+        }
+
         if (_tasks.Count < MaxNamedTasks || run.Note is not null)
             Keep(FoundTasks.Of(task.Id, task.Definition) with { Detail = run.Note });
     }
@@ -116,7 +120,11 @@ internal sealed class UndoneFamily(bool isProblem)
         Add(other.Count, other.SinceMs, other._retryDueMs, other.Traits);
         Selected += other.Selected;
         if (other._exampleRank.CompareTo(_exampleRank) > 0)
-            (_exampleRank, Example) = (other._exampleRank, other.Example);
+        {
+            _exampleRank = other._exampleRank;
+            Example = other.Example;
+        }
+
         foreach (var task in other._tasks.Take(maxNamed))
             Keep(task);
     }
@@ -165,7 +173,8 @@ internal sealed class UndoneFamilies(bool isByEndpoint)
         foreach (var (name, pair) in all)
             (pair.Of(isProblem).Name, pair.Of(isProblem).IsPattern) = name;
 
-        var (named, others) = (isByEndpoint ? MaxCounted : Findings.MaxOfKind, _others.Of(isProblem));
+        var named = isByEndpoint ? MaxCounted : Findings.MaxOfKind;
+        var others = _others.Of(isProblem);
         var oldestFirst = all.Select(one => one.Group.Of(isProblem)).Where(static one => one.Count > 0)
             .OrderBy(static one => one.SinceMs).ThenBy(static one => one.Name, StringComparer.Ordinal).ToList();
         foreach (var family in oldestFirst.Skip(named))

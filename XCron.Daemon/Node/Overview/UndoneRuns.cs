@@ -37,7 +37,11 @@ internal sealed class UndoneRuns
         ITaskReader tasks, Func<Undone, TaskId[]> candidates, SettledInDoubt inDoubt, QueueBacklogs backlogs,
         TimeProvider time)
     {
-        (_tasks, _candidates, _inDoubt, _backlogs, _time) = (tasks, candidates, inDoubt, backlogs, time);
+        _tasks = tasks;
+        _candidates = candidates;
+        _inDoubt = inDoubt;
+        _backlogs = backlogs;
+        _time = time;
         _results = new(Search, time);
     }
 
@@ -60,7 +64,8 @@ internal sealed class UndoneRuns
     /// <summary>Whether a run that has waited since a time has used half of its retry.for or its deadline.</summary>
     public static bool IsHalfOver(in TaskFrame task, OpenRun? run, long sinceMs, long nowMs)
     {
-        var (forMs, deadlineMs) = (task.Definition.RetryForMs, task.Definition.DeadlineMs);
+        var forMs = task.Definition.RetryForMs;
+        var deadlineMs = task.Definition.DeadlineMs;
         var retriesSinceMs = run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs;
         return (forMs != 0 && nowMs - retriesSinceMs >= forMs / 2)
             || (deadlineMs != 0 && nowMs - (run?.ScheduledMs ?? task.NextRunMs) >= deadlineMs / 2);
@@ -194,7 +199,8 @@ internal sealed class UndoneRuns
             return null;
 
         var pause = task.ToRecord(queue: null).Pause;
-        var (isByRestore, note) = (pause?.By == TaskWords.PausedByRestore, ResponseValue.OrNull(pause?.Note ?? ""));
+        var isByRestore = pause?.By == TaskWords.PausedByRestore;
+        var note = ResponseValue.OrNull(pause?.Note ?? "");
         return new(sinceMs, IsProblem: isInForeignQueue || IsHalfOver(task, run, sinceMs, nowMs))
         {
             Last = run?.LastAttempt,

@@ -99,7 +99,8 @@ internal sealed class Handover(
             return false;
 
         // The signal is in the list before the first look, so no change between a look and the wait is missed.
-        var (changed, started) = (new ChangeSignal(), time.GetTimestamp());
+        var changed = new ChangeSignal();
+        var started = time.GetTimestamp();
         lock (_gate)
         {
             if (_waiting.Count >= options.MaxConcurrent / 4)

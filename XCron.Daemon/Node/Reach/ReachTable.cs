@@ -43,7 +43,8 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
             _all[service] = row = new Row { Proof = ProofFor(service) };
         }
 
-        var (known, wasOwn) = (row.Known, IsOwn(row));
+        var known = row.Known;
+        var wasOwn = IsOwn(row);
         row.ReachedSince = sample.Reaching.Contains(self) ? row.ReachedSince ?? time.GetTimestamp() : null;
         var isProven = row.ReachedSince is { } since && time.GetElapsedTime(since) >= second * row.Proof;
         var reaching = wasOwn && !isProven ? sample.Reaching.Remove(self) : sample.Reaching;

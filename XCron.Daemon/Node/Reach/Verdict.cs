@@ -20,7 +20,8 @@ internal sealed record Verdict(
     public static Verdict Of(NodeId self, IEnumerable<Reachability> services, IReadOnlySet<NodeId> surveyed)
     {
         var byOwn = services.ToLookup(one => one.Known.Missing.Contains(self));
-        var (missed, reached) = (byOwn[true], byOwn[false]);
+        var missed = byOwn[true];
+        var reached = byOwn[false];
         ImmutableArray<NodeId> better =
         [
             .. missed.SelectMany(static one => one.Known.Reaching)

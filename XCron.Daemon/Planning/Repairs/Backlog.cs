@@ -35,7 +35,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
             return null;
 
         // Only an import can have made a cycle.
-        var (root, seen) = (first, new HashSet<(TaskId, long)>());
+        var root = first;
+        var seen = new HashSet<(TaskId, long)>();
         while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs))
             && (order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, state)) is { } earlier)
             root = earlier;
@@ -54,7 +55,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     /// <summary>How many times have come that the schedule has yet to send.</summary>
     public static long CountDue(TaskRecord task, ITaskLookup state, long nowMs)
     {
-        var (account, count) = (new RecordAccount(task), task.QueuedDueMs != 0 ? 1L : 0);
+        var account = new RecordAccount(task);
+        var count = task.QueuedDueMs != 0 ? 1L : 0;
         var afterMs = Math.Max(task.NextDueMs - 1, account.DismissedUntilMs);
         if (task.NextDueMs != 0 && afterMs < nowMs)
         {

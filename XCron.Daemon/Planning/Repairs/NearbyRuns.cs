@@ -54,7 +54,8 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
             return null;
 
         var day = Zone.DateOf(time.ScheduledMs);
-        var (firstMs, lastMs) = (Zone.StartOf(day), Zone.EndOf(day));
+        var firstMs = Zone.StartOf(day);
+        var lastMs = Zone.EndOf(day);
         var others = Between(firstMs, lastMs).Concat(ComingFromEarlierSteps(time, lastMs))
             .Where(other => other.ScheduledMs != time.ScheduledMs && !HasNewZoneSince(time, other));
         if (!others.Any() || !RunsOnceADay.Value)
@@ -114,7 +115,8 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
             return null;
 
         var day = Zone.DateOf(time.ScheduledMs);
-        var (firstMs, lastMs) = (Zone.StartOf(day), Zone.EndOf(day));
+        var firstMs = Zone.StartOf(day);
+        var lastMs = Zone.EndOf(day);
         var others = (account.Task.Settled?.Between(firstMs, lastMs) ?? []).Concat(Named)
             .Where(timeMs => timeMs != time.ScheduledMs && firstMs <= timeMs && timeMs <= lastMs);
         return !others.Any() || !RunsOnceADay.Value ? null : others.Select(account.At)

@@ -51,14 +51,20 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
         var task = account.Task;
         var command = new RunTask { Again = RunId.Format(task.Id, run.Sequence), HadOwnBody = run.HasOwnBody };
         if (run.ScheduledMs <= nowMs && tasks.Failures.IsUnrepeated(task.Id.Value, run.ScheduledMs, run.Sequence))
-            (command.ScheduledMs, command.UnrepeatedAt) = (run.ScheduledMs, task.RunCount + task.MissedCount);
+        {
+            command.ScheduledMs = run.ScheduledMs;
+            command.UnrepeatedAt = task.RunCount + task.MissedCount;
+        }
+
         return Complete(command);
     }
 
     private TaskCommand Complete(RunTask command)
     {
-        (command.TaskId, command.NowMs) = (account.Task.Id.Value, Math.Max(nowMs, command.ScheduledMs));
-        (command.Waits, command.UnlessSettled) = (true, IsGuarded);
+        command.TaskId = account.Task.Id.Value;
+        command.NowMs = Math.Max(nowMs, command.ScheduledMs);
+        command.Waits = true;
+        command.UnlessSettled = IsGuarded;
         return new() { Run = command };
     }
 }

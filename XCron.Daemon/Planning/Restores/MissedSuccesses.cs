@@ -25,7 +25,8 @@ internal static class MissedSuccesses
     /// <param name="nowMs">The time of the restore.</param>
     public static TaskRecord Owe(TaskRecord follower, List<TaskRecord> steps, DueTimes? due, long backupMs, long nowMs)
     {
-        var (own, predecessor) = (TaskAccount.WithoutFailureLog(follower), TaskAccount.WithoutFailureLog(steps[0]));
+        var own = TaskAccount.WithoutFailureLog(follower);
+        var predecessor = TaskAccount.WithoutFailureLog(steps[0]);
         var heardMs = Math.Max(Math.Max(follower.CreateTimeMs, backupMs), own.ForgottenUntilMs);
 
         // A run by hand outside the schedule is no debt.
@@ -81,7 +82,8 @@ internal static class MissedSuccesses
         if (due.NextAfter(knownMs) is not (not 0 and var firstMs) || firstMs > untilMs)
             return null;
 
-        var (keptMs, predecessor) = (due.OldestKept(firstMs, untilMs, Ledger.MaxDebts), new RecordAccount(steps[0]));
+        var keptMs = due.OldestKept(firstMs, untilMs, Ledger.MaxDebts);
+        var predecessor = new RecordAccount(steps[0]);
         for (var timeMs = keptMs; timeMs != 0 && timeMs <= untilMs; timeMs = due.NextAfter(timeMs))
         {
             var isOwed = steps.Exists(step =>

@@ -50,7 +50,8 @@ internal sealed class Succession
 
         _replaced = new TaskAccount(DebtRules.Carry(replaced, _version), listed);
         _times = [.. _replaced.Times.Select(_replaced.At)];
-        (_dueTimesOf, _nowMs) = (dueTimesOf, nowMs);
+        _dueTimesOf = dueTimesOf;
+        _nowMs = nowMs;
         _settled = version.Has(Rule.SettledTimes) ? SettledRules.Of(replaced, chain) : null;
     }
 
@@ -99,7 +100,8 @@ internal sealed class Succession
 
     private static bool HaveSameSchedule(TaskRecord one, TaskRecord other)
     {
-        var (terms, others) = (one.Definition.Terms, other.Definition.Terms);
+        var terms = one.Definition.Terms;
+        var others = other.Definition.Terms;
         return (terms.Format, terms.Timezone) == (others.Format, others.Timezone)
             && !ScheduleParser.CountsFromStart(terms.Format)
             && one.Definition.Calendar == other.Definition.Calendar;

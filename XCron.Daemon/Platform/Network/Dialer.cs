@@ -24,7 +24,8 @@ internal static class Dialer
     public static async ValueTask<Stream> ConnectAsync(
         SocketsHttpConnectionContext context, CancellationToken cancellationToken)
     {
-        var (host, port) = (context.DnsEndPoint.Host, context.DnsEndPoint.Port);
+        var host = context.DnsEndPoint.Host;
+        var port = context.DnsEndPoint.Port;
         var addresses = IPAddress.TryParse(host, out var literal)
             ? [literal.IsIPv4MappedToIPv6 ? literal.MapToIPv4() : literal]
             : await Dns.GetHostAddressesAsync(host, cancellationToken);

@@ -128,7 +128,8 @@ internal sealed class TimingWheel
         if (slot == None || startMs > nowMs)
             return false;
 
-        (_first[Reached], _last[Reached]) = (_first[slot], _last[slot]);
+        _first[Reached] = _first[slot];
+        _last[Reached] = _last[slot];
         _entries[_first[slot]].Previous = _entries[_last[slot]].Next = ~Reached;
         _first[slot] = _last[slot] = None;
         MarkEmpty(slot);
@@ -205,7 +206,8 @@ internal sealed class TimingWheel
     private void Unlink(int handle)
     {
         ref var entry = ref _entries[handle];
-        var (previous, next) = (entry.Previous, entry.Next);
+        var previous = entry.Previous;
+        var next = entry.Next;
         if (previous >= 0)
             _entries[previous].Next = next;
         else

@@ -118,7 +118,8 @@ internal sealed class WheelEntries
     {
         ref var entry = ref this[handle];
         ref var first = ref buckets[BucketOf(entry.Key, buckets)];
-        (entry.SameBucket, first) = (first, handle);
+        entry.SameBucket = first;
+        first = handle;
     }
 
     private static int PartOf(long key) => (int)(HashOf(key) >> (64 - PartBits));

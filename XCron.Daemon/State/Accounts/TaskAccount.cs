@@ -78,7 +78,8 @@ internal sealed class TaskAccount(
 
     public TimeAccount At(long timeMs)
     {
-        var (runs, entry) = (RunsAt(timeMs), Task.Ledger?.Find(timeMs));
+        var runs = RunsAt(timeMs);
+        var entry = Task.Ledger?.Find(timeMs);
         var latest = runs.Find(static run => run.IsOpen) ?? runs.FirstOrDefault();
         var skip = latest is null ? Skips.Find(row => row.Touches(timeMs, timeMs)) : null;
         var body = Task.OwnBodies?.Find(timeMs);

@@ -87,7 +87,8 @@ internal sealed class BatchCheck(ITaskLookup state)
         if (UpdateTaskHandler.RelinksStep(state, task, update.Definition.Span))
             return ResultCode.InBackfill;
         _updates[update.TaskId] = update;
-        var (name, newName) = (task.Definition.Name, update.Definition.View.Name);
+        var name = task.Definition.Name;
+        var newName = update.Definition.View.Name;
         if (name == newName)
             return Define(name, update.Definition.Span);
         if (!update.Renames || name.Length == 0 || _tasks.ContainsKey(name) || state.FindHolder(newName) is not null)
@@ -156,7 +157,8 @@ internal sealed class BatchCheck(ITaskLookup state)
             return predecessor == name;
 
         // Unlinked followers of 0.3 can have a cycle of names.
-        var (earlier, seen) = (predecessor, new HashSet<string>(StringComparer.Ordinal));
+        var earlier = predecessor;
+        var seen = new HashSet<string>(StringComparer.Ordinal);
         while (earlier is not (null or "") && earlier != name && seen.Add(earlier))
             earlier = PredecessorOf(earlier);
         return earlier == name;

@@ -129,7 +129,8 @@ internal static class DismissHandler
     private static (TaskRecord Task, int Others) MarkRuns(
         StateTables tables, TaskRecord before, TaskRecord after, DismissRun command)
     {
-        var (firstMs, lastMs) = (command.ScheduledMs, Math.Max(command.ScheduledMs, command.UntilMs));
+        var firstMs = command.ScheduledMs;
+        var lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
         if (after.Ledger is { } ledger)
         {
             // The ledger has kept its older debts, because they end only together.
@@ -144,7 +145,10 @@ internal static class DismissHandler
             if (untilMs > ledger.DismissedUntilMs)
                 after = after with { Ledger = ledger with { DismissedUntilMs = untilMs } };
             if (ledger.FreeUntilMs > former.FreeUntilMs && command.UntilMs == 0)
-                (firstMs, lastMs) = (Math.Min(firstMs, former.FreeUntilMs + 1), ledger.FreeUntilMs);
+            {
+                firstMs = Math.Min(firstMs, former.FreeUntilMs + 1);
+                lastMs = ledger.FreeUntilMs;
+            }
         }
 
         // Without a ledger, a row of skipped times can only be dismissed as a whole.

@@ -96,7 +96,8 @@ internal sealed class RestoreTrial(ITaskLookup real)
         if (Uncopied(first) is null)
             return;
 
-        var (chain, found) = (new SortedDictionary<long, TaskRecord>(), new Queue<TaskRecord?>([first]));
+        var chain = new SortedDictionary<long, TaskRecord>();
+        var found = new Queue<TaskRecord?>([first]);
         var names = new HashSet<string>(StringComparer.Ordinal);
         while (found.TryDequeue(out var task))
         {

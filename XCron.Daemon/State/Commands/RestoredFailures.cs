@@ -23,7 +23,8 @@ internal static class RestoredFailures
     /// <summary>Makes the log of failures agree with a task that has the runs of the one it has replaced.</summary>
     public static void Relist(StateTables tables, TaskRecord task, TaskId replaced)
     {
-        var (log, account) = (tables.Failures, TaskAccount.WithoutFailureLog(task, tables.Version));
+        var log = tables.Failures;
+        var account = TaskAccount.WithoutFailureLog(task, tables.Version);
         foreach (var run in account.Runs.Select(static run => run.Ended).OfType<FinishedRun>().Reverse())
         {
             var isListed = log.Find(task.Id, run.Sequence) is not null;
@@ -51,7 +52,8 @@ internal static class RestoredFailures
         var unsettled = TaskAccount.WithoutFailureLog(task, tables.Version).Unsettled;
         foreach (var time in unsettled.Where(static time => time.HasFailed))
         {
-            var (timeMs, failed) = (time.ScheduledMs, time.Latest?.Ended);
+            var timeMs = time.ScheduledMs;
+            var failed = time.Latest?.Ended;
             var sequence = time.Latest?.Sequence ?? log.Between(task.Id, timeMs, timeMs).LastOrDefault().Sequence;
 
             // An open run goes on under its own id.
@@ -76,7 +78,8 @@ internal static class RestoredFailures
         var unsettled = TaskAccount.WithoutFailureLog(backedUp, tables.Version).Unsettled;
         foreach (var timeMs in unsettled.Select(static time => time.ScheduledMs))
         {
-            var (time, nowMs) = (account.At(timeMs), Math.Max(timeMs, tables.Changes.TimeMs));
+            var time = account.At(timeMs);
+            var nowMs = Math.Max(timeMs, tables.Changes.TimeMs);
             if (time.HasOwnBody || !time.IsSettled)
                 continue;
             if (tables.Failures.RepairedMs(settled.Id, timeMs) != 0)
@@ -94,7 +97,8 @@ internal static class RestoredFailures
     {
         if (!FailureLog.IsValid(restored.Failed))
             return false;
-        var (id, run) = (new TaskId(restored.Failed.TaskId), restored.Failed.Run);
+        var id = new TaskId(restored.Failed.TaskId);
+        var run = restored.Failed.Run;
         return tables.Find(id) is not null || tables.Failures.IsRepaired(id, run.ScheduledMs, run.EndMs)
             || (!restored.MayReplace && restored.Failed.Definition.View.Name is not "" and var name
                 && tables.FindByName(name) is not null);

@@ -43,7 +43,11 @@ internal static class RestoredTask
     public static void Hold(TaskRecordMessage task, PauseMessage pause)
     {
         if (task.Phase == (int)TaskPhase.Scheduled)
-            (task.Phase, task.Pause) = ((int)TaskPhase.Paused, pause);
+        {
+            task.Phase = (int)TaskPhase.Paused;
+            task.Pause = pause;
+        }
+
         task.Pause?.UntilMs = 0;
         foreach (var run in OpenRunsOf(task))
             run.Held = true;
@@ -170,7 +174,8 @@ internal static class RestoredTask
         if (runs.Length - Math.Min(ofBackfill, 1) > most)
             return $"open_runs has {runs.Length} runs; must be at most {most}";
 
-        var (known, byHand) = (new HashSet<long>(), 0);
+        var known = new HashSet<long>();
+        var byHand = 0;
         foreach (var run in runs)
         {
             if (run.Sequence <= 0 || run.Sequence > task.RunSequence)

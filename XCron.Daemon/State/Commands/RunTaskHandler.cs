@@ -35,7 +35,8 @@ internal static class RunTaskHandler
     private static ChangeResult Open(
         StateTables tables, TaskAccount account, ManualRunVerdict.Open open, RunTask command)
     {
-        var (record, nowMs) = (account.Task, command.NowMs);
+        var record = account.Task;
+        var nowMs = command.NowMs;
         var (scheduledMs, afterRun, body, owner) = open;
 
         // With the id of its time, a run with its own body could come back with the task's body once it is forgotten.

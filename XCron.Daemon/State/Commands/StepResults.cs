@@ -62,7 +62,9 @@ internal static class StepResults
         if (tag != AnswerTag)
             throw new InvalidDataException($"A CreateTasksResult has no field {tag >> 3}.");
 
-        var (code, id, existing) = (0, 0L, false);
+        var code = 0;
+        var id = 0L;
+        var existing = false;
         var reader = new WireReader(outer.ReadBytes());
         while (!reader.AtEnd)
         {

@@ -204,7 +204,8 @@ internal static class UpdateTaskHandler
         if (record.Runs.IsEmpty || body.SequenceEqual(definition.Body))
             return record.Runs;
 
-        var (kept, mayTake) = (body.ToArray(), version.Has(Rule.WaitingRunsTakeUpdates));
+        var kept = body.ToArray();
+        var mayTake = version.Has(Rule.WaitingRunsTakeUpdates);
         return record.Runs.Map(run =>
             run with { Body = run.HasOwnBody || (mayTake && run.IsUntouched) ? null : run.Body ?? kept });
     }

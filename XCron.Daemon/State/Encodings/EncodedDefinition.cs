@@ -222,7 +222,8 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <param name="isPaused">Whether to create the task paused.</param>
     public bool TryRead(out TaskType type, out ReadOnlySpan<byte> name, out bool isPaused)
     {
-        (type, isPaused) = (TaskType.Unspecified, false);
+        type = TaskType.Unspecified;
+        isPaused = false;
         name = default;
         try
         {

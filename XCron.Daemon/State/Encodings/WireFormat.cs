@@ -81,12 +81,14 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     {
         // Each byte has 7 bits of the number. The first byte below 0x80 is the last one. Times and ids are long, so
         // the first eight bytes are read at once if there are that many.
-        var (value, i) = (0UL, 0);
+        var value = 0UL;
+        var i = 0;
         if (BinaryPrimitives.TryReadUInt64LittleEndian(bytes, out var word))
         {
             var lastBytes = ~word & 0x8080_8080_8080_8080;
             var untilFirstLast = lastBytes ^ (lastBytes - 1);
-            (value, i) = (JoinSevens(word & untilFirstLast), sizeof(ulong));
+            value = JoinSevens(word & untilFirstLast);
+            i = sizeof(ulong);
             if (lastBytes != 0)
                 return (value, (int)((uint)BitOperations.TrailingZeroCount(lastBytes) / 8) + 1);
         }

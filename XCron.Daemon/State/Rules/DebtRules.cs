@@ -234,7 +234,8 @@ internal static class DebtRules
         {
             if (!task.Skips(debt.ScheduledMs))
                 return !IsUnused(task, debt);
-            var (ledger, timeMs) = (task.Ledger!, debt.ScheduledMs);
+            var ledger = task.Ledger!;
+            var timeMs = debt.ScheduledMs;
             return ledger.Debts.Length > MaxPassedDismissals && timeMs < ledger.Debts[^MaxPassedDismissals].ScheduledMs
                 && task.JustEnded.Any(run =>
                     run.Status == RunStatus.Ok && run.ScheduledMs > timeMs && ledger.Owes(run.ScheduledMs));
@@ -277,7 +278,8 @@ internal static class DebtRules
     /// <summary>A time can have had a run before it is named, for example a make-up for a day that was off.</summary>
     private static void Add(RecordAccount account, List<Debt> debts, Debt debt)
     {
-        var (task, index) = (account.Task, debts.Count);
+        var task = account.Task;
+        var index = debts.Count;
         while (index > 0 && debts[index - 1].ScheduledMs >= debt.ScheduledMs)
             index--;
         if (debt.ScheduledMs <= task.Ledger!.SettledUntilMs

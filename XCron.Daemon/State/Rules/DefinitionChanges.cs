@@ -28,7 +28,8 @@ internal static class DefinitionChanges
         if (new EncodedDefinition(before).Name is var formerName && formerName != entry.Name)
             entry.FormerName = formerName;
 
-        var (old, now) = (Split(before), Split(after));
+        var old = Split(before);
+        var now = Split(after);
         var changed = old.Except(now).Concat(now.Except(old));
         var longFields = changed.Where(IsLong).Select(static value => value.Field).Distinct().Order().ToList();
         entry.Before = Reduce(old, now, longFields, headerValue: "0");

@@ -80,7 +80,8 @@ internal static class FollowerRules
         // If a follower of successes has forgotten its run, it sends the same id again, and the receiver knows it.
         var isRepetition = hasRun || (after.When != AfterWhen.Succeeds
             && ended.Sequence > RunSequences.FirstRepetition && account.ForgottenUntilMs >= ended.ScheduledMs);
-        var (scheduledMs, nowMs) = (ended.ScheduledMs, Math.Max(ended.EndMs, ended.ScheduledMs));
+        var scheduledMs = ended.ScheduledMs;
+        var nowMs = Math.Max(ended.EndMs, ended.ScheduledMs);
         var sequence = repeats ? ended.Sequence
             : isRepetition ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, Rule.IdsOfTimes.Since)
             : scheduledMs;

@@ -37,7 +37,8 @@ internal sealed class LatestDebts : IDebtModel
         debts.RemoveAll(static debt => debt.State == DebtState.Dismissed);
 
         // In a follower, a time between the oldest and the newest can have the first deadline.
-        var (oldest, newest) = (debts.FirstOrDefault(), debts.LastOrDefault());
+        var oldest = debts.FirstOrDefault();
+        var newest = debts.LastOrDefault();
         var earliest = debts.DefaultIfEmpty().MinBy(static debt => debt.DeadlineMs);
         debts.RemoveAll(debt => debt != oldest && debt != earliest && debt != newest);
         var freeMs = Math.Max(ledger.FreeUntilMs, settled.ScheduledMs);

@@ -76,7 +76,8 @@ internal static class RetryTime
     private static double Vary(double waitMs, long maxMs, double chance)
     {
         waitMs = Math.Min(waitMs, maxMs);
-        var (leastMs, mostMs) = (waitMs * (1 - Jitter), Math.Min(waitMs * (1 + Jitter), maxMs));
+        var leastMs = waitMs * (1 - Jitter);
+        var mostMs = Math.Min(waitMs * (1 + Jitter), maxMs);
         return leastMs + ((mostMs - leastMs) * chance);
     }
 

@@ -23,7 +23,8 @@ internal static class SettledRules
         if (task.Settled is { } stored)
             return stored;
 
-        var (account, times) = (new RecordAccount(task), SettledTimes.None.ToDraft());
+        var account = new RecordAccount(task);
+        var times = SettledTimes.None.ToDraft();
         foreach (var run in Enumerable.Reverse(account.Rows))
             Note(times, run, task.Ledger);
         foreach (var range in task.Taken?.Ranges ?? [])
@@ -54,7 +55,8 @@ internal static class SettledRules
         if (!AreKeptBy(after))
             return after with { Settled = null };
 
-        var (settled, draft) = (after.Settled!, (SettledTimes.Draft?)null);
+        var settled = after.Settled!;
+        var draft = (SettledTimes.Draft?)null;
         foreach (var debt in after.Ledger?.Debts ?? [])
         {
             if (debt.State == DebtState.Dismissed && !settled.IsDismissed(debt.ScheduledMs))

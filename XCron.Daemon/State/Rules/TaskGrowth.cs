@@ -114,7 +114,8 @@ internal static class TaskGrowth
             return 0;
 
         // Twice the size, because a task that changes often has old frames that are not removed yet.
-        var (isAsync, watch) = (definition.IsAsync, inForce ?? definition.Watch);
+        var isAsync = definition.IsAsync;
+        var watch = inForce ?? definition.Watch;
         var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0)
             + (isAsync && watch.WithinMs != 0 ? Ledger.MaxMessageBytes : 0);
         var room = definition.KeptRuns - 1;

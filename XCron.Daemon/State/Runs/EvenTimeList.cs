@@ -34,7 +34,8 @@ internal static class EvenTimeList
         rows.Insert(index, new EvenTimes { FirstMs = timeMs });
 
         // The parts of a row that was split may fit their other neighbours now.
-        for (var (at, joins) = (Math.Max(0, index - 2), 0); joins < 4 && at + 1 < rows.Count; joins++)
+        var at = Math.Max(0, index - 2);
+        for (var joins = 0; joins < 4 && at + 1 < rows.Count; joins++)
             at += TryJoin(rows, at) ? 0 : 1;
     }
 
@@ -81,8 +82,10 @@ internal static class EvenTimeList
 
     private static bool TryJoin(RepeatedField<EvenTimes> rows, int index)
     {
-        var (one, next) = (rows[index], rows[index + 1]);
-        var (gapMs, more) = (next.FirstMs - one.LastMs(), one.More + 1L + next.More);
+        var one = rows[index];
+        var next = rows[index + 1];
+        var gapMs = next.FirstMs - one.LastMs();
+        var more = one.More + 1L + next.More;
         if ((one.More != 0 && one.StepMs != gapMs) || (next.More != 0 && next.StepMs != gapMs) || more > int.MaxValue)
             return false;
         rows[index] = RowOf(one.FirstMs, gapMs, more);

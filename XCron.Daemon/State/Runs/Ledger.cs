@@ -68,11 +68,16 @@ internal sealed record Ledger
     /// <summary>The number of outstanding times, and the oldest of them or 0.</summary>
     public (long Count, long OldestMs) CountOutstanding()
     {
-        var (count, oldestMs) = (0L, 0L);
+        var count = 0L;
+        var oldestMs = 0L;
         foreach (var debt in Debts)
         {
             if (debt.State == DebtState.Outstanding)
-                (count, oldestMs) = (count + TimesOf(debt), count == 0 ? debt.ScheduledMs : oldestMs);
+            {
+                if (count == 0)
+                    oldestMs = debt.ScheduledMs;
+                count += TimesOf(debt);
+            }
         }
 
         return (Terms.OnlyLatest ? Math.Min(count, 1) : count == 0 ? 0 : count + LaterCount, oldestMs);

@@ -57,14 +57,16 @@ internal static class LedgerFormat
 
     public static void SetDebts(LedgerMessage message, ReadOnlySpan<Debt> debts)
     {
-        var (timeMs, spanMs) = (0L, message.WithinMs);
+        var timeMs = 0L;
+        var spanMs = message.WithinMs;
         foreach (var debt in debts)
         {
             message.Debts.Add(debt.ScheduledMs - timeMs);
             message.Debts.Add(debt.DeadlineMs - debt.ScheduledMs - spanMs);
             message.Debts.Add(
                 (int)debt.State | ((int)(debt.Status ?? 0) << StatusShift) | ((int)debt.Work << WorkShift));
-            (timeMs, spanMs) = (debt.ScheduledMs, debt.DeadlineMs - debt.ScheduledMs);
+            timeMs = debt.ScheduledMs;
+            spanMs = debt.DeadlineMs - debt.ScheduledMs;
         }
     }
 
@@ -76,10 +78,13 @@ internal static class LedgerFormat
             throw new InvalidDataException($"The debts of a task have {numbers.Count} numbers.");
 
         var debts = ImmutableArray.CreateBuilder<Debt>(numbers.Count / Numbers);
-        var (timeMs, spanMs) = (0L, message.WithinMs);
+        var timeMs = 0L;
+        var spanMs = message.WithinMs;
         for (var index = 0; index < numbers.Count; index += Numbers)
         {
-            (timeMs, spanMs, var bits) = (timeMs + numbers[index], spanMs + numbers[index + 1], numbers[index + 2]);
+            timeMs = timeMs + numbers[index];
+            spanMs = spanMs + numbers[index + 1];
+            var bits = numbers[index + 2];
             if ((DebtState)(bits & TwoBits) > DebtState.Dismissed)
                 throw new InvalidDataException($"This version does not know the state {bits & TwoBits} of a debt.");
             debts.Add(new Debt(timeMs, timeMs + spanMs)

@@ -18,7 +18,8 @@ internal static class ReportToken
 
     public static bool TryParse(string token, out TaskId task, out byte[] secret)
     {
-        (task, secret) = (default, new byte[SecretBytes]);
+        task = default;
+        secret = new byte[SecretBytes];
         if (token.Split('.') is not [var number, { Length: 2 * SecretBytes } hex]
             || !long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out var id))
             return false;

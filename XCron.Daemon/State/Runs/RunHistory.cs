@@ -20,8 +20,12 @@ internal sealed class RunHistory : IEquatable<RunHistory>
     // An encoded RunHistoryMessage. Invariant: fewer than MaxKept runs, newest first. Empty if there is no last run.
     private readonly byte[] _earlier;
 
-    private RunHistory(FinishedRun? last, byte[] earlier, long byHand) =>
-        (Last, _earlier, ByHand) = (last, earlier, byHand);
+    private RunHistory(FinishedRun? last, byte[] earlier, long byHand)
+    {
+        Last = last;
+        _earlier = earlier;
+        ByHand = byHand;
+    }
 
     /// <summary>The newest run. Null if the history only has to count an open manual run.</summary>
     public FinishedRun? Last { get; }

@@ -86,7 +86,8 @@ internal sealed class SettledTimes(byte[] encoded)
 
         public void Forget(long firstMs, long lastMs)
         {
-            var (span, spans) = (new TimeRange { FirstMs = Math.Max(1, firstMs), LastMs = lastMs }, times.Forgotten);
+            var span = new TimeRange { FirstMs = Math.Max(1, firstMs), LastMs = lastMs };
+            var spans = times.Forgotten;
             if (span.FirstMs > span.LastMs)
                 return;
 
@@ -107,7 +108,8 @@ internal sealed class SettledTimes(byte[] encoded)
         /// <summary>Adds what another task knows.</summary>
         public void TakeOver(SettledTimes other)
         {
-            var (theirs, room) = (other.Message, (long)MaxTakenOver);
+            var theirs = other.Message;
+            var room = (long)MaxTakenOver;
             foreach (var span in theirs.Forgotten)
                 Forget(span.FirstMs, span.LastMs);
             Take(theirs.Extra, timeMs => Succeed(timeMs, isExtra: true));

@@ -100,7 +100,8 @@ internal static class SnapshotLoader
 
     private static CheckedBlock Check(StateTables tables, FrameBlock block)
     {
-        var (queues, calendars) = (tables.Queues, tables.Calendars);
+        var queues = tables.Queues;
+        var calendars = tables.Calendars;
         var result = new CheckedBlock(block);
         for (var rest = block.Bytes; !rest.IsEmpty;)
         {
@@ -249,7 +250,8 @@ internal sealed class SnapshotFrames(Stream source)
         while (true)
         {
             await FillAsync(cancellationToken);
-            var (end, count) = (_start, 0);
+            var end = _start;
+            var count = 0;
             var frameBytes = 0L;
             for (; count < most && TryReadLength(end, out frameBytes) && end + frameBytes <= _end; count++)
                 end += (int)frameBytes;
@@ -312,7 +314,9 @@ internal sealed class SnapshotFrames(Stream source)
     private void Replace(byte[] buffer)
     {
         _buffer.AsSpan(_start, _end - _start).CopyTo(buffer);
-        (_buffer, _start, _end) = (buffer, 0, _end - _start);
+        _buffer = buffer;
+        _end -= _start;
+        _start = 0;
     }
 }
 

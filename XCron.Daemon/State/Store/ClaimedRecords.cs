@@ -28,7 +28,8 @@ internal sealed class ClaimedRecords
         if (record is { Runs.Count: 1, Run.State: RunState.Claimed, Ledger: null }
             && _count < MaxRecords && record.EstimateBytes() <= MaxRecordBytes)
         {
-            (_ids[_count], _records[_count]) = (record.Id.Value, record);
+            _ids[_count] = record.Id.Value;
+            _records[_count] = record;
             _count++;
         }
     }
@@ -38,7 +39,8 @@ internal sealed class ClaimedRecords
         if (SlotOf(id) is not (>= 0 and var slot))
             return;
         _count--;
-        (_ids[slot], _records[slot]) = (_ids[_count], _records[_count]);
+        _ids[slot] = _ids[_count];
+        _records[slot] = _records[_count];
         _records[_count] = null;
     }
 

@@ -98,12 +98,14 @@ internal sealed class FramePages(QueueTable queues)
         if (written - live <= written / 5)
             return -1;
 
-        var (worst, share) = (-1, 0.0);
+        var worst = -1;
+        var share = 0.0;
         for (var number = 0; number < _pages.Length; number++)
         {
             if (number == _open || _pages[number] is not { } page || page.DeadShare <= share)
                 continue;
-            (worst, share) = (number, page.DeadShare);
+            worst = number;
+            share = page.DeadShare;
         }
 
         return worst;

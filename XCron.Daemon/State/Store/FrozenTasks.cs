@@ -54,7 +54,8 @@ internal sealed class FrozenTasks(TaskStore store, TaskShard[] shards, int count
             throw new InvalidOperationException($"Shard {shard.Value} of a frozen state was read before.");
 
         _taken[shard.Value] = true;
-        (var kept, _kept[shard.Value]) = (_kept[shard.Value], null);
+        var kept = _kept[shard.Value];
+        _kept[shard.Value] = null;
         return kept;
     }
 

@@ -46,7 +46,8 @@ internal sealed class LocationIndex
         ref var entry = ref EntryOf(id);
         if (!Unsafe.IsNullRef(ref entry))
         {
-            (var before, entry) = (entry.Place, changed);
+            var before = entry.Place;
+            entry = changed;
             return before;
         }
 
@@ -106,7 +107,8 @@ internal sealed class LocationIndex
             {
                 if (entry.DueSecond > dueBySecond)
                     continue;
-                (places[copied++], after) = (entry.Place, entry.Task);
+                places[copied++] = entry.Place;
+                after = entry.Task;
                 if (copied == places.Length)
                     return copied;
             }
@@ -164,7 +166,8 @@ internal sealed class LocationIndex
     /// <summary>The last block that starts at or before the id, or -1.</summary>
     private int BlockOf(TaskId id)
     {
-        var (least, end) = (0, _blocks.Count);
+        var least = 0;
+        var end = _blocks.Count;
 
         // Most creates and many lookups concern the newest tasks.
         if (end > 0 && _blocks[^1].Entries[0].Id <= id.Value)
@@ -239,7 +242,8 @@ internal sealed class LocationIndex
         /// <summary>The position of the task, or the complement of the position where it belongs.</summary>
         public int Find(TaskId id)
         {
-            var (least, end) = (0, Count);
+            var least = 0;
+            var end = Count;
             if (end > 0 && _entries[end - 1].Id < id.Value)
                 return ~end;
             while (least < end)

@@ -100,7 +100,8 @@ internal sealed class Backfills(StateTables tables)
         if (backfill.FirstSequence == 0 || !tables.Version.Has(Rule.OwedRepetitions))
             return;
 
-        var (sequence, timeMs) = (BackfillRules.SequenceOf(backfill), backfill.Times[0]);
+        var sequence = BackfillRules.SequenceOf(backfill);
+        var timeMs = backfill.Times[0];
         foreach (var next in NextSteps(backfill).Where(next => !next.LeftOut.Contains(timeMs)))
         {
             if (tables.Find(new TaskId(next.TaskId)) is { } step
@@ -175,7 +176,9 @@ internal sealed class Backfills(StateTables tables)
     /// <summary>The history may have no room for the run, so its end is taken from here.</summary>
     private void GoOnAfter(TaskRecord first, RunEnded ended)
     {
-        var (backfill, task, run) = (first.Backfill!.Active!, ended.Step, ended.Run);
+        var backfill = first.Backfill!.Active!;
+        var task = ended.Step;
+        var run = ended.Run;
         if (TurnOf(backfill) != task
             || (backfill.FirstSequence == 0
                 ? run.ScheduledMs != backfill.Times[0]
@@ -237,7 +240,8 @@ internal sealed class Backfills(StateTables tables)
     {
         SetStopped(TurnOf(tables.Find(id)!.Backfill!.Active!), null);
         var backfill = tables.Find(id)!.Backfill!.Active!;
-        var (steps, next) = (backfill.Steps, backfill.Step + 1);
+        var steps = backfill.Steps;
+        var next = backfill.Step + 1;
         while (leavesOutLaterSteps && next < steps.Count && steps[next].Depth > steps[backfill.Step].Depth)
             next++;
         if (next < steps.Count)
@@ -252,7 +256,9 @@ internal sealed class Backfills(StateTables tables)
         {
             ChangeBackfill(id, static changed =>
             {
-                (changed.Step, changed.Done, changed.DoneUntilMs) = (0, changed.Done + 1, changed.Times[0]);
+                changed.Step = 0;
+                changed.Done = changed.Done + 1;
+                changed.DoneUntilMs = changed.Times[0];
                 changed.Times.RemoveAt(0);
             });
         }
@@ -265,8 +271,14 @@ internal sealed class Backfills(StateTables tables)
         ChangeBackfill(id, changed =>
         {
             if (isDone)
-                (changed.Done, changed.DoneUntilMs) = (changed.Total, changed.Times[^1]);
-            (changed.EndedMs, changed.Step, changed.StoppedBy) = (nowMs, 0, "");
+            {
+                changed.Done = changed.Total;
+                changed.DoneUntilMs = changed.Times[^1];
+            }
+
+            changed.EndedMs = nowMs;
+            changed.Step = 0;
+            changed.StoppedBy = "";
             changed.Times.Clear();
             changed.Steps.Clear();
         });

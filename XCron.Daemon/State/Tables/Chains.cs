@@ -303,7 +303,9 @@ internal sealed class Chains(StateTables tables)
 
     private void RelinkPredecessors(TaskRecord? before, TaskRecord? after)
     {
-        var (task, former, next) = ((after ?? before)!.Id, before?.Predecessor, after?.Predecessor);
+        var task = (after ?? before)!.Id;
+        var former = before?.Predecessor;
+        var next = after?.Predecessor;
         if (before is not null)
             tables.Unlinked.Remove(before);
         if (former != next && tables.Tasks.Find(former ?? default) is { } left)

@@ -46,7 +46,9 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
 
     public void Begin(LogEntry entry, Author? author)
     {
-        (_author, _endedDebts, _taskChanges) = (author, 0, 0);
+        _author = author;
+        _endedDebts = 0;
+        _taskChanges = 0;
         observers.CommandBegins(entry, author);
     }
 
@@ -126,7 +128,8 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         if (isOneTime && !_author.IsBulk)
             return;
 
-        var (name, debts) = (task.Definition.Name, _endedDebts);
+        var name = task.Definition.Name;
+        var debts = _endedDebts;
         _endedDebts = 0;
         if (isOneTime || _taskChanges++ > MaxEntries)
         {
@@ -141,7 +144,10 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         }
 
         var entry = details ?? new ChangeEntry();
-        (entry.Action, entry.TaskId, entry.Name, entry.Debts) = (action, task.Id.Value, name, debts);
+        entry.Action = action;
+        entry.TaskId = task.Id.Value;
+        entry.Name = name;
+        entry.Debts = debts;
         _changes.Add(action switch
         {
             ChangeAction.Create or ChangeAction.Update => new(entry, formerDefinition, task.DefinitionBytes),
@@ -190,7 +196,8 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
     /// <summary>The entries that earlier commands of the call have written, newest first.</summary>
     private List<(JournalEntry Stored, ChangeEntry Entry)> FindEarlier(Author author)
     {
-        var (entries, found) = (journal.Entries, new List<(JournalEntry, ChangeEntry)>());
+        var entries = journal.Entries;
+        var found = new List<(JournalEntry, ChangeEntry)>();
         for (var index = entries.Count - 1; index >= Math.Max(0, entries.Count - MaxSearched); index--)
         {
             if (entries[index] is var stored && stored.Call == author.Call && stored.Decode() is var entry
@@ -203,8 +210,11 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
 
     private void Add(ChangeEntry entry, Author author)
     {
-        (entry.TimeMs, entry.Call) = (author.TimeMs, author.Call);
-        (entry.By, entry.User, entry.Note) = (author.By, author.User, author.Note);
+        entry.TimeMs = author.TimeMs;
+        entry.Call = author.Call;
+        entry.By = author.By;
+        entry.User = author.User;
+        entry.Note = author.Note;
         journal.Add(entry);
     }
 

@@ -102,7 +102,12 @@ internal sealed class CounterTally
         long[] counts;
         long held, retrying;
         lock (_lock)
-            (counts, held, retrying) = ([.. _counts], _held, _retrying);
+        {
+            counts = [.. _counts];
+            held = _held;
+            retrying = _retrying;
+        }
+
         return new StateCounters
         {
             Scheduled = counts[(int)Counter.Scheduled],

@@ -29,7 +29,8 @@ internal sealed class DroppedFailures
     {
         foreach (var task in stored?.Latest ?? [])
             _latest.Enqueue(task);
-        (_count, _firstMs) = (stored?.Count ?? 0, stored?.FirstMs ?? 0);
+        _count = stored?.Count ?? 0;
+        _firstMs = stored?.FirstMs ?? 0;
         _lastMs = _latest.LastOrDefault()?.TimeMs ?? 0;
     }
 
@@ -41,13 +42,15 @@ internal sealed class DroppedFailures
             if (_count == 0 || nowMs - _lastMs > ShownForMs)
             {
                 _latest.Clear();
-                (_count, _firstMs) = (0, nowMs);
+                _count = 0;
+                _firstMs = nowMs;
             }
 
             if (_latest.Count == MaxNamed)
                 _latest.Dequeue();
             _latest.Enqueue(new DroppedTask { TaskId = task.Id.Value, Name = task.Definition.Name, TimeMs = nowMs });
-            (_count, _lastMs) = (_count + 1, nowMs);
+            _count = _count + 1;
+            _lastMs = nowMs;
         }
     }
 }

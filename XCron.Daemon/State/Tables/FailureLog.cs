@@ -223,7 +223,9 @@ internal sealed class FailureLog : IFailedRuns
     private void DropOldest(ClusterVersion version)
     {
         var oldest = _runs.Dequeue();
-        var (task, timeMs, stoodForTime) = (new TaskId(oldest.TaskId), oldest.Run.ScheduledMs, IsUnrepeated(oldest));
+        var task = new TaskId(oldest.TaskId);
+        var timeMs = oldest.Run.ScheduledMs;
+        var stoodForTime = IsUnrepeated(oldest);
         Unlist(oldest);
         if (stoodForTime && version.Has(Rule.OnlySuccessesRepair) && Between(task, timeMs, timeMs) is [.., var highest])
             _unrepeated[KeyOf(oldest)] = highest.Sequence;

@@ -14,7 +14,8 @@ internal readonly struct HoldWatch(TaskIndex needs, StateObservers observers)
         if (!MayHold(before) && !MayHold(after))
             return;
 
-        var (former, place) = (PlaceOf(before), PlaceOf(after));
+        var former = PlaceOf(before);
+        var place = PlaceOf(after);
         var isRenamed = before is not null && after is not null
             && !before.Definition.Utf8Name.SequenceEqual(after.Definition.Utf8Name);
         if (former != place || isRenamed)

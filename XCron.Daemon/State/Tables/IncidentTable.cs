@@ -158,7 +158,8 @@ internal sealed class IncidentTable
     /// <param name="after">The task as it is.</param>
     public void DebtsChanged(TaskRecord? before, TaskRecord after)
     {
-        var (had, has) = (AlertedOf(before), AlertedOf(after));
+        var had = AlertedOf(before);
+        var has = AlertedOf(after);
         var key = (IncidentKind.RunsOutstanding, (ulong)after.Id.Value);
         if (had == has || (has.Count <= had.Count && !_open.ContainsKey(key)))
             return;
@@ -326,7 +327,11 @@ internal sealed class IncidentTable
         // The last message may have said that xcron is still trying, and now a person is needed. Or it was about
         // other work, because one of the two runs has its own body.
         if (wasOpen && (task.Ordering.HasEndlessRetries || (!wasFailing && task.OwnBodies is not null)))
-            (incident.Renewed, incident.RenewedMs) = (++_news, run.EndMs);
+        {
+            incident.Renewed = ++_news;
+            incident.RenewedMs = run.EndMs;
+        }
+
         incident.Count++;
         incident.Final = incident.IsOfTask() && task.IsFinished;
         Put(incident);
@@ -339,7 +344,8 @@ internal sealed class IncidentTable
         incident.RunSequence = run.Sequence;
         incident.Attempts = run.Attempt;
         incident.HttpStatus = run.HttpStatus;
-        (incident.Work, incident.WorkDetail) = ((int)run.Work, run.WorkDetail);
+        incident.Work = (int)run.Work;
+        incident.WorkDetail = run.WorkDetail;
         incident.Answer =
             version.Has(Rule.AnswersInIncidents) ? RunEnding.Cut(run.Answer, RunEnding.MostErrorCharacters) : "";
         return incident;
@@ -359,7 +365,11 @@ internal sealed class IncidentTable
             return incident;
         var previous = _incidents[opened];
         if (previous.Closed > ToldToAny())
-            (incident.BeganMs, incident.Count) = (previous.BeganMs, previous.Count);
+        {
+            incident.BeganMs = previous.BeganMs;
+            incident.Count = previous.Count;
+        }
+
         Remove(previous);
         return incident;
     }
@@ -374,7 +384,10 @@ internal sealed class IncidentTable
             return;
         var incident = _incidents[opened].Clone();
         incident.Closed = isNews ? ++_news : opened;
-        (incident.EndedMs, incident.Renewed, incident.RenewedMs, incident.HasNews) = (nowMs, 0, 0, false);
+        incident.EndedMs = nowMs;
+        incident.Renewed = 0;
+        incident.RenewedMs = 0;
+        incident.HasNews = false;
         incident.Detail = detail ?? incident.Detail;
         if (IsDone(incident, ToldToAll()))
             Remove(incident);

@@ -67,7 +67,8 @@ internal sealed class Journal(Func<ClusterVersion> version)
     {
         if (restored.Entry is null)
             return ResultCode.Invalid;
-        var (entry, isMerge) = (restored.Entry.Clone(), IsShared && !_entries.IsEmpty);
+        var entry = restored.Entry.Clone();
+        var isMerge = IsShared && !_entries.IsEmpty;
         if (isMerge && entry.Order < _entries[0].Order)
             DateForgotten();
         if (restored.HasForgotten && isMerge && entry.Order > _entries[0].Order)
@@ -158,7 +159,9 @@ internal sealed class Journal(Func<ClusterVersion> version)
         while (gaps.Count > MaxGaps)
         {
             var index = Enumerable.Range(1, gaps.Count - 1).MaxBy(SharedLength);
-            var (one, other, length) = (gaps[index - 1], gaps[index], SharedLength(index));
+            var one = gaps[index - 1];
+            var other = gaps[index];
+            var length = SharedLength(index);
             gaps.RemoveRange(index - 1, 2);
             Put(one.Prefix[..length], Math.Max(one.UntilMs, other.UntilMs));
         }
@@ -199,7 +202,8 @@ internal sealed record JournalEntry(long Order, long Call, long TaskId, ByteStri
 
     public static JournalEntry Of(ChangeEntry change)
     {
-        var (encoded, name) = (change.ToByteString(), Encoding.UTF8.GetBytes(change.Name));
+        var encoded = change.ToByteString();
+        var name = Encoding.UTF8.GetBytes(change.Name);
         var start = encoded.Span.IndexOf(name);
         return new JournalEntry(change.Order, change.Call, change.TaskId, encoded)
         {

@@ -125,7 +125,8 @@ internal sealed class ManualRunCheck(StateTables tables)
     /// <summary>The time is the id of the run, so it must not be that of another run or of the next due time.</summary>
     private static long FreeTime(TaskAccount account, RunTask command, ClusterVersion version)
     {
-        var (record, freeMs) = (account.Task, command.NowMs);
+        var record = account.Task;
+        var freeMs = command.NowMs;
         while (version.Has(Rule.IdsOfTimes) && record.Definition.Type == TaskType.Periodic
             && (freeMs == record.NextDueMs || freeMs == record.QueuedDueMs
                 || account.Runs.Exists(run => run.Sequence == freeMs) || IsOtherWork(account.At(freeMs))))
@@ -140,7 +141,8 @@ internal sealed class ManualRunCheck(StateTables tables)
     private ManualRunVerdict OfNewRun(
         TaskRecord task, long timeMs, string afterRun, ByteString body, RunTask command, int opening)
     {
-        var (mayWait, nowMs) = (command.Waits, command.NowMs);
+        var mayWait = command.Waits;
+        var nowMs = command.NowMs;
         if (Backfills.HasYetToDo(task, timeMs, tables))
             return new Refused(ResultCode.InBackfill);
 

@@ -44,8 +44,10 @@ internal sealed class OpenSteps
                 step.FollowsSuccesses = followsSuccesses;
             }
 
-            (step.Predecessor, step.Followers) = (after.Predecessor, after.Followers);
-            (step.IsInOrder, step.OpenMs) = (after.IsInOrder, Order.FirstOpenMs(after));
+            step.Predecessor = after.Predecessor;
+            step.Followers = after.Followers;
+            step.IsInOrder = after.IsInOrder;
+            step.OpenMs = Order.FirstOpenMs(after);
             if (step.OpenMs != long.MaxValue)
                 step.Group.Open.Add((step.OpenMs, id));
             Link(step);
@@ -107,11 +109,15 @@ internal sealed class OpenSteps
     /// <summary>If steps have the same time, the earlier step wins.</summary>
     private static TaskId OldestBefore(Step task)
     {
-        var (oldest, oldestMs) = (default(TaskId), long.MaxValue - 1);
+        var oldest = default(TaskId);
+        var oldestMs = long.MaxValue - 1;
         for (var step = task.Earlier; step is { IsInOrder: true }; step = step.Earlier)
         {
             if (step.OpenMs <= oldestMs)
-                (oldest, oldestMs) = (step.Id, step.OpenMs);
+            {
+                oldest = step.Id;
+                oldestMs = step.OpenMs;
+            }
         }
 
         return oldest;
@@ -201,7 +207,8 @@ internal sealed class OpenSteps
             foreach (var open in small.Open)
                 large.Open.Add(open);
             small.Open.Clear();
-            (small._joined, large._size) = (large, large._size + small._size);
+            small._joined = large;
+            large._size = large._size + small._size;
         }
     }
 }

@@ -44,7 +44,8 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// <param name="held">Is told of each hold on which the answer depends.</param>
     public (long AtMs, OpenRun? Run) NextStart(TaskRecord task, Action<TaskId, Hold>? held = null)
     {
-        var (runs, isPaused) = (task.Runs, task.Phase == TaskPhase.Paused);
+        var runs = task.Runs;
+        var isPaused = task.Phase == TaskPhase.Paused;
         if (runs.CountUnderWay() > 0)
             return default;
         if (runs.Where(run => !run.IsHeldBy(isPaused) && IsFree(run.ScheduledMs)).MinBy(static run => run.RetryAtMs)
@@ -131,7 +132,10 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         foreach (var task in tasks)
         {
             if (FirstOpenMs(task) is var firstMs && firstMs <= untilMs)
-                (oldest, untilMs) = (new Hold(NameOf(task), task, firstMs, isNeed), firstMs - 1);
+            {
+                oldest = new Hold(NameOf(task), task, firstMs, isNeed);
+                untilMs = firstMs - 1;
+            }
         }
 
         return oldest;

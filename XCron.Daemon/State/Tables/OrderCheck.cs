@@ -54,7 +54,8 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
 
     public IEnumerable<OrderFault> NewFaults(bool warns = true)
     {
-        var (before, after) = (GraphOf(_before, warns), GraphOf(_after, warns));
+        var before = GraphOf(_before, warns);
+        var after = GraphOf(_after, warns);
         var causes = new Dictionary<string, string>(StringComparer.Ordinal);
         foreach (var task in FindAffected(causes))
         {
@@ -90,7 +91,11 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         if (before == after)
             return this;
         if (before is not null)
-            (_before[before.Name], _after[before.Name]) = (before, null);
+        {
+            _before[before.Name] = before;
+            _after[before.Name] = null;
+        }
+
         if (after is not null)
         {
             _before.TryAdd(after.Name, null);

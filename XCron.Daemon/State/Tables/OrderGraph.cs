@@ -91,7 +91,8 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
 
     private bool WaitsFor(string start, string wanted)
     {
-        var (seen, open) = (new HashSet<string>(StringComparer.Ordinal), new Stack<string>([start]));
+        var seen = new HashSet<string>(StringComparer.Ordinal);
+        var open = new Stack<string>([start]);
         while (!seen.Contains(wanted) && open.TryPop(out var name))
             Array.ForEach(seen.Add(name) ? AwaitedBy(name) : [], open.Push);
         return seen.Contains(wanted);
@@ -121,7 +122,8 @@ internal sealed record OrderTerms(string Name)
 
     public static OrderTerms Of(TaskId id, EncodedDefinition definition)
     {
-        var (after, watch) = (definition.After, definition.Watch);
+        var after = definition.After;
+        var watch = definition.Watch;
         return new(definition.Name is not "" and var name ? name : $"task {id}")
         {
             After = after?.Name,

@@ -21,7 +21,8 @@ internal sealed class RunQueue<T>(Func<T, (TaskId Task, long Sequence)?> idOf) :
     public void Enqueue(T run)
     {
         var node = _spare ?? new(run);
-        (node.Value, _spare) = (run, null);
+        node.Value = run;
+        _spare = null;
         _runs.AddLast(node);
         if (idOf(run) is { } id)
             _byId[id] = [.. Find(id.Task, id.Sequence), node];

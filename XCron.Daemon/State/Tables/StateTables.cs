@@ -95,7 +95,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
 
     public ApplyResult Apply(RaiseVersion command)
     {
-        var (former, version) = (_version, ClusterVersions.Read(command.Version));
+        var former = _version;
+        var version = ClusterVersions.Read(command.Version);
         if (version > former)
             _version = version;
         if (Begins(Rule.KnownStart) && former.IsInitial())
@@ -263,7 +264,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     private TaskRecord Store(TaskRecord before, TaskRecord changed)
     {
         var change = RecordChange.Of(before, WithSettled(changed, before), Version, Failures);
-        var (after, ended) = (change.After, change.Ended);
+        var after = change.After;
+        var ended = change.Ended;
 
         Tasks.Put(after);
         Counters.CountChanged(before, after, ended.AsSpan(), Version);
@@ -323,7 +325,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>A task can also begin or cease to fail while none of its runs ends.</summary>
     private void TellFailure(TaskRecord before, RecordChange change)
     {
-        var (after, ended) = (change.After, change.Ended);
+        var after = change.After;
+        var ended = change.Ended;
         if (before.HasAnyFailure && Version.Has(Rule.IncidentsIgnoreSkips))
             ended = ended.RemoveAll(static run => run.Status is RunStatus.Skipped or RunStatus.Cancelled);
         if (OrderRules.FindFailure(before, after) is { } failure)

@@ -55,7 +55,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
         _shard++;
         _last = _after;
         _pieceBytes = FirstBytes;
-        (_start, _next, _end) = (0, 0, 0);
+        _start = 0;
+        _next = 0;
+        _end = 0;
     }
 
     public void Dispose()
@@ -83,7 +85,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
             _nextOnly++;
             if (copied == 0 || TaskFrame.IdOf(_piece) != id)
                 continue;
-            (_start, _next, _end) = (0, 0, TaskFrame.LengthOf(_piece));
+            _start = 0;
+            _next = 0;
+            _end = TaskFrame.LengthOf(_piece);
             return true;
         }
 
@@ -99,7 +103,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
             var copied = tasks.CopyFrames(new ShardId(_shard), _last, _piece.AsSpan(0, _pieceBytes), DueByMs);
             if (copied > 0)
             {
-                (_start, _next, _end) = (0, 0, copied);
+                _start = 0;
+                _next = 0;
+                _end = copied;
                 _pieceBytes = Math.Min(_pieceBytes * 2, _piece.Length);
                 return true;
             }

@@ -29,7 +29,8 @@ internal sealed class TimeIndex(Func<TaskRecord, long> timeOf)
     /// <summary>Null means that the task is new, or gone.</summary>
     public void TaskChanged(TaskRecord? before, TaskRecord? after)
     {
-        var (formerMs, timeMs) = (before is null ? 0 : timeOf(before), after is null ? 0 : timeOf(after));
+        var formerMs = before is null ? 0 : timeOf(before);
+        var timeMs = after is null ? 0 : timeOf(after);
         if (formerMs == timeMs)
             return;
         lock (_lock)

@@ -59,7 +59,8 @@ internal sealed class ApplyOperation(
         if (error is not null)
             return error;
 
-        var (start, leadMs) = (state.Time.GetTimestamp(), 0L);
+        var start = state.Time.GetTimestamp();
+        var leadMs = 0L;
         var result = await _change.RunAsync(TimedTryAsync, caller.Aborted);
 
         // Also without a change: an earlier call may have just made it, and its response was lost.

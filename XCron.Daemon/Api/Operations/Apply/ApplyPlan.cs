@@ -30,7 +30,8 @@ internal sealed class ApplyPlan : IDisposable
 
     public ApplyPlan(StateAccess state, SlotLimits places)
     {
-        (State, _places) = (state, places);
+        State = state;
+        _places = places;
         _check = new BatchCheck(state.Tasks);
         foreach (var calendar in state.Tasks.Calendars.All)
             Calendars.Put(calendar);
@@ -89,7 +90,8 @@ internal sealed class ApplyPlan : IDisposable
                 continue;
             }
 
-            var (before, after) = (Calendars.Find(item.Name!), new StoredCalendar(read.Calendar));
+            var before = Calendars.Find(item.Name!);
+            var after = new StoredCalendar(read.Calendar);
             if (State.Guard is { } guard)
             {
                 // The tasks of a team follow the stored calendar, whoever changes it, and whenever.

@@ -46,7 +46,9 @@ internal sealed class ApplyTaskPlanner
     /// <param name="leadMs">How far from now the changed schedules of existing tasks begin.</param>
     public ApplyTaskPlanner(ApplyPlan plan, ApplyRequest request, ApiSettings settings, long leadMs)
     {
-        (_plan, _request, _state) = (plan, request, plan.State.Tasks);
+        _plan = plan;
+        _request = request;
+        _state = plan.State.Tasks;
         _validator = new TaskValidator(plan.State, settings, plan.Calendars);
         _planner = new TaskPlanner(plan.State, settings, _validator);
         _renames = new Renames(plan, request.Set);
@@ -82,7 +84,8 @@ internal sealed class ApplyTaskPlanner
 
         // A predecessor is defined before its followers. Deletes come last, and begin at the ends of chains.
         var changed = _tasks.Values.Where(static one => one.Task.Steps.Count > 0).ToArray();
-        var (growth, bytes) = (new GrowthEstimate(_state), 0L);
+        var growth = new GrowthEstimate(_state);
+        var bytes = 0L;
         foreach (var (item, task) in changed.OrderBy(one =>
             one.Task.Definition.IsEmpty ? (1, -DepthOf(one.Item.Name!)) : (0, DepthOf(one.Item.Name!))))
         {
@@ -138,7 +141,8 @@ internal sealed class ApplyTaskPlanner
     {
         var task = new TaskDraft();
         var errors = TaskItem.Read(json, _set, ref task);
-        var (from, record) = (task.Text(TaskFields.RenamedFrom), (TaskRecord?)null);
+        var from = task.Text(TaskFields.RenamedFrom);
+        var record = (TaskRecord?)null;
         task.Reset(TaskFields.RenamedFrom);
         if (item.Name is not null && _renames.Find(item.Name, from, out record) is { } refusal)
             errors.Add(refusal);

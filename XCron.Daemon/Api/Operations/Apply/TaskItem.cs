@@ -67,7 +67,8 @@ internal static class TaskItem
         json.OpenDocument();
         while (errors.Count < MaxErrors && json.NextEntry(out var utf8Name))
         {
-            var (name, value) = (JsonEncodedText.Encode(utf8Name).Value, json.SkipValue());
+            var name = JsonEncodedText.Encode(utf8Name).Value;
+            var value = json.SkipValue();
             if (around is null && value.Span is [(byte)'{', ..]
                 && Array.Exists(TaskFields.All, field => field is ObjectField && field.Name == name))
             {

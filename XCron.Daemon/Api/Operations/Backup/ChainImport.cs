@@ -58,8 +58,9 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
                     _renamed[NameOf(item.Task)] = other;
             }
 
-            var (command, replaced, effects) =
-                (new Restore(), new List<ReplacedTask>(), new RestoreEffects(state, target.Calendars));
+            var command = new Restore();
+            var replaced = new List<ReplacedTask>();
+            var effects = new RestoreEffects(state, target.Calendars);
             var error = chain.Select(held => Add(command, held.Item.Task, replaces ? effects : null, replaced)).ToList()
                 .Find(static error => error is not null) ?? RefuseOrphans(command) ?? ImportBatch.RefuseSize(command);
             List<Wording> warnings = [.. effects.Warnings(), .. _renamed.Select(WarnOfRename)];
@@ -113,7 +114,8 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     /// <summary>Adds a task to the command. Returns why it cannot be written, or null.</summary>
     private ApiError? Add(Restore command, TaskRecordMessage line, RestoreEffects? unit, List<ReplacedTask> shown)
     {
-        var (task, nowMs) = (RestoredTask.RecordOf(line, null, target.Queues), state.NowMs);
+        var task = RestoredTask.RecordOf(line, null, target.Queues);
+        var nowMs = state.NowMs;
         var joined = task.IsFollower ? FindJoined(task.Definition) : null;
         if (!task.IsFollower || (joined is not null && !task.IsWatched))
         {
@@ -143,7 +145,8 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
         if (joined is not null)
         {
-            var (due, heardMs) = (DueTimesOf(task), batch.Namesakes.BackupMs - MaxOffsetMs);
+            var due = DueTimesOf(task);
+            var heardMs = batch.Namesakes.BackupMs - MaxOffsetMs;
             task = MissedSuccesses.Owe(task, Up(joined), due, heardMs, nowMs);
             Expect(command, joined, isReplaced: false);
         }

@@ -32,7 +32,8 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
     /// <param name="task">One that the import has created.</param>
     public void Count(TaskRecordMessage task)
     {
-        var (definition, nowMs) = (task.Definition, state.NowMs);
+        var definition = task.Definition;
+        var nowMs = state.NowMs;
         if (definition.View.Type == TaskType.OneShot && RestoredTask.HasWork(task))
             OneTime++;
         if (!RestoredTask.StartsAtOnce(task, nowMs) || target.Queues.Of(definition.Span) is { Limits.IsPaused: true }

@@ -40,7 +40,8 @@ internal sealed class FailureLineKind : ILineKind
 
     public IEnumerable<RestoreItem> ItemsOf(StateView state)
     {
-        var (header, unrepeated) = (state.Header, state.Header.Unrepeated.ToHashSet());
+        var header = state.Header;
+        var unrepeated = state.Header.Unrepeated.ToHashSet();
         return header.Failures.Select((failed, index) => ItemOf(
             failed,
             unrepeated.Contains(index),

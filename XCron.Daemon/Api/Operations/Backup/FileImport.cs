@@ -299,7 +299,9 @@ internal sealed class FileImport(
 
         error ??= await state.RefuseUntilUpgradedAsync(Rule.Backups, "a backup", cancellationToken);
         _backup = error is null ? new() : null;
-        (_batch.MayExceed, _batch.Namesakes.BackupMs, _stillLost) = (true, first.TimeMs, first.Lost);
+        _batch.MayExceed = true;
+        _batch.Namesakes.BackupMs = first.TimeMs;
+        _stillLost = first.Lost;
         if (error is not null)
         {
             await _batch.WriteAsync();
@@ -311,7 +313,8 @@ internal sealed class FileImport(
 
     private ApiError? EndBackup(LineReader.Line line)
     {
-        (var found, _backup) = (_backup, null);
+        var found = _backup;
+        _backup = null;
         if (BackupFormat.Last.ReadLine(line.Bytes, out var written) is { } error)
             return error;
         if (found is null)

@@ -66,7 +66,8 @@ internal sealed partial class HeldTasks(
     public bool TryHold(LineContent content, long line, out ApiError? error)
     {
         error = null;
-        var (task, isInChain) = (content.Item!.Task, content.IsInChain);
+        var task = content.Item!.Task;
+        var isInChain = content.IsInChain;
         var holdsSlot = task.OpenRun is not null && RestoredTask.QueuesOfJobs(task).Any();
         var needsSlot = !holdsSlot && RestoredTask.HasWork(task)
             && target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };

@@ -107,7 +107,9 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
 
         _items.Clear();
         _lines.Clear();
-        (_bytes, _growthBytes, HasQueues) = (0, 0, false);
+        _bytes = 0;
+        _growthBytes = 0;
+        HasQueues = false;
     }
 
     /// <summary>Writes one log entry, and returns the code of each item. Without codes, the import stops.</summary>

@@ -76,7 +76,8 @@ internal static class LineDefinition
     /// <summary>Completes the record of a line with its definition, and with the values that follow from it.</summary>
     public static LineContent Read(TaskLine line, LineContext context)
     {
-        var (record, fields) = (line.Record, new TaskDraft());
+        var record = line.Record;
+        var fields = new TaskDraft();
         if (TaskJson.Read(line.Task, ref fields) is { } wrong)
             return LineContent.Of(wrong);
         if (fields.IsSet(TaskFields.IfExists))
@@ -122,7 +123,11 @@ internal static class LineDefinition
         if (!context.IsBackup && context.Validator.CheckSize(record.Definition.Length) is { } tooLarge)
             return LineContent.Of(tooLarge);
         if (!hasBegun)
-            (record.NextDueMs, record.Plan) = (fields.FirstDueMs, fields.Plan);
+        {
+            record.NextDueMs = fields.FirstDueMs;
+            record.Plan = fields.Plan;
+        }
+
         if (!context.IsBackup && record is { NextDueMs: not 0, NextDelayMs: 0 })
             record.NextDelayMs = Jitter.DelayMs(record.TaskId, record.NextDueMs, fields.MostDelayMs);
         if (line.State.Length == 0 && fields.IsSet(TaskFields.Paused))

@@ -30,7 +30,10 @@ internal static class LinesOf02
 
         // 0.2 refuses a waiting due time beside a run that waits for a time. So the time is due again.
         if (task.QueuedDueMs != 0 && Array.Exists(runs, static run => run.RetryAtMs != 0))
-            (task.NextDueMs, task.QueuedDueMs) = (task.QueuedDueMs, 0);
+        {
+            task.NextDueMs = task.QueuedDueMs;
+            task.QueuedDueMs = 0;
+        }
 
         // Nodes of 0.3 store new forms of times, also before the cluster has their version. The line has the exact
         // time as its due_time.

@@ -37,10 +37,14 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         var found = new WarningList();
         TaskId[] ids = before.Hash == after.Hash ? [] : [.. state.Tasks.Calendars.TasksOf(after.Name).Except(leftOut)];
         Array.Sort(ids);
-        var (oldTable, newTable, days) = (TableOf(before), TableOf(after), new ChangedDays(before, after, _nowMs));
+        var oldTable = TableOf(before);
+        var newTable = TableOf(after);
+        var days = new ChangedDays(before, after, _nowMs);
         var effects = new ChangeEffects(state, newTable, static _ => null);
         List<AffectedTask> starting = [], others = [];
-        var (affected, runsNow, notChecked) = (0, 0, ids.Length);
+        var affected = 0;
+        var runsNow = 0;
+        var notChecked = ids.Length;
         foreach (var id in ids.TakeWhile(_ => state.Time.GetElapsedTime(_start) < MaxTime))
         {
             // The task may just have been deleted or got another calendar.

@@ -23,7 +23,8 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
             return [];
 
         // The runs of the days off just before the period can move into it.
-        var (firstDate, lastDate) = (parsed.Zone.DateOf(afterMs), parsed.Zone.DateOf(lastRunMs));
+        var firstDate = parsed.Zone.DateOf(afterMs);
+        var lastDate = parsed.Zone.DateOf(lastRunMs);
         if (terms.DayOff == DayOff.Next && calendar.Days.Nearest(firstDate.AddDays(-1), -1) is { } working)
             afterMs = parsed.Zone.EndOf(working);
         return

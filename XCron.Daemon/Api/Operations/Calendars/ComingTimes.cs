@@ -18,7 +18,8 @@ internal sealed class ComingTimes
     public ComingTimes(TaskRecord task, CalendarPlanner planner, long nowMs)
     {
         var terms = task.Definition.Terms;
-        (Task, Schedule) = (planner.AsReplanned(task, nowMs), planner.Schedule);
+        Task = planner.AsReplanned(task, nowMs);
+        Schedule = planner.Schedule;
         _due = DuePlanner.DueTimesOf(task, terms, Schedule);
         if (FirstMs == 0)
             return;
@@ -73,12 +74,14 @@ internal sealed class ComingTimes
     /// <summary>Searches by counting, because the runs can be too many to walk through.</summary>
     private long TimeOfRun(long number)
     {
-        var (earlyMs, lateMs) = (FirstMs - 1, FirstMs);
+        var earlyMs = FirstMs - 1;
+        var lateMs = FirstMs;
         while (Count(FirstMs, lateMs) < number)
         {
             if (lateMs - FirstMs > HorizonMs)
                 return LastMs;
-            (earlyMs, lateMs) = (lateMs, lateMs + Math.Max(1000, 3 * (lateMs - FirstMs)));
+            earlyMs = lateMs;
+            lateMs = lateMs + Math.Max(1000, 3 * (lateMs - FirstMs));
         }
 
         // Schedules have at most one due time per second.

@@ -91,7 +91,8 @@ internal static class JournalPresenter
     {
         if (definition.IsEmpty)
             return [];
-        var (task, compared) = (TaskDraft.Decode(definition.Memory), TaskDraft.Decode(other.Memory));
+        var task = TaskDraft.Decode(definition.Memory);
+        var compared = TaskDraft.Decode(other.Memory);
         var shown = values.Of(in task, in compared);
         if (!other.IsEmpty && task.IsSet(TaskFields.Name))
             shown[TaskFields.Name.Path] = values.ValueOf(task.Text(TaskFields.Name));
@@ -102,7 +103,8 @@ internal static class JournalPresenter
     {
         if (encoded.IsEmpty)
             return [];
-        var (calendar, compared) = (CalendarMessage.Parser.ParseFrom(encoded), CalendarMessage.Parser.ParseFrom(other));
+        var calendar = CalendarMessage.Parser.ParseFrom(encoded);
+        var compared = CalendarMessage.Parser.ParseFrom(other);
         Cut(calendar.Off, compared.Off);
         Cut(calendar.On, compared.On);
         return values.Of(calendar);

@@ -54,10 +54,16 @@ internal sealed class ListChangesOperation(StateAccess state)
 
         // The task that has the name now may have had another one, or may be in a summary.
         var task = request.Key == default ? null : request.Key.FindIn(state.Tasks);
-        var (journal, taskId) = (state.Tasks.Journal, (task?.Id ?? request.Key.Id).Value);
+        var journal = state.Tasks.Journal;
+        var taskId = (task?.Id ?? request.Key.Id).Value;
         var entries = journal.Entries;
-        var (changes, bytes, lastOrder, hasMore) = (new List<JournalChange>(), 0, 0L, false);
-        var (names, isInDoubt, hasCreate) = (new HashSet<string> { NameOf(request, task) }, false, false);
+        var changes = new List<JournalChange>();
+        var bytes = 0;
+        var lastOrder = 0L;
+        var hasMore = false;
+        var names = new HashSet<string> { NameOf(request, task) };
+        var isInDoubt = false;
+        var hasCreate = false;
         foreach (var found in Search(entries, request, taskId))
         {
             if (Show(found, task) is not { } entry || !Matches(entry, request, taskId))
@@ -72,7 +78,8 @@ internal sealed class ListChangesOperation(StateAccess state)
             if (hasMore = changes.Count == request.Limit || bytes > MaxPageBytes)
                 break;
             changes.Add(JournalPresenter.Of(entry));
-            (bytes, lastOrder) = (bytes + entry.CalculateSize(), entry.Order);
+            bytes = bytes + entry.CalculateSize();
+            lastOrder = entry.Order;
         }
 
         // Nothing can have happened to a task before its create, but the create itself may have been dropped.

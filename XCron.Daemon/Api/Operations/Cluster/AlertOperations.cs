@@ -40,7 +40,8 @@ internal sealed class ListAlertsOperation(
     private AlertListResponse ResponseOf(AlertState alerts, Language language)
     {
         var open = alerts.Incidents.Where(static one => one.Closed == 0 && !one.IsShare()).Reverse().ToArray();
-        var (targets, families) = (sender.AlertTargets(), FamilyNews.Of(open, state.Tasks));
+        var targets = sender.AlertTargets();
+        var families = FamilyNews.Of(open, state.Tasks);
         return new AlertListResponse
         {
             Addresses = targets.Select(static target => target.Name),
@@ -57,7 +58,8 @@ internal sealed class ListAlertsOperation(
 
     private IncidentResponse IncidentOf(Incident incident, Language language)
     {
-        var (task, isOfTask) = (new TaskId((long)incident.Subject), incident.IsOfTask());
+        var task = new TaskId((long)incident.Subject);
+        var isOfTask = incident.IsOfTask();
         var record = isOfTask ? state.Tasks.Find(task) : null;
         var found = incident.ToFinding();
         var debts = incident.Kind == IncidentKind.RunsOutstanding && record is not null

@@ -42,7 +42,10 @@ internal sealed class ChangeEffects
     /// <param name="findChanged">Finds a task that the request changes, by its name.</param>
     public ChangeEffects(StateAccess state, CalendarTable calendars, Func<string, PlannedTask?> findChanged)
     {
-        (_state, _calendars, _findChanged, _schedules) = (state, calendars, findChanged, new(state.NowMs));
+        _state = state;
+        _calendars = calendars;
+        _findChanged = findChanged;
+        _schedules = new(state.NowMs);
         _before = new Timetables(state.Tasks.FindByName, state.Tasks.Calendars, _schedules);
         _after =
             new Timetables(name => findChanged(name)?.After ?? state.Tasks.FindByName(name), calendars, _schedules);
@@ -156,8 +159,9 @@ internal sealed class ChangeEffects
     private static IEnumerable<Wording> OfLostOptions(TaskRecord task, TaskRecord after)
     {
         using var values = new FieldValues();
-        var (old, next, plain) =
-            (TaskDraft.Decode(task.DefinitionBytes), TaskDraft.Decode(after.DefinitionBytes), new TaskDraft());
+        var old = TaskDraft.Decode(task.DefinitionBytes);
+        var next = TaskDraft.Decode(after.DefinitionBytes);
+        var plain = new TaskDraft();
         var lost = values.Of(in old, in plain).Keys.Except(values.Of(in next, in plain).Keys).ToList();
         if (lost.Count > 0)
         {
@@ -270,7 +274,8 @@ internal sealed class ChangeEffects
     {
         List<TaskRecord> concerned = watch is { WithinMs: 0 } or { OnlyLatest: true } ? WithFollowers(task) : [task];
         var isRenewed = change.IsNew || (!KeepsDebts && !task.IsFollower && change.Definition.View.After is not null);
-        var (named, others) = (0, 0L);
+        var named = 0;
+        var others = 0L;
         foreach (var one in concerned)
         {
             var owed = new RecordAccount(one).DebtCount;

@@ -43,7 +43,8 @@ internal sealed class RunComparison(
     {
         if (ReferenceEquals(old.Schedule, next.Schedule))
             return [];
-        var (before, after) = (schedules.Count(old.Schedule), schedules.Count(next.Schedule));
+        var before = schedules.Count(old.Schedule);
+        var after = schedules.Count(next.Schedule);
         var period = Array.Find(
             Periods, one => Math.Max(before, after) <= (one.MaxRunsInYear * Timetables.Shared.CountedYears) + 1);
         IEnumerable<Wording?> all =
@@ -62,9 +63,14 @@ internal sealed class RunComparison(
     private bool IsOnlyNewZone()
     {
         const int ComparedRuns = 3;
-        var (timeMs, isSame) = (0L, old.Zone.Timezone != next.Zone.Timezone);
+        var timeMs = 0L;
+        var isSame = old.Zone.Timezone != next.Zone.Timezone;
         for (var run = 0; run < ComparedRuns && isSame; run++)
-            (isSame, timeMs) = (old.ComingAfter(timeMs) == next.ComingAfter(timeMs), old.ComingAfter(timeMs));
+        {
+            isSame = old.ComingAfter(timeMs) == next.ComingAfter(timeMs);
+            timeMs = old.ComingAfter(timeMs);
+        }
+
         return isSame;
     }
 
@@ -78,9 +84,12 @@ internal sealed class RunComparison(
 
     private Wording? Of(Period period, DateOnly first, bool isWatched)
     {
-        var (oldStartMs, oldEndMs) = (old.Zone.StartOf(first), old.Zone.StartOf(period.After(first)) - 1);
-        var (startMs, endMs) = (next.Zone.StartOf(first), next.Zone.StartOf(period.After(first)) - 1);
-        var (had, coming) = (Used(changed, next, first, period), next.CountComing(startMs, endMs));
+        var oldStartMs = old.Zone.StartOf(first);
+        var oldEndMs = old.Zone.StartOf(period.After(first)) - 1;
+        var startMs = next.Zone.StartOf(first);
+        var endMs = next.Zone.StartOf(period.After(first)) - 1;
+        var had = Used(changed, next, first, period);
+        var coming = next.CountComing(startMs, endMs);
         var before = Used(task, old, first, period).Count + old.CountComing(oldStartMs, oldEndMs);
         var usual = next.Schedule.Count(startMs - 1, endMs);
         var when = period.Words(first);
@@ -113,7 +122,8 @@ internal sealed class RunComparison(
     private List<long> Used(TaskRecord record, Timetable table, DateOnly first, Period period)
     {
         var account = state.AccountOf(record);
-        var (startMs, end) = (old.Zone.StartOf(first), period.After(first));
+        var startMs = old.Zone.StartOf(first);
+        var end = period.After(first);
         var usedMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
         var endMs = old.Zone.StartOf(end) - 1;
         var untilMs = Math.Min(endMs, usedMs);

@@ -50,7 +50,8 @@ internal static class TaskDifference
             before.Set(TaskFields.Paused, wasPaused ? 1 : 0);
         else if (!before.IsSame(TaskFields.Set, in after))
             before.Set(TaskFields.Paused, after.Number(TaskFields.Paused));
-        var (old, next) = (values.Of(in before, in after), values.Of(in after, in before));
+        var old = values.Of(in before, in after);
+        var next = values.Of(in after, in before);
         if (!before.IsSame(TaskFields.Name, in after))
         {
             old[TaskFields.Name.Path] = values.ValueOf(before.Text(TaskFields.Name));

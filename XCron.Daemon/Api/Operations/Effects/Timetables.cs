@@ -19,7 +19,8 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
     /// <summary>Walks up a chain. Returns null if a predecessor is missing, or in a cycle.</summary>
     public ChainStart? StartOf(TaskRecord task)
     {
-        var (start, links) = ((ChainStart?)new(task, task.Definition.Watch), new Stack<AfterSchedule>());
+        var start = (ChainStart?)new(task, task.Definition.Watch);
+        var links = new Stack<AfterSchedule>();
         while (start?.Task.Definition.After is { } after)
         {
             links.Push(after);
@@ -70,7 +71,8 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
 
         public ScheduleParse.Parsed? Parse(TaskRecord task, CalendarTable calendars)
         {
-            var (terms, work) = (task.Definition.Terms, task.Definition.Calendar);
+            var terms = task.Definition.Terms;
+            var work = task.Definition.Calendar;
             var calendar = work is null ? null : calendars.Find(work.Value.Name);
             var key = (terms.Format, terms.Timezone, work, calendar?.Hash);
             if (_parsed.TryGetValue(key, out var known))

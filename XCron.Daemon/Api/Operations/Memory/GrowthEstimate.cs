@@ -29,7 +29,8 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
     /// <param name="definition">Empty if the task is deleted.</param>
     public long Add(TaskRecord? before, EncodedDefinition definition)
     {
-        var (had, gets) = (WatchOf(before), WatchFor(definition));
+        var had = WatchOf(before);
+        var gets = WatchFor(definition);
         var bytes = TaskGrowth.WithTask(definition, gets) - TaskGrowth.WithTask(before?.DefinitionBytes, had)
             + TaskGrowth.OfKeptBodies(before, definition);
         if (gets.WithinMs == 0 && had.WithinMs == 0)

@@ -38,7 +38,8 @@ internal static class KindFilter
     public static ApiError? Read(QueryValues values, out TaskType? type, out string? family, out string? match)
     {
         type = values[TypeField.Name] switch { "1" => TaskType.Periodic, "2" => TaskType.OneShot, _ => null };
-        (family, match) = (values[FamilyField.Name], values[MatchField.Name]);
+        family = values[FamilyField.Name];
+        match = values[MatchField.Name];
         if (type is null && values[TypeField.Name] is { } given)
             return values.Refuse(TypeField.Name, given) with { Code = ApiCode.BadType };
         if (match is not null && !Family.IsValid(match))

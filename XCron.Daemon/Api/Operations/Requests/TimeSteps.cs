@@ -37,7 +37,8 @@ internal readonly record struct TimeSteps(long FromMs, long StepMs, int Count)
     public static ApiError? Read(QueryValues query, long nowMs, out TimeSteps steps)
     {
         steps = default;
-        var (fromMs, toMs) = (0L, 0L);
+        var fromMs = 0L;
+        var toMs = 0L;
         if ((query.ReadTime(From, nowMs, ref fromMs) ?? query.ReadTime(To, nowMs, ref toMs)) is { } badTime)
             return badTime;
         if (!int.TryParse(query[Step], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)

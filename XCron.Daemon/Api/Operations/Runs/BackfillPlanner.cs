@@ -178,7 +178,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     /// <summary>An earlier schedule did not have these times, so no list of repairs has them.</summary>
     private void WarnOfUnowed(DueTimes due, long afterMs, long lastMs)
     {
-        var (days, unowed) = (_steps[0].Days, new List<long>());
+        var days = _steps[0].Days;
+        var unowed = new List<long>();
         for (var count = 0; count < BackfillState.MaxTimes; count++)
         {
             if ((afterMs = due.NextAfter(afterMs)) == 0 || afterMs > lastMs)
@@ -194,7 +195,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
     private ApiError? RefuseOpenRuns(List<long> times)
     {
-        var (firstMs, lastMs) = (Math.Min(sinceMs, times[0]), Math.Max(untilMs - 1, times[^1]));
+        var firstMs = Math.Min(sinceMs, times[0]);
+        var lastMs = Math.Max(untilMs - 1, times[^1]);
         var open =
             Tasks.FirstOrDefault(one => one.Runs.Any(run => firstMs <= run.ScheduledMs && run.ScheduledMs <= lastMs));
         if (!task.IsInOrder)

@@ -43,7 +43,8 @@ internal sealed class CancelRunOperation(StateAccess state, ApiSettings settings
     {
         if (RunId.Parse(runId) is not { } run)
             return false;
-        (cancel.TaskId, cancel.RunSequence) = (run.Task.Value, run.Sequence);
+        cancel.TaskId = run.Task.Value;
+        cancel.RunSequence = run.Sequence;
         return true;
     }
 }

@@ -101,7 +101,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             return new ApiError(ApiCode.Conflict, ActionRefusals.TooManyToDismiss(MaxSteps), ApiReason.LimitReached);
         }
 
-        var (done, warnings) = (new List<DismissedStep>(), new List<Wording>());
+        var done = new List<DismissedStep>();
+        var warnings = new List<Wording>();
         foreach (var step in steps)
         {
             // A later step cannot have had an attempt for a time that the one before it has not done.

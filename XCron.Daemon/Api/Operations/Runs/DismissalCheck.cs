@@ -117,7 +117,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <summary>A repeated call is no error, but a wrong time must not look like a success.</summary>
     private Wording? OfTask(long dismissed)
     {
-        var (task, lastMs) = (_task, _lastMs);
+        var task = _task;
+        var lastMs = _lastMs;
         if (dismissed == 0 && account.OlderDebts.UntilMs is var olderMs && lastMs <= olderMs)
         {
             return RunWarnings.OnlyCounted(UnixTime.Format(olderMs));

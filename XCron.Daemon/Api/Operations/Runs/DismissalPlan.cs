@@ -20,7 +20,8 @@ internal sealed class DismissalPlan
     {
         // A time of a paused task is not named before its deadline, and can be dismissed all the same.
         var nowMs = state.NowMs;
-        (_state, _task) = (state, task = CalendarPlanner.AsReplanned(task, state.Tasks.Calendars, nowMs));
+        _state = state;
+        _task = task = CalendarPlanner.AsReplanned(task, state.Tasks.Calendars, nowMs);
         _due = task is { IsWatched: true, NextDueMs: not 0 }
             ? new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars)
             : null;

@@ -125,13 +125,16 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
 
     private static ApiError? ReadTask(QueryValues query, out TaskKey key, out long run)
     {
-        (key, run) = (default, 0);
-        var (id, name) = (query[TaskKey.IdField.Name], query[TaskKey.NameField.Name]);
+        key = default;
+        run = 0;
+        var id = query[TaskKey.IdField.Name];
+        var name = query[TaskKey.NameField.Name];
         if (query["run_id"] is not { } runId)
             return (id ?? name) is null ? null : TaskKey.Read(id, name, out key);
         if (RunId.Parse(runId) is not var (task, sequence))
             return query.Refuse("run_id", runId);
-        (key, run) = (new TaskKey(task, null), sequence);
+        key = new TaskKey(task, null);
+        run = sequence;
         return (id ?? name) is null ? null : ApiError.BadRequest("run_id is given, so leave out task_id and name");
     }
 

@@ -80,7 +80,8 @@ internal sealed class ListRunsOperation(
     {
         request = null;
         TaskKey key = default;
-        var (id, name) = (query[TaskKey.IdField.Name], query[TaskKey.NameField.Name]);
+        var id = query[TaskKey.IdField.Name];
+        var name = query[TaskKey.NameField.Name];
         var isOfOneTask = id is not null || name is not null;
         if (isOfOneTask && TaskKey.Read(id, name, out key) is { } badKey)
             return badKey;

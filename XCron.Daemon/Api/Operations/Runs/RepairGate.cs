@@ -16,7 +16,8 @@ internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole
     public RepairVerdict Of(
         RepairCheck check, TimeAccount time, RepairAsk ask, int opening = 0, Predicate<RunAccount>? isMeant = null)
     {
-        var (task, verdict) = (check.Account.Task, check.Of(time, ask, opening, isMeant));
+        var task = check.Account.Task;
+        var verdict = check.Of(time, ask, opening, isMeant);
         if (verdict.Code != ResultCode.Ok)
             return verdict with { Error = state.ErrorOf(verdict.Code, new TaskKey(task.Id, null)) };
         if (verdict.Outcome != RepairOutcome.Opens)

@@ -93,11 +93,15 @@ internal sealed class RepairLoop(
     /// <summary>Returns the times that have a command, for as many runs of each task as it has room for.</summary>
     private IEnumerable<(RepairItem Item, RepairVerdict Verdict)> Judge(IEnumerable<RepairItem> items)
     {
-        var (check, opening) = (default(RepairCheck), 0);
+        var check = default(RepairCheck);
+        var opening = 0;
         foreach (var item in items)
         {
             if (item.Task != check?.Account.Task.Id)
-                (check, opening) = (state.Tasks.Find(item.Task) is { } task ? state.CheckOf(task) : null, 0);
+            {
+                check = state.Tasks.Find(item.Task) is { } task ? state.CheckOf(task) : null;
+                opening = 0;
+            }
 
             // A run that waits is judged again only when it has room.
             var verdict = check is null ? Refusal(item, ResultCode.UnknownTask)

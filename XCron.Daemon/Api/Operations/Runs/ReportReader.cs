@@ -74,7 +74,8 @@ internal static class ReportReader
     public static ApiError? Read(
         ReadOnlyMemory<byte> body, int maxMessageBytes, out ReportRun report, out string[] warnings)
     {
-        (report, warnings) = (new ReportRun(), []);
+        report = new ReportRun();
+        warnings = [];
         List<string> faults = [];
         var error = Reader.ReadGivenFields(body, report, out var seen);
         if (error is null && Fields.FirstMissing(seen) is { } missing)
@@ -93,7 +94,8 @@ internal static class ReportReader
             return false;
         if (!ReportToken.TryParse(token.Trim(), out var task, out var secret))
             return json.Fail(NoToken);
-        (report.TaskId, report.Secret) = (task.Value, ByteString.CopyFrom(secret));
+        report.TaskId = task.Value;
+        report.Secret = ByteString.CopyFrom(secret);
         return true;
     }
 

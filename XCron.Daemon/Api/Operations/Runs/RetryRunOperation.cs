@@ -78,7 +78,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
 
-        var (check, gate) = (state.CheckOf(task), new RepairGate(state, budget, caller.Role));
+        var check = state.CheckOf(task);
+        var gate = new RepairGate(state, budget, caller.Role);
         var account = check.Account;
         if (request.IsAll)
             return await RepairAllAsync(request, gate, account);
@@ -102,11 +103,13 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         Request request, RepairGate gate, RepairCheck check, TimeAccount time)
     {
         var ask = new RepairAsk(RepairAsker.ByName) { UnlessSettled = request.UnlessSettled };
-        var (account, plan) = (check.Account, gate.Of(check, time, ask, isMeant: request.Means));
+        var account = check.Account;
+        var plan = gate.Of(check, time, ask, isMeant: request.Means);
         if (plan.Error is not null)
             return plan.Error;
 
-        var (repair, isDone) = (Repair.ForNamed(time), time.Standing == Standing.Succeeded);
+        var repair = Repair.ForNamed(time);
+        var isDone = time.Standing == Standing.Succeeded;
         var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? (isDone ? time.ScheduledMs : 0))
         {
             Running = repair is Repair.Wait,

@@ -46,7 +46,8 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             UnlessSettled = request.Runs is null,
             AcceptsDoubt = request.Error is not null,
         };
-        var (gate, tally) = (new RepairGate(state, budget, caller.Role), new Tally());
+        var gate = new RepairGate(state, budget, caller.Role);
+        var tally = new Tally();
         var family = request is { InFamily: { } given, Match: null } ? Encoding.UTF8.GetBytes(given) : null;
         tally.Warnings.Add(FamilyReach.WarningsOf(state.Tasks, family, static task => task.HasFailed));
         var loop = new RepairLoop(state, (check, item, opening) => Judge(gate, ask, check, item, opening), tally.Count);

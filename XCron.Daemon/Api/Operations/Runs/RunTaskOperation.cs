@@ -75,7 +75,8 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(Request request, ICaller caller)
     {
-        var (key, body) = (request.Key, request.Body);
+        var key = request.Key;
+        var body = request.Body;
         if (!body.IsEmpty
             && await state.RefuseUntilUpgradedAsync(Rule.OwnBodies, ActionRefusals.RunWithBody, caller.Aborted)
                 is { } tooOld)
@@ -84,7 +85,8 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         // The verdict on a time needs all that has become of it, and of its day.
         if (request is not { ScheduledMs: 0, Again: "" } && !await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
-        var (task, gate) = (key.FindIn(state.Tasks), new RepairGate(state, budget, caller.Role));
+        var task = key.FindIn(state.Tasks);
+        var gate = new RepairGate(state, budget, caller.Role);
         var isExtra = false;
         if (task is not null && request.ScheduledMs != 0 && SettledRules.AreKeptBy(task))
         {

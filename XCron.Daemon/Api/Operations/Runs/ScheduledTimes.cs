@@ -48,7 +48,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     /// </summary>
     public long OfSameDay(long timeMs)
     {
-        var (task, first) = (account.Task, Predecessors.LastOrDefault() ?? account.Task);
+        var task = account.Task;
+        var first = Predecessors.LastOrDefault() ?? account.Task;
         return SettledRules.AreKeptBy(task) && IsOfSchedule(timeMs) && BusinessDays.ZoneOf(first) is { } zone
             ? BusinessDays.Of(task, Predecessors.Prepend(task), state.Tasks.Failures, zone).FindRun(timeMs) ?? timeMs
             : timeMs;
@@ -88,7 +89,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     /// </summary>
     public IEnumerable<long> Within(FinishedRun row)
     {
-        var (firstMs, lastMs) = (row.ScheduledMs, row.LastScheduledMs);
+        var firstMs = row.ScheduledMs;
+        var lastMs = row.LastScheduledMs;
         yield return firstMs;
         foreach (var timeMs in account.Times.Where(timeMs => firstMs < timeMs && timeMs <= lastMs))
             yield return timeMs;
@@ -104,7 +106,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     /// <summary>The due times from the next one on that have come, and have not been sent.</summary>
     public IEnumerable<long> Waiting()
     {
-        var (due, nowMs) = (FindSchedule(), state.NowMs);
+        var due = FindSchedule();
+        var nowMs = state.NowMs;
         for (var timeMs = account.Task.NextDueMs; timeMs != 0 && timeMs <= nowMs; timeMs = due?.NextAfter(timeMs) ?? 0)
             yield return timeMs;
     }

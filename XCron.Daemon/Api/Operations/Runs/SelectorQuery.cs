@@ -18,7 +18,9 @@ internal static class SelectorQuery
     /// <summary>Returns the error, or null.</summary>
     public static ApiError? Read(QueryValues query, long nowMs, out RunSelector selector)
     {
-        var (sinceMs, untilMs, endedSinceMs) = (0L, long.MaxValue, 0L);
+        var sinceMs = 0L;
+        var untilMs = long.MaxValue;
+        var endedSinceMs = 0L;
         var part = query[PartField.Name];
         var error = KindFilter.Read(query, out var type, out var family, out var match)
             ?? (part is { Length: 0 or > MaxPartChars } ? query.Refuse(PartField.Name, part) : null)

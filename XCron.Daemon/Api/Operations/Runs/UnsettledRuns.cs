@@ -21,7 +21,8 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     public List<(RunCursor Place, TaskRunResponse Row)> Find(ListRunsOperation.Request request)
     {
         var found = new FirstFew<(TaskAccount Account, long TimeMs), RunCursor>(request.Limit + 1);
-        var (isOutstanding, isWaiting) = (request.Status == Outstanding, request.Status == RunPresenter.Waiting);
+        var isOutstanding = request.Status == Outstanding;
+        var isWaiting = request.Status == RunPresenter.Waiting;
         var tasks = request.Record is { } only ? [(0, only.Id)] : state.Tasks.Debts.FindOutstanding();
         foreach (var (oldestMs, id) in tasks)
         {
@@ -56,7 +57,8 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     /// </summary>
     public bool ListsAllSkipped(ListRunsOperation.Request request, TaskAccount account)
     {
-        var (times, room) = (new ScheduledTimes(state, account), MaxUnnamed);
+        var times = new ScheduledTimes(state, account);
+        var room = MaxUnnamed;
         foreach (var row in account.Skips.Where(static row => row.Missed > 2))
         {
             var listed = times.Within(row).Take(room).ToList();
@@ -83,7 +85,8 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
 
     private TaskRunResponse RowOf(TaskAccount account, TimeAccount time, bool isOnlyTask)
     {
-        var (task, older) = (account.Task, account.OlderDebts);
+        var task = account.Task;
+        var older = account.OlderDebts;
         var isOlder = time.Debt is not null && time.ScheduledMs <= older.UntilMs;
         var row = _repairs.With(presenter.Of(TaskRun.Of(task, time), isOnlyTask ? account : null), account, time) with
         {

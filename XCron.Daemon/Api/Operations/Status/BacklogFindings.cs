@@ -62,7 +62,8 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
 
     private string LimitOf(QueueBacklog backlog)
     {
-        var (slots, perSecond) = (backlog.Limits.MaxConcurrent, backlog.Limits.MaxPerSecond);
+        var slots = backlog.Limits.MaxConcurrent;
+        var perSecond = backlog.Limits.MaxPerSecond;
         var isBelowRate = slots > 0 && backlog.PerSecond < ShareOfRate * perSecond;
         if (perSecond > 0 && !isBelowRate)
             return Findings.OfRate;

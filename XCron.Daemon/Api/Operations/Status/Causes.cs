@@ -30,7 +30,9 @@ internal static class Causes
     /// <param name="linked">A consequence follows its cause.</param>
     public static Finding[] Shorten(IEnumerable<Finding> linked)
     {
-        var (shown, counts, isShown) = (new List<Finding>(), new OrderedDictionary<string, int>(), true);
+        var shown = new List<Finding>();
+        var counts = new OrderedDictionary<string, int>();
+        var isShown = true;
         foreach (var found in linked)
         {
             if (found.CausedBy is null)

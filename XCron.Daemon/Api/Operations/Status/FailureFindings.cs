@@ -131,7 +131,8 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
     /// <summary>The kind of the problem that keeps a run from being done, and the task of that problem.</summary>
     private (string? Kind, TaskRecord? Task) CauseOf(TaskRecord task, TaskTime late)
     {
-        var (timeMs, order) = (late.ScheduledTime.UnixMs, state.Tasks.Order);
+        var timeMs = late.ScheduledTime.UnixMs;
+        var order = state.Tasks.Order;
         if (Has(FindingKinds.BackfillStopped)
             && (order.HoldOf(task, timeMs) is { IsBackfill: true } || Backfills.HasYetToDo(task, timeMs, state.Tasks)))
             return (FindingKinds.BackfillStopped, order.FirstOf(task));

@@ -35,7 +35,8 @@ internal sealed class StatusOperation(
             return ResponseOf(FindWithoutState(cluster), [], caller.Audience.Language);
 
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
-        var (holdups, undone) = (_tasks.FindHoldups(), FindUndone());
+        var holdups = _tasks.FindHoldups();
+        var undone = FindUndone();
         var problems = FindProblems(cluster, holdups[true], undone[true]);
         var notices = Causes.Shorten(
         [

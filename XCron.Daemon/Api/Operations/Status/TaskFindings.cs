@@ -120,7 +120,9 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     {
         if (state.Guard is null && state.Tasks.Counters is { Paused: 0 })
             return [];
-        var (started, paused, hasMore) = (state.Time.GetTimestamp(), new SortedList<TaskId, FoundTask>(), false);
+        var started = state.Time.GetTimestamp();
+        var paused = new SortedList<TaskId, FoundTask>();
+        var hasMore = false;
         using var scan = new TaskScan(state.Tasks);
         for (var looks = 1; !hasMore && scan.MoveNext(); looks++)
         {

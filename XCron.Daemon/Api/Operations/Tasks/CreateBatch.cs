@@ -46,7 +46,8 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     /// <param name="json">The task as it was sent. It is copied, and read only if <see cref="NeedsJson"/>.</param>
     public void Add(in TaskDraft task, ApiError? error, ReadOnlySpan<byte> json)
     {
-        var (place, copy) = (Count++, NeedsJson(in task, error) ? json.ToArray() : null);
+        var place = Count++;
+        var copy = NeedsJson(in task, error) ? json.ToArray() : null;
         if (copy is not null && Replaces(in task))
         {
             (_replacing ??= []).Add(new(place, task.Text(TaskFields.Name), copy));
@@ -69,7 +70,8 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     {
         if (_refused is null)
             return written;
-        var (outcomes, next) = (new CreateOutcome[Count], 0);
+        var outcomes = new CreateOutcome[Count];
+        var next = 0;
         for (var place = 0; place < Count; place++)
         {
             var isRefused = next < _refused.Count && _refused[next].Place == place;

@@ -71,7 +71,8 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
             return this;
         if (!IsExisting)
         {
-            var (own, effects) = (warningLog.Report(Task, definition), ChangeEffects.OfCreate(state, Task, definition));
+            var own = warningLog.Report(Task, definition);
+            var effects = ChangeEffects.OfCreate(state, Task, definition);
             return this with { Warnings = effects.Length == 0 ? own : [.. own, .. effects] };
         }
 

@@ -70,7 +70,8 @@ internal sealed class CreateTasksOperation(
     /// <param name="error">The error of the whole request, or null.</param>
     private CreateBatch Encode(ReadOnlyMemory<byte> body, out ApiError? error)
     {
-        var (batch, tasks) = (new CreateBatch(budget) { IsRented = true }, _buffers.Get());
+        var batch = new CreateBatch(budget) { IsRented = true };
+        var tasks = _buffers.Get();
         try
         {
             error = Reader.ReadDocument(body, new BatchTarget(this, tasks, batch));
@@ -87,7 +88,8 @@ internal sealed class CreateTasksOperation(
 
     private bool EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, CreateBatch batch)
     {
-        var (nowMs, growth) = (state.NowMs, new GrowthEstimate(state.Tasks));
+        var nowMs = state.NowMs;
+        var growth = new GrowthEstimate(state.Tasks);
         for (var count = 0; json.NextElement(); count++)
         {
             if (count == MaxTasks)

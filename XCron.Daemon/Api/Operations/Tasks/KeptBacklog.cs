@@ -78,7 +78,9 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
     /// <summary>Leaves the next due time where it is. The owner then plans it by the calendar.</summary>
     public void Keep(UpdateTask update, in TaskDraft task, in TaskDraft before)
     {
-        (update.ReplacesDue, update.NextDueMs, update.NextDelayMs) = (true, record.NextDueMs, record.NextDelayMs);
+        update.ReplacesDue = true;
+        update.NextDueMs = record.NextDueMs;
+        update.NextDelayMs = record.NextDelayMs;
         update.Plan = task.IsSet(TaskFields.Calendar) ? PlanRules.Outdate(record.Plan ?? new()) : null;
 
         // An earlier start_at does not make up for the times before the old one.

@@ -40,7 +40,10 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
 
     public ApiError? Read(QueryValues query, out Query? request)
     {
-        var (sinceMs, untilMs, merges, consistency) = (0L, long.MaxValue, false, default(ReadConsistency));
+        var sinceMs = 0L;
+        var untilMs = long.MaxValue;
+        var merges = false;
+        var consistency = default(ReadConsistency);
         var error = TaskFilter.Read(query, state.Time, out var filter)
             ?? query.ReadTime(Since, state.NowMs, ref sinceMs)
             ?? query.ReadTime(Until, state.NowMs, ref untilMs)

@@ -64,7 +64,10 @@ internal sealed class ListTasksOperation(
 
     public ApiError? Read(QueryValues query, out ListTasksRequest? request)
     {
-        var (after, order, limit, consistency) = (default(TaskCursor?), TaskOrder.Id, 0, default(ReadConsistency));
+        var after = default(TaskCursor?);
+        var order = TaskOrder.Id;
+        var limit = 0;
+        var consistency = default(ReadConsistency);
         var error = TaskFilter.Read(query, state.Time, out var filter)
             ?? ReadPlace(query, out order, out after)
             ?? PageLimit.Read(query, out limit)

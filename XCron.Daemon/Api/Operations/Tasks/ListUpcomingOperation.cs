@@ -35,7 +35,9 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
 
     public ApiError? Read(QueryValues query, out Query? request)
     {
-        var (steps, limit, merges) = (default(TimeSteps), 0, false);
+        var steps = default(TimeSteps);
+        var limit = 0;
+        var merges = false;
         var error = TaskFilter.Read(query, state.Time, out var filter) ?? KindFilter.ReadMerge(query, out merges)
             ?? TimeSteps.Read(query, state.NowMs, out steps) ?? PageLimit.Read(query, out limit);
         request =
@@ -47,7 +49,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
     {
         // A run that was due before now is late, and not upcoming.
         var sinceMs = Math.Max(request.Steps.FromMs, state.NowMs);
-        var (periodic, families) = (new PeriodicRows(state, request, sinceMs), new FamilyRows(request, sinceMs));
+        var periodic = new PeriodicRows(state, request, sinceMs);
+        var families = new FamilyRows(request, sinceMs);
 
         using var scan = new TaskScan(state.Tasks) { DueByMs = request.Steps.ToMs };
         while (scan.MoveNext())
@@ -148,7 +151,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
 
         private List<UpcomingStep> StepsOf(ScheduleKey key, long nextMs, TimeSteps span)
         {
-            var (schedule, steps) = (new SharedSchedule(key, nextMs, state.NowMs), new List<UpcomingStep>());
+            var schedule = new SharedSchedule(key, nextMs, state.NowMs);
+            var steps = new List<UpcomingStep>();
             schedule.SkipTo(sinceMs - 1);
             var hasTime = nextMs >= sinceMs || schedule.MoveOn();
             for (; hasTime && schedule.LastMs < span.ToMs; hasTime = schedule.MoveOn())

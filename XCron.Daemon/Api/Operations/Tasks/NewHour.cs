@@ -38,7 +38,8 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         if (record is not { IsInOrder: true, IsFollower: false, NextDueMs: not 0 } || update.NextDueMs == 0)
             return null;
         var after = UpdateTaskHandler.Preview(record, update, state.Version);
-        var (old, terms) = (record.Definition.Terms, after.Definition.Terms);
+        var old = record.Definition.Terms;
+        var terms = after.Definition.Terms;
         if (!after.Definition.IsInOrder || terms.Timezone != old.Timezone
             || ScheduleParser.Parse(old.Format, old.Timezone, nowMs) is not ScheduleParse.Parsed before
             || ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) is not ScheduleParse.Parsed parsed
@@ -62,12 +63,14 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     {
         if (one.Schedule is not CrontabSchedule || other.Schedule is not CrontabSchedule)
             return false;
-        var (zone, last) = (one.Zone, DateOnly.MinValue);
+        var zone = one.Zone;
+        var last = DateOnly.MinValue;
         var oneMs = zone.StartOf(zone.DateOf(nowMs)) - 1;
         var otherMs = oneMs;
         for (var runs = 0; runs < ComparedRuns; runs++)
         {
-            (oneMs, otherMs) = (one.Schedule.NextAfter(oneMs), other.Schedule.NextAfter(otherMs));
+            oneMs = one.Schedule.NextAfter(oneMs);
+            otherMs = other.Schedule.NextAfter(otherMs);
             if (oneMs == 0 || otherMs == 0 || oneMs > UnixTime.LastDueMs)
                 return runs > 0 && (oneMs == 0) == (otherMs == 0);
             if (zone.DateOf(oneMs) is var day && (day == last || day != zone.DateOf(otherMs)))
@@ -82,7 +85,8 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     private ApiError? KeepToday(UpdateTask update, TaskRecord after, Zone zone)
     {
         var today = zone.DateOf(nowMs);
-        var (beforeMs, endMs) = (zone.StartOf(today) - 1, zone.EndOf(today));
+        var beforeMs = zone.StartOf(today) - 1;
+        var endMs = zone.EndOf(today);
         var planned = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
         if (new ScheduleCache().FindDueTimes(after, calendars) is not { } due
             || new ScheduleCache().FindDueTimes(planned, state.Calendars) is not { } oldDue)
@@ -100,7 +104,8 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         else if (todayMs <= nowMs && nowMs < planned.NextDueMs && planned.NextDueMs <= endMs)
         {
             // Today's run is still to come at the old hour.
-            (update.NextDueMs, update.NextDelayMs) = (planned.NextDueMs, planned.NextDelayMs);
+            update.NextDueMs = planned.NextDueMs;
+            update.NextDelayMs = planned.NextDelayMs;
             update.KeepsDay = state.Version.Has(Rule.KeptDays);
             if (update.Plan is { } plan && plan.StartMs >= todayMs)
                 update.Plan = new CalendarPlan(plan) { CalendarHash = 0, StartMs = todayMs - 1 };
@@ -124,10 +129,14 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
 
     private ApiError? Move(UpdateTask update, TaskRecord after, Zone zone)
     {
-        var (day, newDay, terms) =
-            (zone.DateOf(record.NextDueMs), zone.DateOf(update.NextDueMs), after.Definition.Terms);
+        var day = zone.DateOf(record.NextDueMs);
+        var newDay = zone.DateOf(update.NextDueMs);
+        var terms = after.Definition.Terms;
         if (newDay > day && terms.StartAtMs <= record.NextDueMs)
-            (update.NextDueMs, update.NextDelayMs) = (record.NextDueMs, record.NextDelayMs);
+        {
+            update.NextDueMs = record.NextDueMs;
+            update.NextDelayMs = record.NextDelayMs;
+        }
 
         // A start_at in the future is another reason for a later day.
         if (newDay < day && record.Definition.Terms.StartAtMs <= nowMs)
@@ -154,6 +163,10 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
 
         after = after with { NextDueMs = planned.NextDueMs, NextDelayMs = planned.NextDelayMs, Plan = plan };
         if (CalendarPlanner.Of(after, calendars)?.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0 } claim)
-            (update.NextDueMs, update.NextDelayMs, update.Plan) = (claim.NextDueMs, claim.NextDelayMs, claim.Plan);
+        {
+            update.NextDueMs = claim.NextDueMs;
+            update.NextDelayMs = claim.NextDelayMs;
+            update.Plan = claim.Plan;
+        }
     }
 }

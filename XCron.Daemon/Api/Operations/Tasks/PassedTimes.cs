@@ -46,13 +46,18 @@ internal static class PassedTimes
         {
             if (next!.NextAfter(lastMs) != update.NextDueMs)
                 break;
-            (update.NextDueMs, update.NextDelayMs) = (lastMs, next.DelayMs(lastMs));
+            update.NextDueMs = lastMs;
+            update.NextDelayMs = next.DelayMs(lastMs);
             lastMs = Before(lastMs);
         }
 
         // If the new schedule has another past time after the latest one, that one waits beside the schedule.
         if (update.NextDueMs > update.NowMs && mayQueue && update.QueuedDueMs == 0 && Has(next, lastMs))
-            (update.QueuedDueMs, lastMs) = (lastMs, Before(lastMs));
+        {
+            update.QueuedDueMs = lastMs;
+            lastMs = Before(lastMs);
+        }
+
         var count = lastMs == 0 ? 0 : 1 + (old?.Count(firstMs, lastMs) ?? 0);
         update.Skipped = count == 0 ? null : new SkippedTimes { FirstMs = firstMs, LastMs = lastMs, Count = count };
         update.Owed = DebtPlanner.NamePassed(record, old, update.NowMs, lastMs);

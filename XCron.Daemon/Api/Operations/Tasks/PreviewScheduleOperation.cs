@@ -73,7 +73,8 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
         if (values.ReadTime(After, afterMs, ref afterMs, values[Timezone]) is { } badTime)
             return badTime;
 
-        var (format, timezone) = (values[Format]!, values[Timezone] ?? settings.DefaultTimezone);
+        var format = values[Format]!;
+        var timezone = values[Timezone] ?? settings.DefaultTimezone;
         var parse = ScheduleParser.Parse(format, timezone, afterMs);
         var ambiguity = parse is ScheduleParse.UnknownTimezone ? null : ScheduleParser.FindAmbiguity(format);
         if (ambiguity is { Verdict: not Verdict.Warning })

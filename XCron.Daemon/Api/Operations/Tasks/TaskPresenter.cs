@@ -22,7 +22,8 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
         var definition = EncodedDefinition.Decode(record.DefinitionBytes);
         TaskId[] followers = [.. record.Followers.Where(state.Shows)];
         var account = state.AccountOf(record);
-        var (name, only) = (definition.Name, showsLogs ? account : null);
+        var name = definition.Name;
+        var only = showsLogs ? account : null;
         var isUnlinked = state.Tasks.Unlinked.Contains(record);
         var recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns);
         return new TaskResponse

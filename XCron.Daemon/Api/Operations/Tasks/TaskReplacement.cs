@@ -65,7 +65,8 @@ internal sealed class TaskReplacement(
         if (batch is null)
             return OfUnchanged(planned!);
 
-        var (effects, command) = (ChangeEffects.OfOnly(state, planned!), TaskCommands.EncodeBatch(batch));
+        var effects = ChangeEffects.OfOnly(state, planned!);
+        var command = TaskCommands.EncodeBatch(batch);
         if (isDryRun)
         {
             return await state.RefuseUnknownAsync(command) is { } tooOld

@@ -76,7 +76,8 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         if (terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 }
             && (record.HasFuture || (terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns)))
         {
-            (resume.ReplacesDue, resume.ExpireAtMs) = (true, settings.ExpireAtMs(nowMs));
+            resume.ReplacesDue = true;
+            resume.ExpireAtMs = settings.ExpireAtMs(nowMs);
             var waitingMs = record.Runs.FindWaitingOfChain()?.ScheduledMs ?? 0;
             return new(resume, RunsNowMs: MayStart(record, state) ? waitingMs : 0);
         }

@@ -25,7 +25,9 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     /// <summary>Reads which task is meant, and whether each field by itself is right; what is wrong, or null.</summary>
     public static ApiError? ReadKey(ReadOnlyMemory<byte> body, out TaskKey key, out bool rewinds, out bool isDryRun)
     {
-        (key, rewinds, isDryRun) = (default, false, false);
+        key = default;
+        rewinds = false;
+        isDryRun = false;
         var task = new TaskDraft { IsUpdate = true };
         if (TaskJson.Read(body, ref task) is { } error)
             return error;
@@ -35,7 +37,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         var name = id is null && task.Has(TaskFields.Name) ? task.Text(TaskFields.Name) : null;
         if (TaskKey.Read(id, name, out key) is { } wrong)
             return wrong;
-        (rewinds, isDryRun) = (task.IsSet(TaskFields.Rewind), task.IsSet(TaskFields.DryRun));
+        rewinds = task.IsSet(TaskFields.Rewind);
+        isDryRun = task.IsSet(TaskFields.DryRun);
         var fields = task.NamedFields - (task.Has(TaskFields.DryRun) ? 1 : 0);
         if (rewinds && fields > 2)
             return ApiError.BadRequest("rewind is true; must be the only field besides task_id or name");

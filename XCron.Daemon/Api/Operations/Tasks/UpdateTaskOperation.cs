@@ -104,7 +104,8 @@ internal sealed class UpdateTaskOperation(
     /// <summary>Asks the checks that the command would meet on its way into the log, and there.</summary>
     private async Task<ApiResult<ChangeResponse>?> PreviewAsync(TaskKey key, PlannedTask planned, Wording[] warnings)
     {
-        var (record, update) = (planned.Before!, planned.Steps[0].Update);
+        var record = planned.Before!;
+        var update = planned.Steps[0].Update;
         var error = state.Guard?.RefuseTask(update.Definition.Span, record.Definition)
             ?? await state.RefuseUnknownAsync(TaskCommands.EncodeUpdate(update));
         if (error is null && UpdateTaskHandler.Refuse(state.Tasks, record, update, state.Tasks.Order) is { } refusal)

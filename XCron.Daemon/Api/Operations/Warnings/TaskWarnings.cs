@@ -60,7 +60,8 @@ internal static class TaskWarnings
         {
             if (schedule.NextAfter(timeMs) is not (> 0 and var nextMs))
                 return null;
-            (gapMs, timeMs) = (nextMs - timeMs, nextMs);
+            gapMs = nextMs - timeMs;
+            timeMs = nextMs;
         }
 
         gapsMs.Sort();

@@ -26,7 +26,8 @@ internal static class WaitingTimes
         var due = new ScheduleCache().FindDueTimes(task, calendars);
         var maxRuns = task.Definition.Terms.MaxRuns;
         var limit = maxRuns == 0 ? MaxListed : Math.Min(MaxListed, maxRuns - task.CountedRuns);
-        var (timeMs, dismissedMs) = (task.NextDueMs, new RecordAccount(task).DismissedUntilMs);
+        var timeMs = task.NextDueMs;
+        var dismissedMs = new RecordAccount(task).DismissedUntilMs;
         while (timeMs != 0 && timeMs <= nowMs && times.Count < limit)
         {
             if (!task.Skips(timeMs))

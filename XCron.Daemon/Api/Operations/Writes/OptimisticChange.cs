@@ -31,7 +31,11 @@ internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiErr
         var own = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         Task<bool>? before;
         lock (_lock)
-            (before, _lines[task]) = (_lines.GetValueOrDefault(task), own.Task);
+        {
+            before = _lines.GetValueOrDefault(task);
+            _lines[task] = own.Task;
+        }
+
         var hasLeader = true;
         try
         {

@@ -192,7 +192,8 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     {
         if (task.IsSet(TaskFields.IfPast))
             return PeriodicIfPast;
-        var (startAtMs, endAtMs) = (task.Number(TaskFields.StartAt), task.Number(TaskFields.EndAt));
+        var startAtMs = task.Number(TaskFields.StartAt);
+        var endAtMs = task.Number(TaskFields.EndAt);
         if (CheckWindow(startAtMs, endAtMs, nowMs) is { } error)
             return error;
         var timezone = task.Has(TaskFields.Timezone)

@@ -58,7 +58,10 @@ internal sealed class ClaimGaps(TimeProvider time)
     public void SkipTo(long nowMs)
     {
         lock (_gate)
-            (_lastMs, _hasSeenClaim) = (nowMs, false);
+        {
+            _lastMs = nowMs;
+            _hasSeenClaim = false;
+        }
     }
 
     public bool Contain(long nowMs)

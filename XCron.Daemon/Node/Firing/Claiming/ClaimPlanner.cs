@@ -37,7 +37,11 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (claim is { Action: ClaimAction.Sweep } && version.Has(Rule.KeptFailures)
             && record is { KeptUntilMs: 0, IsUnrepairedOneTime: true }
             && options.KeptUntilMs(record.OpenFailure!.EndMs) is var untilMs && untilMs > nowMs)
-            (claim.Action, claim.ExpireAtMs) = (ClaimAction.KeepFailed, untilMs);
+        {
+            claim.Action = ClaimAction.KeepFailed;
+            claim.ExpireAtMs = untilMs;
+        }
+
         if (!version.Has(Rule.RowsOfMissedTimes))
             claim?.MissedUntilMs = 0;
         return claim;

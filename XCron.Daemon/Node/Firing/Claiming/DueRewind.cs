@@ -81,7 +81,8 @@ internal sealed class DueRewind(
         if (!maySend() || !tasks.Version.Has(Rule.IdsOfTimes))
             return false;
 
-        var (moved, isDone) = (0, true);
+        var moved = 0;
+        var isDone = true;
         foreach (var updates in FindUpdates().Chunk(UpdatesAtOnce))
         {
             stopping.ThrowIfCancellationRequested();

@@ -55,7 +55,8 @@ internal sealed class Line(int number, LineKey key, Lane? lane)
     public void Remove(WheelEntries entries, int handle)
     {
         // The gap sinks to a leaf, and the last entry rises from there. That takes half the usual comparisons.
-        var (gap, last) = (entries[handle].Next, _heap[--Count]);
+        var gap = entries[handle].Next;
+        var last = _heap[--Count];
         if (gap == Count)
             return;
         for (var child = (2 * gap) + 1; child < Count; child = (2 * gap) + 1)
@@ -79,8 +80,11 @@ internal sealed class Line(int number, LineKey key, Lane? lane)
         Put(entries, gap, handle);
     }
 
-    private void Put(WheelEntries entries, int index, int handle) =>
-        (_heap[index], entries[handle].Next) = (handle, index);
+    private void Put(WheelEntries entries, int index, int handle)
+    {
+        _heap[index] = handle;
+        entries[handle].Next = index;
+    }
 }
 
 /// <summary>What the tasks of a line wait for.</summary>

@@ -44,7 +44,8 @@ internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider ti
     /// <param name="isHeldByGone">Whether callbacks of tasks that have left the queue still hold places.</param>
     public int Places(TaskQueue queue, out bool isHeldByGone)
     {
-        var (running, open) = (queue.Running, pace.Open);
+        var running = queue.Running;
+        var open = pace.Open;
         isHeldByGone = open > running;
         return queue.Limits.MaxConcurrent is > 0 and var most
             ? (int)Math.Max(0, most - Math.Max(running, open) - _turns)
@@ -57,7 +58,8 @@ internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider ti
     public int ShareOfRetries(TaskQueue queue, Line? others)
     {
         // Retries save up only for as many turns as others can get at once.
-        var (slots, perSecond) = (queue.Limits.MaxConcurrent, (long)queue.Limits.MaxPerSecond);
+        var slots = queue.Limits.MaxConcurrent;
+        var perSecond = (long)queue.Limits.MaxPerSecond;
         _othersAhead = Math.Min(_othersAhead, OthersPerRetry + (slots > 0 ? slots : perSecond));
         var turns = others is { Due: > 0 } ? (int)(_othersAhead / OthersPerRetry) : int.MaxValue;
         if (slots == 0)

@@ -40,7 +40,10 @@ internal sealed class TargetWindow(int places)
     {
         _returned++;
         if (nowMs - turnMs <= _fastestMs || nowMs > _fastestUntilMs)
-            (_fastestMs, _fastestUntilMs) = (nowMs - turnMs, nowMs + FastestForMs);
+        {
+            _fastestMs = nowMs - turnMs;
+            _fastestUntilMs = nowMs + FastestForMs;
+        }
     }
 
     /// <summary>Returns how many tasks may have their turn now.</summary>
@@ -51,7 +54,8 @@ internal sealed class TargetWindow(int places)
     /// <param name="nowMs">The wall clock.</param>
     public int Take(int wanted, int open, int turns, bool isAlone, long nowMs)
     {
-        var (free, ranShort) = (_size - open - turns, open - _returned < places);
+        var free = _size - open - turns;
+        var ranShort = open - _returned < places;
         _returned = 0;
         if (_isFull && HeldSinceMs == 0 && open > turns)
             HeldSinceMs = nowMs;

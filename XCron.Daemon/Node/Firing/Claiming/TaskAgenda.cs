@@ -63,9 +63,15 @@ internal sealed class TaskAgenda
     public TaskAgenda(
         ITaskReader tasks, OwnerSession self, TurnOrder order, ReportOutage outage, Random random, long nowMs)
     {
-        (_tasks, _self, _order, _outage, _random) = (tasks, self, order, outage, random);
-        (_clock, _wheelMs) = (new WheelClock(nowMs), nowMs);
-        (_choice, _noteWait) = (new LineChoice(order), _waiters.Add);
+        _tasks = tasks;
+        _self = self;
+        _order = order;
+        _outage = outage;
+        _random = random;
+        _clock = new WheelClock(nowMs);
+        _wheelMs = nowMs;
+        _choice = new LineChoice(order);
+        _noteWait = _waiters.Add;
         Clear();
     }
 
@@ -87,7 +93,9 @@ internal sealed class TaskAgenda
     public long Begin(long nowMs, long maxDue)
     {
         const int LinesWithoutMemory = 1024;
-        (_nowMs, _maxDue, _choice.MaxLines) = (nowMs, maxDue, Math.Max(LinesWithoutMemory, maxDue / 4));
+        _nowMs = nowMs;
+        _maxDue = maxDue;
+        _choice.MaxLines = Math.Max(LinesWithoutMemory, maxDue / 4);
         _wheelMs = _clock.Advance(nowMs, out var setBackMs);
         _lines.Advance(_wheelMs);
         return setBackMs;
@@ -116,7 +124,8 @@ internal sealed class TaskAgenda
     {
         var entries = new WheelEntries();
         _lines?.ReleaseEndpoints();
-        (_wheel, _lines) = (new TimingWheel(_wheelMs, entries), new Lines(entries, _order.Endpoints));
+        _wheel = new TimingWheel(_wheelMs, entries);
+        _lines = new Lines(entries, _order.Endpoints);
         _lines.Advance(_wheelMs);
         _order.ForgetLines();
         _refused.Clear();
@@ -270,7 +279,8 @@ internal sealed class TaskAgenda
     /// <param name="hasWaited">Whether it has retry.for, and has waited in line for its first attempt.</param>
     private void Arm(TaskRecord task, long sinceMs, bool hasWaited = false)
     {
-        var (id, wakeMs) = (task.Id.Value, WakeAtMs(task, out var expiryMs));
+        var id = task.Id.Value;
+        var wakeMs = WakeAtMs(task, out var expiryMs);
         if (TryPutOff(id, wakeMs))
             return;
 

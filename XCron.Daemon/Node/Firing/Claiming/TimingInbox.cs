@@ -126,7 +126,8 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
     {
         lock (_gate)
         {
-            (var full, _filling) = (_filling, empty);
+            var full = _filling;
+            _filling = empty;
             _isWoken = false;
             return full;
         }
@@ -146,7 +147,8 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
     {
         lock (_gate)
         {
-            (_sleepUntilMs, _wakesOnChange) = (wakeMs, wakesOnChange);
+            _sleepUntilMs = wakeMs;
+            _wakesOnChange = wakesOnChange;
             return !_filling.IsUrgent && _filling.EarliestMs >= wakeMs
                 && _filling.Tasks.Count < (wakesOnChange ? 1 : ManyTasks);
         }

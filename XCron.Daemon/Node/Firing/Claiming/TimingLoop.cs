@@ -166,10 +166,13 @@ internal sealed class TimingLoop(
     private void TakeOwners()
     {
         var owners = tasks.Ownership.Owners;
-        var (gained, lost, owned) = (0, 0, 0);
+        var gained = 0;
+        var lost = 0;
+        var owned = 0;
         for (var index = 0; index < owners.Length; index++)
         {
-            var (shard, isOwned) = (new ShardId(index), owners[index] == self);
+            var shard = new ShardId(index);
+            var isOwned = owners[index] == self;
             owned += isOwned ? 1 : 0;
             if (isOwned == Agenda.Owns(shard))
                 continue;

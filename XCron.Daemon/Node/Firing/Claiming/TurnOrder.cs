@@ -62,8 +62,10 @@ internal sealed class TurnOrder(
     /// <param name="handOut">Takes the next task of a line, or of its group.</param>
     public void Give(Lines lines, int unclaimed, long room, Action<Line> handOut)
     {
-        (WaitMs, WaitsForPlaces) = (int.MaxValue, false);
-        var (ring, left) = (lines.Ring, lines.Ring.Count);
+        WaitMs = int.MaxValue;
+        WaitsForPlaces = false;
+        var ring = lines.Ring;
+        var left = lines.Ring.Count;
         for (; left > 0 && Math.Min(room, options.MaxClaimsPerCommand - unclaimed) is > 0 and var most; left--)
         {
             var line = ring.Dequeue();
@@ -72,7 +74,8 @@ internal sealed class TurnOrder(
             var count = hasTurn ? CountOf(lines, line, (int)Math.Clamp(share, 0, most), room) : 0;
             for (var turn = 0; turn < count; turn++)
                 handOut(line);
-            (unclaimed, room) = (unclaimed + count, room - count);
+            unclaimed = unclaimed + count;
+            room = room - count;
             if (line.Due == 0)
                 line.IsInRing = false;
             else if (count == 0 || line.Key is { Kind: LineKind.Retry, Queue.OwesRetries: true })
@@ -116,7 +119,10 @@ internal sealed class TurnOrder(
     public void ForgetLines()
     {
         foreach (var turns in _queues.Values)
-            (turns.Due, turns.Lines) = (0, 0);
+        {
+            turns.Due = 0;
+            turns.Lines = 0;
+        }
     }
 
     private static int DueOf(Line line) => line.Group?.Due ?? line.Due;
@@ -140,7 +146,8 @@ internal sealed class TurnOrder(
     {
         if (tasks.Queues.Find(turns.Name) is not { Limits.IsPaused: false } queue)
             return 0;
-        var (due, count) = (DueOf(line), turns.Ready(queue, _since[queue.Shard.Value], out var waitMs));
+        var due = DueOf(line);
+        var count = turns.Ready(queue, _since[queue.Shard.Value], out var waitMs);
         if (count < due)
             Wait(waitMs);
         if (!line.Key.NeedsPlace)

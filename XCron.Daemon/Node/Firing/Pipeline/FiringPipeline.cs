@@ -72,7 +72,9 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         Func<Func<Task>, Task>? start = null,
         int longestSleepMs = TimingLoop.MaxSleepMs)
     {
-        (_tasks, _self, _logger) = (tasks, self, logger);
+        _tasks = tasks;
+        _self = self;
+        _logger = logger;
         _logsRuns = options.LogsRuns;
         _startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         _start = start ?? Task.Run;

@@ -76,7 +76,8 @@ internal sealed class AttemptDispatcher(
         lock (_gate)
             _places.AddFirst(first);
 
-        var (nowMs, oldestMs) = (time.GetUtcNow().ToUnixTimeMilliseconds(), 0L);
+        var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var oldestMs = 0L;
         foreach (ref readonly var ticket in CollectionsMarshal.AsSpan(first))
         {
             if (tasks.Find(ticket.Task) is not { } record || record.Runs.Find(ticket.RunSequence) is not { } run

@@ -85,7 +85,8 @@ internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
     {
         lock (_gate)
         {
-            (var full, _filling) = (_filling, empty);
+            var full = _filling;
+            _filling = empty;
             return full;
         }
     }

@@ -52,8 +52,10 @@ internal sealed class AttemptMaker(
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<SendOutcome> CallAsync(SendPermit permit, CancellationToken stopping)
     {
-        var (record, definition) = (permit.Record, permit.Definition);
-        var (startMs, started) = (time.GetUtcNow().ToUnixTimeMilliseconds(), time.GetTimestamp());
+        var record = permit.Record;
+        var definition = permit.Definition;
+        var startMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+        var started = time.GetTimestamp();
         using var span = RunTrace.StartAttempt(record, definition);
         var traceParent = RunTrace.Parent(span, record.Id, record.Run!.Sequence);
         var route = new AttemptRoute(permit.MayWrite);

@@ -24,8 +24,12 @@ internal sealed class CallbackEndpoint
 
     public CallbackEndpoint(EndpointId id, bool isShared, int maxAtOnce)
     {
-        (Id, IsShared, Brake, _gateway) = (id, isShared, new Brake(maxAtOnce), new GatewayBrake(maxAtOnce));
-        (Plain, First) = (new Lane(this, LaneKind.Plain), new Lane(this, LaneKind.First));
+        Id = id;
+        IsShared = isShared;
+        Brake = new Brake(maxAtOnce);
+        _gateway = new GatewayBrake(maxAtOnce);
+        Plain = new Lane(this, LaneKind.Plain);
+        First = new Lane(this, LaneKind.First);
     }
 
     public EndpointId Id { get; }
@@ -94,7 +98,8 @@ internal sealed class CallbackEndpoint
             _gateway.Succeeded(request, InFlight, nowMs);
             AllRequests.Succeeded(nowMs);
             WithoutRetries.Succeeded(nowMs);
-            (IsDown, _worksUntilMs) = (false, nowMs + WorksForMs);
+            IsDown = false;
+            _worksUntilMs = nowMs + WorksForMs;
         }
 
         if (reply.Kind == ReplyKind.GatewayError && _gateway.GaveUp(request, nowMs))
@@ -143,8 +148,11 @@ internal sealed class CallbackEndpoint
 /// <summary>The retries of one queue to one endpoint.</summary>
 internal sealed class Retries
 {
-    public Retries(CallbackEndpoint endpoint) =>
-        (Ordinary, Last) = (new Lane(endpoint, LaneKind.Retry, this), new Lane(endpoint, LaneKind.Last, this));
+    public Retries(CallbackEndpoint endpoint)
+    {
+        Ordinary = new Lane(endpoint, LaneKind.Retry, this);
+        Last = new Lane(endpoint, LaneKind.Last, this);
+    }
 
     public RetryBudget Budget { get; } = new();
 

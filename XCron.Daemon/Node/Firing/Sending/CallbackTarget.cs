@@ -173,10 +173,13 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 
     private TakenSlots CountTaken()
     {
-        var (retries, hangingRetries, hangingOthers) = (0, 0, 0);
+        var retries = 0;
+        var hangingRetries = 0;
+        var hangingOthers = 0;
         foreach (var attempts in _lanes)
         {
-            var (lane, inFlight) = (attempts.Lane, attempts.InFlight);
+            var lane = attempts.Lane;
+            var inFlight = attempts.InFlight;
             retries += lane.HasRetries ? inFlight : 0;
             hangingRetries += lane.HasRetries && lane.Hangs ? inFlight : 0;
             hangingOthers += !lane.HasRetries && lane.Hangs ? inFlight : 0;

@@ -135,7 +135,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     {
         lock (_gate)
         {
-            var (retries, nowMs) = (lane.Retries!, NowMs);
+            var retries = lane.Retries!;
+            var nowMs = NowMs;
             var fitting = Math.Clamp(window - lane.Open - lane.Turns, 0, wanted);
             retries.Budget.RefundUnsent(retries.UnderWay);
             var taken = !SparesServices ? fitting
@@ -259,7 +260,11 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
 
         ForgetOld();
         if (isShared || !HasRoomFor(id))
-            (id, isShared) = (SharedIdOf(id, definition), true);
+        {
+            id = SharedIdOf(id, definition);
+            isShared = true;
+        }
+
         var endpoint = CollectionsMarshal.GetValueRefOrAddDefault(_all, id, out _) ??= new(id, isShared, maxPerHost);
         if (endpoint.Users++ > 0)
             return endpoint;

@@ -42,7 +42,11 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
         lock (_gate)
         {
             if (isShortage)
-                (ticket, _lastShortage) = (ticket with { WasShort = true }, time.GetTimestamp());
+            {
+                ticket = ticket with { WasShort = true };
+                _lastShortage = time.GetTimestamp();
+            }
+
             _tickets.Add(ticket);
             count = _tickets.Count;
         }
@@ -68,7 +72,8 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
     {
         lock (_gate)
         {
-            (var all, _tickets) = (_tickets, []);
+            var all = _tickets;
+            _tickets = [];
             return all;
         }
     }

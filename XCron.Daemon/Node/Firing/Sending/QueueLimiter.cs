@@ -80,12 +80,19 @@ internal sealed class QueueLimiter(TimeProvider time)
         {
             if (perSecond == 0)
             {
-                (_perSecond, waitMs) = (0, int.MaxValue);
+                _perSecond = 0;
+                waitMs = int.MaxValue;
                 return int.MaxValue;
             }
 
             if (_since != since || _perSecond == 0)
-                (_since, _asOf, _tokens, _perSecond) = (since, Math.Max(since, _asOf), 0, perSecond);
+            {
+                _since = since;
+                _asOf = Math.Max(since, _asOf);
+                _tokens = 0;
+                _perSecond = perSecond;
+            }
+
             Accrue();
             _perSecond = perSecond;
             _mostAheadSeconds = Math.Max(_aheadSeconds, _unsent + turns == 0 ? 0 : _mostAheadSeconds);
@@ -125,7 +132,8 @@ internal sealed class QueueLimiter(TimeProvider time)
         lock (_lock)
         {
             Accrue();
-            (_open, _unsent) = (_open + 1, _unsent + 1);
+            _open = _open + 1;
+            _unsent = _unsent + 1;
         }
     }
 
@@ -133,7 +141,10 @@ internal sealed class QueueLimiter(TimeProvider time)
     public void Ended(bool hasToken)
     {
         lock (_lock)
-            (_open, _unsent) = (_open - 1, hasToken ? _unsent : _unsent - 1);
+        {
+            _open = _open - 1;
+            _unsent = hasToken ? _unsent : _unsent - 1;
+        }
     }
 
     /// <summary>Takes a token. Returns how long the callback must wait for it, if it was claimed ahead.</summary>

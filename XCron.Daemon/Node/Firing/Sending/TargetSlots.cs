@@ -71,7 +71,8 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
             Enter(target);
         }
 
-        (ticket, target) = (default, null!);
+        ticket = default;
+        target = null!;
         return false;
     }
 

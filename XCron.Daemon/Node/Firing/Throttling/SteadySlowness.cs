@@ -30,15 +30,26 @@ internal sealed class SteadySlowness
 
         var isNoFaster = 2 * request.AtOnce <= _busiest.AtOnce && tookMs * Tolerance >= _busiest.TookMs;
         if (isNoFaster && request.StartMs >= _trustedFromMs)
-            (_inRow, _longestInRowMs) = (_inRow + 1, Math.Max(_longestInRowMs, tookMs));
+        {
+            _inRow = _inRow + 1;
+            _longestInRowMs = Math.Max(_longestInRowMs, tookMs);
+        }
         else
-            (_inRow, _longestInRowMs) = (0, 0);
+        {
+            _inRow = 0;
+            _longestInRowMs = 0;
+        }
+
         if (_inRow >= EnoughInRow)
             _steadyMs = _longestInRowMs;
         return tookMs <= Tolerance * _steadyMs;
     }
 
     /// <summary>A request has timed out, so there is a queue after all. It may be that of other senders.</summary>
-    public void Forget(in BegunRequest request, double nowMs) =>
-        (_steadyMs, _inRow, _trustedFromMs) = (0, 0, nowMs + (2 * (nowMs - request.StartMs)));
+    public void Forget(in BegunRequest request, double nowMs)
+    {
+        _steadyMs = 0;
+        _inRow = 0;
+        _trustedFromMs = nowMs + (2 * (nowMs - request.StartMs));
+    }
 }

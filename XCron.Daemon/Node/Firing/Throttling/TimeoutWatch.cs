@@ -9,8 +9,11 @@ internal sealed class TimeoutWatch
 
     public bool Hangs { get; private set; }
 
-    public void TimedOut(long timeoutMs, double nowMs) =>
-        (Hangs, _quietFromMs) = (true, nowMs + Math.Max(MinQuietMs, 2 * timeoutMs));
+    public void TimedOut(long timeoutMs, double nowMs)
+    {
+        Hangs = true;
+        _quietFromMs = nowMs + Math.Max(MinQuietMs, 2 * timeoutMs);
+    }
 
     public void Succeeded(double nowMs) => Hangs &= nowMs < _quietFromMs;
 }

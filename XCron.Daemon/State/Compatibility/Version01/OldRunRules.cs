@@ -37,10 +37,14 @@ internal static class OldRunRules
         }
 
         result.Status = attempt.Outcome == AttemptOutcome.Succeeded ? OldTask.RunOk : OldTask.RunFailed;
-        (result.HttpStatus, result.Error, result.StartMs) = (attempt.HttpStatus, Cut(attempt.Error), attempt.StartMs);
+        result.HttpStatus = attempt.HttpStatus;
+        result.Error = Cut(attempt.Error);
+        result.StartMs = attempt.StartMs;
         if (attempt is { Outcome: AttemptOutcome.Failed, Pause: false, RetryAtMs: not 0 } && !HasNextCome(task, run))
         {
-            (run.ClaimedBy, run.RetryAtMs, run.LastAttempt) = (null, attempt.RetryAtMs, result);
+            run.ClaimedBy = null;
+            run.RetryAtMs = attempt.RetryAtMs;
+            run.LastAttempt = result;
             run.Failures++;
             task.PutFirst(run);
         }
@@ -117,7 +121,9 @@ internal static class OldRunRules
         if (!isGranted)
             return false;
 
-        (run.ClaimedBy, run.ClaimedMs, run.RetryAtMs) = (session, nowMs, 0);
+        run.ClaimedBy = session;
+        run.ClaimedMs = nowMs;
+        run.RetryAtMs = 0;
         run.Attempt++;
         task.PutFirst(run);
         return true;
@@ -125,7 +131,8 @@ internal static class OldRunRules
 
     private static void EndRun(OldTask task, OpenRunMessage run, FinishedRunMessage result, OldFinishAttempt attempt)
     {
-        var (record, hasFailed) = (task.Record, result.Status == OldTask.RunFailed);
+        var record = task.Record;
+        var hasFailed = result.Status == OldTask.RunFailed;
         task.Finish(run, result);
         record.ExpireAtMs = 0;
         if (hasFailed && attempt.Pause && record.Phase == OldTask.Scheduled
@@ -133,7 +140,11 @@ internal static class OldRunRules
         {
             record.Phase = OldTask.Paused;
             if (!attempt.KeepDue)
-                (record.NextDueMs, record.NextDelayMs, record.QueuedDueMs) = (0, 0, 0);
+            {
+                record.NextDueMs = 0;
+                record.NextDelayMs = 0;
+                record.QueuedDueMs = 0;
+            }
         }
 
         task.Settle(hasFailed ? OldTask.Failed : OldTask.Completed, attempt.ExpireAtMs);
@@ -141,7 +152,8 @@ internal static class OldRunRules
 
     private static void SkipRun(OldTask task, OpenRunMessage run, FinishedRunMessage result, OldFinishAttempt attempt)
     {
-        var (record, phase) = (task.Record, task.PhaseAfterSkip());
+        var record = task.Record;
+        var phase = task.PhaseAfterSkip();
         if (!run.ByHand)
         {
             var usedTimes = task.Runs.Where(static open => !open.ByHand).Select(static open => open.ScheduledMs)
@@ -151,7 +163,8 @@ internal static class OldRunRules
             record.RunsByHand++;
         }
 
-        (result.Status, result.Error) = (OldTask.RunSkipped, OldTask.WhySkipped(SkipReason.Deadline, 1));
+        result.Status = OldTask.RunSkipped;
+        result.Error = OldTask.WhySkipped(SkipReason.Deadline, 1);
         task.Runs.Remove(run);
         task.Remember(result);
         record.MissedCount++;

@@ -184,7 +184,8 @@ internal sealed class OldState
 
     private bool Update(OldTask task, UpdateTask update)
     {
-        var (record, definition) = (task.Record, TaskDefinition.Parser.ParseFrom(update.Definition));
+        var record = task.Record;
+        var definition = TaskDefinition.Parser.ParseFrom(update.Definition);
         if (record.Revision != update.Revision || definition.Type != task.Definition.Type
             || update is { ReplacesDue: true, NextDueMs: 0 }
             || _names.GetValueOrDefault(definition.Name, record.TaskId) != record.TaskId)
@@ -254,8 +255,11 @@ internal sealed class OldState
         if (record is null)
             return false;
 
-        var (gauge, definition) = (GaugeOf(record), record.Definition);
-        var (runs, failed, missed) = (record.RunCount, record.FailCount, record.MissedCount);
+        var gauge = GaugeOf(record);
+        var definition = record.Definition;
+        var runs = record.RunCount;
+        var failed = record.FailCount;
+        var missed = record.MissedCount;
         var task = new OldTask(record);
         if (!rule(task))
             return false;

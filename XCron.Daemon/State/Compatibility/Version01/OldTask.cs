@@ -104,7 +104,11 @@ internal sealed class OldTask(TaskRecordMessage record)
             NodeId = node,
         });
 
-    public void SetDue(long dueMs, long delayMs) => (record.NextDueMs, record.NextDelayMs) = (dueMs, delayMs);
+    public void SetDue(long dueMs, long delayMs)
+    {
+        record.NextDueMs = dueMs;
+        record.NextDelayMs = delayMs;
+    }
 
     /// <summary>A skipped run does not count for max_runs, so it gets a later due time if none is left.</summary>
     public void MakeUp(long afterMs, long dueMs, long delayMs)
@@ -117,7 +121,10 @@ internal sealed class OldTask(TaskRecordMessage record)
     public void Settle(int phase, long expireAtMs)
     {
         if (Runs.Count == 0 && record is { NextDueMs: 0, QueuedDueMs: 0, Phase: Scheduled })
-            (record.Phase, record.ExpireAtMs) = (phase, expireAtMs);
+        {
+            record.Phase = phase;
+            record.ExpireAtMs = expireAtMs;
+        }
     }
 
     /// <summary>The phase in which a skip would finish the task. Call this before the skip is remembered.</summary>
@@ -125,7 +132,11 @@ internal sealed class OldTask(TaskRecordMessage record)
         record.RunCount == 0 ? Expired : record.LastRun?.Status == RunFailed ? Failed : Completed;
 
     /// <summary>A finished task that gets work again.</summary>
-    public void Reopen() => (record.Phase, record.ExpireAtMs) = (IsFinished ? Scheduled : record.Phase, 0);
+    public void Reopen()
+    {
+        record.Phase = IsFinished ? Scheduled : record.Phase;
+        record.ExpireAtMs = 0;
+    }
 
     public static string WhySkipped(SkipReason reason, long count)
     {

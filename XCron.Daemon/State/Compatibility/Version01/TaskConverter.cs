@@ -47,7 +47,8 @@ internal sealed class TaskConverter : IDataConverter
             }
 
             var record = RecordOf(old);
-            (record.LastRun, record.EarlierRuns) = (null, ByteString.Empty);
+            record.LastRun = null;
+            record.EarlierRuns = ByteString.Empty;
             if (!changes.Any(static change => change.HasNewDefinition))
                 record.Definition = ByteString.Empty;
             replace.Tasks.Add(
