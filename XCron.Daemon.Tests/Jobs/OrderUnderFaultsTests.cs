@@ -5,7 +5,6 @@ using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
 using XCron.Proto.Tasks;

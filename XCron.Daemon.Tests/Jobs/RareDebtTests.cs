@@ -1,6 +1,5 @@
 using System.Net;
 using XCron.Daemon.Planning.Proposals;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;

@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;

@@ -3,7 +3,6 @@ using System.Globalization;
 using System.Text.Json;
 using Microsoft.AspNetCore.Http;
 using XCron.Daemon.Contract;
-using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Tests.Soak;
 

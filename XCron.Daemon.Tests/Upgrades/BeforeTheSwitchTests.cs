@@ -1,6 +1,7 @@
 using System.Text.Json.Nodes;
 using Google.Protobuf;
 using XCron.Daemon.Api.Operations.Writes;
+using XCron.Daemon.Planning.Compatibility;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.Api;

@@ -1,6 +1,7 @@
 using System.IO.Compression;
 using System.Runtime.Loader;
 using Google.Protobuf;
+using XCron.Daemon.Planning.Compatibility;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Machine;
 using XCron.Daemon.Tests.Jobs;

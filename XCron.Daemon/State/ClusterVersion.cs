@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using XCron.Daemon.State.Compatibility;
 
 namespace XCron.Daemon.State;
 
@@ -60,19 +59,6 @@ internal static class ClusterVersions
         ClusterVersion.V07 => "0.7",
         ClusterVersion.V08 => "0.8",
         ClusterVersion.V09 => "0.9",
-        _ => throw new UnreachableException($"No version: {version}."),
-    };
-
-    /// <summary>Whether every release that can run with this version understands an encoded TaskCommand.</summary>
-    public static bool Knows(this ClusterVersion version, ReadOnlySpan<byte> command) => version switch
-    {
-        ClusterVersion.V02 => ReleasedCommands.Of02.Include(command),
-        ClusterVersion.V03 => ReleasedCommands.Of03.Include(command),
-        ClusterVersion.V04 => ReleasedCommands.Of04.Include(command),
-        ClusterVersion.V05 => ReleasedCommands.Of05.Include(command),
-        ClusterVersion.V06 => ReleasedCommands.Of06.Include(command),
-        ClusterVersion.V07 => ReleasedCommands.Of07.Include(command),
-        ClusterVersion.V08 or ClusterVersion.V09 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };
 

@@ -12,7 +12,8 @@ internal sealed class MemberChanges(
 {
     private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(50);
 
-    private readonly MembershipCoordinator _coordinator = new(raft, dialer, options, timeProvider, rules, invited, trace);
+    private readonly MembershipCoordinator _coordinator =
+        new(raft, dialer, options, timeProvider, rules, invited, trace);
 
     /// <param name="action">The change.</param>
     /// <param name="host">The address of the member concerned.</param>

@@ -1,5 +1,4 @@
 using System.Globalization;
-using bench.Harness;
 using BenchmarkDotNet.Columns;
 using BenchmarkDotNet.Reports;
 using BenchmarkDotNet.Running;

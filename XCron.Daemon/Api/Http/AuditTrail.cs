@@ -1,6 +1,5 @@
 using Microsoft.AspNetCore.Http.Features;
 using XCron.Daemon.Api.Operations;
-using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
 
 namespace XCron.Daemon.Api.Http;

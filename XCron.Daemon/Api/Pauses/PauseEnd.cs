@@ -2,13 +2,8 @@ using Google.Protobuf;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Runs;
 using XCron.Daemon.Api.Operations.Tasks;
-using XCron.Daemon.Api.Operations.Warnings;
-using XCron.Daemon.Contract;
-using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.Text;
-using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 using XCron.Raft;
 
@@ -29,27 +24,6 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
 {
     /// <summary>One small command follows another, so that claims and results pass between them.</summary>
     private const int MaxTasks = 500;
-
-    public static Field Field { get; } = Field.OfTime(
-        "until",
-        "For a pause: when xcron resumes the task. It does not apply to a task that is paused without an end.");
-
-    public static bool Read(ref StrictJson json, FieldTable table, int field, long nowMs, out long untilMs) =>
-        json.Time(table, field, nowMs, out untilMs) && (untilMs > nowMs || json.Fail(ApiError.BadRequest(
-            ActionRefusals.PauseEndHasPassed(UnixTime.Format(untilMs)))));
-
-    /// <summary>Says which owed times fall into a pause. One of them is no surprise.</summary>
-    public static Wording[]? WarningsOf(TaskRecord? task, long untilMs, StateAccess state)
-    {
-        if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false }
-            || WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
-            return null;
-        var fate = task.IsInOrder ? ChangeWarnings.AllAreSent : ChangeWarnings.SomeAreSent;
-        return
-        [
-            ChangeWarnings.PauseHoldsBack(WaitingTimes.Name(times, task, state.Tasks), fate),
-        ];
-    }
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     /// <exception cref="InvalidDataException">This machine does not have the time zone of a task.</exception>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using XCron.Daemon.Planning.Compatibility;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Raft;

@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;

@@ -30,7 +30,7 @@ internal static class CancelHandler
         }
 
         var mayBeAtWork = run.State != RunState.Stopping && run.MayBeAtWork;
-        var cancelled = run.EndedAs(RunStatus.Cancelled, command.NowMs) with { Work = WorkRules.OfAbandoned(run) };
+        var cancelled = WorkRules.AsCancelled(run, command.NowMs);
         tables.Change(
             record,
             mayBeAtWork

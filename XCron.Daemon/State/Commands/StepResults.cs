@@ -1,9 +1,4 @@
-using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Encodings;
-using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Tables;
-using XCron.Proto.Tasks;
-using XCron.Raft;
 
 namespace XCron.Daemon.State.Commands;
 

@@ -84,7 +84,7 @@ internal static class OrderRules
                 continue;
 
             var result = run.LastAttempt
-                ?? run.EndedAs(RunStatus.Cancelled, command.NowMs) with { Work = WorkRules.OfAbandoned(run) };
+                ?? WorkRules.AsCancelled(run, command.NowMs);
             task = RunEnding.Finish(task, result with { Attempt = run.Attempt, EndMs = command.NowMs });
         }
 

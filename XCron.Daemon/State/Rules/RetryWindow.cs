@@ -115,7 +115,7 @@ internal static class RetryWindow
         return task;
 
         FinishedRun EndOf(OpenRun run) => run.LastAttempt is null
-            ? run.EndedAs(RunStatus.Cancelled, command.NowMs) with { Work = WorkRules.OfAbandoned(run) }
+            ? WorkRules.AsCancelled(run, command.NowMs)
             : FailureOf(run, command.NowMs);
     }
 

@@ -49,7 +49,7 @@ internal static class RunEnding
     {
         // Not every command has a time.
         var endMs = Math.Max(nowMs, run.LastAttempt?.EndMs ?? run.ScheduledMs);
-        var cancelled = run.EndedAs(RunStatus.Cancelled, endMs) with { Work = WorkRules.OfAbandoned(run) };
+        var cancelled = WorkRules.AsCancelled(run, endMs);
         return Finish(record, cancelled).JustEnded[^1];
     }
 

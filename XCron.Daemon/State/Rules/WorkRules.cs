@@ -44,6 +44,10 @@ internal static class WorkRules
     public static FinishedRun LostAttemptOf(OpenRun run, long nowMs) =>
         run.EndedAs(RunStatus.Failed, nowMs) with { Error = Lost, Work = Work.Unknown };
 
+    /// <summary>The end of a run that is cancelled now, with the work that its current attempt may have done.</summary>
+    public static FinishedRun AsCancelled(OpenRun run, long endMs) =>
+        run.EndedAs(RunStatus.Cancelled, endMs) with { Work = OfAbandoned(run) };
+
     /// <summary>The work of the current attempt, if the run goes on or ends without its result.</summary>
     public static Work OfAbandoned(OpenRun run) => run.State switch
     {

@@ -4,7 +4,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;

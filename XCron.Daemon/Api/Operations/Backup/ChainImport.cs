@@ -1,7 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
 using XCron.Daemon.Planning;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.Planning.Restores;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;

@@ -1,6 +1,5 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Planning;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;

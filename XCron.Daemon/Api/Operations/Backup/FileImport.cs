@@ -6,6 +6,7 @@ using XCron.Daemon.Api.Operations.Writes;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Input;
 using XCron.Daemon.Contract.Json;
+using XCron.Daemon.Planning.Compatibility;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Commands;

@@ -2,9 +2,9 @@ using System.Text;
 using Google.Protobuf;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Definitions;
+using XCron.Daemon.Planning.Compatibility;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State.Commands;
-using XCron.Daemon.State.Compatibility;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;

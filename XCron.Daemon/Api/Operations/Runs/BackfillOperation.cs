@@ -8,7 +8,6 @@ using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Node.Overview;
 using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
-using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;

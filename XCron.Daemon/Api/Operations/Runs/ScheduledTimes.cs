@@ -6,7 +6,6 @@ using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
-using XCron.Daemon.State.Tables;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.Tasks;
 

@@ -1,9 +1,7 @@
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Warnings;
-using XCron.Daemon.Api.Pauses;
 using XCron.Daemon.Contract;
-using XCron.Daemon.Planning.Repairs;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Commands;
@@ -149,7 +147,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
         if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.TakesEnd(task))
             _warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
-        else if (PauseEnd.WarningsOf(task, UntilMs, state) is { } held)
+        else if (PauseUntil.WarningsOf(task, UntilMs, state) is { } held)
             _warnings.Add(DebtWarnings.NameOf(task), held);
         if (code == ResultCode.Ok && Action == BulkAction.Resume)
             _resumes[task.Id] = TaskResume.Make(task, state, settings);

@@ -2,7 +2,6 @@ using System.Text;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Writes;
-using XCron.Daemon.Api.Pauses;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.State;
@@ -45,9 +44,9 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
             "list_ids", "With dry_run: returns task_ids, which names every task that would change, as it is now.",
             static (body, value) => body.ListsIds = value)
         .Add(
-            PauseEnd.Field with
+            PauseUntil.Field with
             {
-                Doc = $"{PauseEnd.Field.Doc} For a dismissal: the last scheduled time, which periodic tasks need.",
+                Doc = $"{PauseUntil.Field.Doc} For a dismissal: the last scheduled time, which periodic tasks need.",
             },
             static (ref json, table, field, body) => json.Time(table, field, body.NowMs, out body.UntilMs)
                 && (body.UntilMs != 0 || json.Refuse(table, field)));

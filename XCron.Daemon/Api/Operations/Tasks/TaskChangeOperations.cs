@@ -3,7 +3,6 @@ using XCron.Daemon.Api.Operations.Effects;
 using XCron.Daemon.Api.Operations.Memory;
 using XCron.Daemon.Api.Operations.Requests;
 using XCron.Daemon.Api.Operations.Writes;
-using XCron.Daemon.Api.Pauses;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Contract.Json;
 using XCron.Daemon.Planning.Proposals;
@@ -68,9 +67,9 @@ internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
     : IBodyOperation<TaskKeyBody, ChangeResponse>
 {
     private static readonly ObjectReader<TaskKeyBody> Reader = TaskKeyBody.NewReader().Add(
-        PauseEnd.Field,
+        PauseUntil.Field,
         static (ref json, table, field, request) =>
-            PauseEnd.Read(ref json, table, field, request.NowMs, out request.UntilMs));
+            PauseUntil.Read(ref json, table, field, request.NowMs, out request.UntilMs));
 
     public static FieldTable Fields => Reader.Fields;
 
@@ -92,7 +91,7 @@ internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
             key, outcome,
             isEndless
                 ? [ChangeWarnings.AlreadyPaused]
-                : PauseEnd.WarningsOf(key.FindIn(state.Tasks), request.UntilMs, state));
+                : PauseUntil.WarningsOf(key.FindIn(state.Tasks), request.UntilMs, state));
     }
 }
 

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using XCron.Daemon.Contract;
+using XCron.Daemon.Planning.Compatibility;
 using XCron.Daemon.State;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;

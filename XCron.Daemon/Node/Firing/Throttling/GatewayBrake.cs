@@ -1,7 +1,7 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// The <see cref="Pacing.Brake"/> for retries to a service that queues behind a gateway. The gateway gives up with 502
+/// The <see cref="Brake"/> for retries to a service that queues behind a gateway. The gateway gives up with 502
 /// or 504 long before the timeout of the task, and the service works on for nobody. The budget alone would keep it
 /// that way. This learns the time limit of the gateway from such a response. Not thread-safe.
 /// </summary>

@@ -1,6 +1,6 @@
 using XCron.Daemon.Schedules;
 
-namespace XCron.Daemon.State.Compatibility;
+namespace XCron.Daemon.Planning.Compatibility;
 
 /// <summary>
 /// The texts of a task that xcron 0.3 and 0.4 cannot read. Each function gets a text that is valid today.

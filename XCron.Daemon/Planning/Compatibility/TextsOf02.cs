@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using XCron.Daemon.Schedules;
 
-namespace XCron.Daemon.State.Compatibility;
+namespace XCron.Daemon.Planning.Compatibility;
 
 /// <summary>
 /// The texts of a task that xcron 0.2 can read. Each function gets a text that is valid today, or an empty one. The

@@ -1,7 +1,6 @@
-using XCron.Daemon.State.Encodings;
 using XCron.Proto.Tasks;
 
-namespace XCron.Daemon.State.Compatibility;
+namespace XCron.Daemon.Planning.Compatibility;
 
 /// <summary>The commands that an older release understands.</summary>
 /// <remarks>

@@ -1,6 +1,7 @@
 using System.Text;
+using XCron.Daemon.State.Encodings;
 
-namespace XCron.Daemon.State.Encodings;
+namespace XCron.Daemon.Planning.Compatibility;
 
 /// <summary>What a release knows of a message or an enum, and of the messages and enums in it.</summary>
 /// <param name="last">The number of the last field or value.</param>

@@ -1,0 +1,33 @@
+using XCron.Daemon.Api.Operations.Warnings;
+using XCron.Daemon.Contract;
+using XCron.Daemon.Contract.Json;
+using XCron.Daemon.State.Store;
+using XCron.Daemon.Text;
+using XCron.Daemon.Text.Errors;
+
+namespace XCron.Daemon.Api.Operations.Tasks;
+
+/// <summary>The field until of a pause, which pauseTask and changeTasks share.</summary>
+internal static class PauseUntil
+{
+    public static Field Field { get; } = Field.OfTime(
+        "until",
+        "For a pause: when xcron resumes the task. It does not apply to a task that is paused without an end.");
+
+    public static bool Read(ref StrictJson json, FieldTable table, int field, long nowMs, out long untilMs) =>
+        json.Time(table, field, nowMs, out untilMs) && (untilMs > nowMs || json.Fail(ApiError.BadRequest(
+            ActionRefusals.PauseEndHasPassed(UnixTime.Format(untilMs)))));
+
+    /// <summary>Says which owed times fall into a pause. One of them is no surprise.</summary>
+    public static Wording[]? WarningsOf(TaskRecord? task, long untilMs, StateAccess state)
+    {
+        if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false }
+            || WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
+            return null;
+        var fate = task.IsInOrder ? ChangeWarnings.AllAreSent : ChangeWarnings.SomeAreSent;
+        return
+        [
+            ChangeWarnings.PauseHoldsBack(WaitingTimes.Name(times, task, state.Tasks), fate),
+        ];
+    }
+}
