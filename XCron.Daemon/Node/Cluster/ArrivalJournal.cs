@@ -52,8 +52,10 @@ internal sealed class ArrivalJournal(IRaftAccess raft, ITaskReader tasks, TimePr
 
     public async Task RunAsync(CancellationToken stopping)
     {
-        await foreach (var command in _waiting.Reader.ReadAllAsync(stopping))
+        // ReadAllAsync would go on in the thread pool, where a simulation cannot follow.
+        while (true)
         {
+            var command = await _waiting.Reader.ReadAsync(stopping);
             while (!await TryRecordAsync(command, stopping))
                 await Task.Delay(RetryDelay, time, stopping);
         }
