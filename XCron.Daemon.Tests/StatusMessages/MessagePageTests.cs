@@ -165,7 +165,7 @@ internal sealed class MessagePageTests
 
     private static IEnumerable<Message> Messages()
     {
-        var (task, time) = (AlertMessages.Task("pay/transfer", 7), Phrase.TimeInZone(NightMs, Shanghai));
+        var (task, time) = (AlertMessages.Task("pay/transfer", 7), InWords.TimeInZone(NightMs, Shanghai));
         var ends = All.Where(static found => !found.EndsAfterADay())
             .Select(static found => AlertMessages.OfEnd(found, isRemoved: false, Shanghai));
         return
@@ -175,18 +175,20 @@ internal sealed class MessagePageTests
             .DistinctBy(static one => one.In(Language.English)),
             AlertMessages.OfFurtherTasks(3, 120),
             new(
-                Phrase.Join(
-                    Phrase.Same("\n"), Enum.GetValues<TaskNews>().Select(news => AlertMessages.Of(news, [task]))),
-                Phrase.None),
+                Wording.JoinNonEmpty(
+                    Wording.Same("\n"), Enum.GetValues<TaskNews>().Select(news => AlertMessages.Of(news, [task]))),
+                Wording.None),
             new(
-                Phrase.Sentences(
+                Wording.Sentences(
                     AlertMessages.FailedSince(3, time), AlertMessages.SucceedsAgain, AlertMessages.StillUnresolved(1)),
-                Phrase.Sentences(
+                Wording.Sentences(
                     AlertMessages.WasDismissed(time),
                     AlertMessages.WasOutstanding(time),
                     AlertMessages.OutstandingInAll(2))),
             AlertMessages.OfEnd(Of("member_gone"), isRemoved: true, Shanghai),
-            new(Phrase.Join(Phrase.Same("\n"), ends.Select(static end => end.Title).Distinct()), Phrase.None),
+            new(
+                Wording.JoinNonEmpty(Wording.Same("\n"), ends.Select(static end => end.Title).Distinct()),
+                Wording.None),
         ];
     }
 

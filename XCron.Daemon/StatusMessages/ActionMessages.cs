@@ -9,7 +9,7 @@ internal static class ActionMessages
     public static NextStep[]? Describe(IEnumerable<NextStep>? actions, TaskTime? run, Language language) =>
         actions?.Select(step => step with { Text = Of(step.Action, run?.Caution)?.In(language) }).ToArray();
 
-    private static Phrase? Of(string action, string? caution) => action switch
+    private static Wording? Of(string action, string? caution) => action switch
     {
         NextActions.Retry when caution == Cautions.PastDeadline =>
             new("Sends the run now, after its deadline.", "立即发送这次执行，尽管已过最晚开始时间。"),

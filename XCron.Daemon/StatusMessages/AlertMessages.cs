@@ -1,36 +1,37 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.StatusMessages;
 
 /// <summary>What only alerts say: summaries, and that something has ended.</summary>
 internal static class AlertMessages
 {
-    public static Phrase TestSummary { get; } = new("a test message", "测试消息");
+    public static Wording TestSummary { get; } = new("a test message", "测试消息");
 
-    public static Phrase Test { get; } = new("Alerts arrive here.", "告警会发送到这里。");
+    public static Wording Test { get; } = new("Alerts arrive here.", "告警会发送到这里。");
 
-    public static Phrase Refused { get; } =
+    public static Wording Refused { get; } =
         new("this address refused an alert; see xcron status", "此地址拒收了一条告警，请查看 xcron status");
 
-    public static Phrase SucceedsAgain { get; } = new("It succeeds again.", "现已恢复。");
+    public static Wording SucceedsAgain { get; } = new("It succeeds again.", "现已恢复。");
 
-    public static Phrase Next(string command) => new($" Next: {command}", $"下一步：{command}");
+    public static Wording Next(string command) => new($" Next: {command}", $"下一步：{command}");
 
-    public static Phrase More(int count) => new($"and {count} more", $"另有 {count} 条");
+    public static Wording More(int count) => new($"and {count} more", $"另有 {count} 条");
 
-    public static Phrase NotShown(int count) => new($"incidents that are not shown: {count}", $"有 {count} 条未显示");
+    public static Wording NotShown(int count) => new($"incidents that are not shown: {count}", $"有 {count} 条未显示");
 
-    public static Phrase Task(string name, ulong id, string title = "")
+    public static Wording Task(string name, ulong id, string title = "")
     {
-        var task = name.Length > 0 ? Phrase.Same(name) : new($"task {id}", $"任务 {id}");
+        var task = name.Length > 0 ? Wording.Same(name) : new($"task {id}", $"任务 {id}");
         return title.Length == 0 ? task : new($"{title} ({task.English})", $"{title}（{task.Chinese}）");
     }
 
     /// <summary>Such as "a, b and 3 more failed".</summary>
-    public static Phrase Of(TaskNews news, Phrase[] tasks)
+    public static Wording Of(TaskNews news, Wording[] tasks)
     {
-        Phrase names = tasks switch
+        Wording names = tasks switch
         {
             [var only] => only,
             [var one, var two] => new($"{one.English} and {two.English}", $"{one.Chinese} 和 {two.Chinese}"),
@@ -46,12 +47,12 @@ internal static class AlertMessages
     }
 
     /// <summary>Such as "37 tasks of order/*/cancel failed".</summary>
-    public static Phrase OfFamily(TaskNews news, string family, long tasks) =>
-        Of(news, new($"{Phrase.Count(tasks, "task", "tasks")} of {family}", $"{family} 的 {tasks} 个任务"), isOne: false);
+    public static Wording OfFamily(TaskNews news, string family, long tasks) =>
+        Of(news, new($"{InWords.Count(tasks, "task", "tasks")} of {family}", $"{family} 的 {tasks} 个任务"), isOne: false);
 
-    public static Phrase Latest(Phrase example) => new($"The latest: {example.English}", $"最近一个：{example.Chinese}");
+    public static Wording Latest(Wording example) => new($"The latest: {example.English}", $"最近一个：{example.Chinese}");
 
-    private static Phrase Of(TaskNews news, Phrase names, bool isOne)
+    private static Wording Of(TaskNews news, Wording names, bool isOne)
     {
         var (single, several, chinese) = news switch
         {
@@ -68,33 +69,33 @@ internal static class AlertMessages
     }
 
     /// <summary>The parts of a summary. They continue a line, so a title loses its capital.</summary>
-    public static Phrase Summary(IEnumerable<Phrase> ofTasks, IEnumerable<Phrase> titles) => Phrase.Join(
+    public static Wording Summary(IEnumerable<Wording> ofTasks, IEnumerable<Wording> titles) => Wording.JoinNonEmpty(
         new(", ", "，"),
         ofTasks.Concat(titles.Select(static title =>
-            title with { English = char.ToLowerInvariant(title.English[0]) + title.English[1..] })));
+            new Wording(char.ToLowerInvariant(title.English[0]) + title.English[1..], title.Chinese))));
 
-    public static Phrase WasDismissed(Phrase time) =>
+    public static Wording WasDismissed(Wording time) =>
         new($"The run of {time.English} was dismissed.", $"{time.Chinese}的执行已被忽略。");
 
-    public static Phrase WasOutstanding(Phrase time) =>
+    public static Wording WasOutstanding(Wording time) =>
         new($"The run of {time.English} was outstanding.", $"{time.Chinese}的执行曾经逾期。");
 
-    public static Phrase FailedSince(long runs, Phrase time) =>
+    public static Wording FailedSince(long runs, Wording time) =>
         new(
-            $"{Phrase.Count(runs, "run has", "runs have")} failed since {time.English}.",
+            $"{InWords.Count(runs, "run has", "runs have")} failed since {time.English}.",
             $"自 {time.Chinese}起共有 {runs} 次执行失败。");
 
-    public static Phrase? StillUnresolved(long runs) =>
-        runs == 0 ? null : new($"{Phrase.Count(runs, "run is", "runs are")} still unresolved.", $"仍有 {runs} 次执行未解决。");
+    public static Wording? StillUnresolved(long runs) =>
+        runs == 0 ? null : new($"{InWords.Count(runs, "run is", "runs are")} still unresolved.", $"仍有 {runs} 次执行未解决。");
 
-    public static Phrase? OutstandingInAll(long runs) =>
+    public static Wording? OutstandingInAll(long runs) =>
         runs < 2 ? null : new($"{runs} runs of this task are outstanding.", $"该任务共有 {runs} 次执行已逾期。");
 
     /// <summary>Too many tasks fail for each to have an incident.</summary>
     public static Message OfFurtherTasks(long outstanding, long failedRuns)
     {
-        var failed = Phrase.Count(failedRuns, "run", "runs");
-        Phrase title = (outstanding, failedRuns) switch
+        var failed = InWords.Count(failedRuns, "run", "runs");
+        Wording title = (outstanding, failedRuns) switch
         {
             (0, 0) => new("Further tasks may have failed", "其他任务可能也已失败"),
             (0, _) => new($"Further tasks failed ({failed})", $"其他任务执行失败（{failedRuns} 次）"),
@@ -114,8 +115,8 @@ internal static class AlertMessages
     public static Message OfEnd(Finding found, bool isRemoved, Zone zone)
     {
         var name = found.Name;
-        var began = Phrase.TimeInZone(found.Since!.Value.UnixMs, zone);
-        Phrase title = found.Kind switch
+        var began = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
+        Wording title = found.Kind switch
         {
             _ when isRemoved => new($"Node {name} is no longer a member", $"节点 {name} 已不再是集群成员"),
             FindingKinds.RunsLate =>
@@ -147,7 +148,7 @@ internal static class AlertMessages
         };
         return new(title, new($"The problem began on {began.English}.", $"问题开始于 {began.Chinese}。"));
 
-        static Phrase Ended(Phrase title) => new($"This has ended: {title.English}", $"已结束：{title.Chinese}");
+        static Wording Ended(Wording title) => new($"This has ended: {title.English}", $"已结束：{title.Chinese}");
     }
 }
 

@@ -17,13 +17,13 @@ internal static class BackfillMessages
         var zone = ZoneCatalog.TryFind(backfill.Timezone, out var found) ? found : Zone.Utc;
         var name = backfill.Name ?? backfill.TaskId;
         var left = backfill.Total - backfill.Done;
-        var title = new Phrase($"The backfill of {name} has stopped", $"{name} 的补跑已停止");
-        var rest = new Phrase(
-            $"{left} of {Phrase.Count(backfill.Total, "run", "runs")} {(left == 1 ? "has" : "have")} yet to pass "
+        var title = new Wording($"The backfill of {name} has stopped", $"{name} 的补跑已停止");
+        var rest = new Wording(
+            $"{left} of {InWords.Count(backfill.Total, "run", "runs")} {(left == 1 ? "has" : "have")} yet to pass "
                 + "all steps.",
             $"共 {backfill.Total} 次执行，还有 {left} 次没有完成全部步骤。");
         if (backfill.Run is { } failed && RunMessages.Of(failed) is var run)
-            return run with { Title = title, Body = Phrase.Sentences(run.Title.WithFullStop(), run.Body, rest) };
+            return run with { Title = title, Body = Wording.Sentences(run.Title.WithFullStop(), run.Body, rest) };
         if (backfill.StoppedBy == BackfillWords.Run)
         {
             return new Message(title, rest).Advise(
@@ -31,7 +31,7 @@ internal static class BackfillMessages
                 "其他团队的步骤没有成功，请联系其负责人。");
         }
 
-        Phrase cause = backfill.StoppedBy switch
+        Wording cause = backfill.StoppedBy switch
         {
             TaskWords.PausedByRestore => new(
                 "It was restored from a backup, so the service may have had some of its runs.",
@@ -42,7 +42,7 @@ internal static class BackfillMessages
         var command = CommandLines.Backfill(
             CommandLines.TargetOf(backfill.Name, backfill.TaskId), backfill.Since.UnixMs, backfill.Until.UnixMs,
             backfill.Again, zone) + (backfill is { Again: true, Plan: { } plan } ? $" --plan {plan}" : "");
-        return new Message(title, Phrase.Sentences(cause, rest)).Advise(
+        return new Message(title, Wording.Sentences(cause, rest)).Advise(
             NextActions.ContinueBackfill,
             "Repeat its command to go on with the same run ids, or end it with --cancel.",
             "重复它的命令即可用相同的执行 id 继续；加上 --cancel 则结束补跑。",

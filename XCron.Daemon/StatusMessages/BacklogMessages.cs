@@ -1,5 +1,6 @@
 using XCron.Daemon.Contract;
 using XCron.Daemon.Schedules;
+using XCron.Daemon.Text;
 
 namespace XCron.Daemon.StatusMessages;
 
@@ -9,46 +10,46 @@ internal static class BacklogMessages
     public static Message Of(Finding found, Zone zone)
     {
         var name = found.Name;
-        var runs = Phrase.Count(found.Count, "run waits", "runs wait");
-        Phrase title = found is { RunningOut: true, AtRisk: > 0 }
+        var runs = InWords.Count(found.Count, "run waits", "runs wait");
+        Wording title = found is { RunningOut: true, AtRisk: > 0 }
             ? new(
-                $"{runs} in queue {name}, and about {Phrase.Count(found.AtRisk, "will miss its", "will miss their")} "
+                $"{runs} in queue {name}, and about {InWords.Count(found.AtRisk, "will miss its", "will miss their")} "
                     + "deadline",
                 $"队列 {name} 中有 {found.Count} 次执行在等待，其中约 {found.AtRisk} 次将错过最晚开始时间")
             : new($"{runs} in queue {name}", $"队列 {name} 中有 {found.Count} 次执行在等待");
-        var since = Phrase.Time(found.Since!.Value.UnixMs, zone);
-        Phrase? improved = found is { RunningOut: true, AtRisk: 0 }
+        var since = InWords.Time(found.Since!.Value.UnixMs, zone);
+        Wording? improved = found is { RunningOut: true, AtRisk: 0 }
             ? new("Until just now, some were expected to miss their deadline.", "此前预计有部分执行会错过最晚开始时间。")
             : null;
-        var body = Phrase.Sentences(
+        var body = Wording.Sentences(
             new($"The oldest has waited since {since.English}.", $"最早的一次从 {since.Chinese} 开始等待。"), improved);
 
-        var advice = Phrase.Sentences(ForecastOf(found, zone), RemedyOf(found));
+        var advice = Wording.Sentences(ForecastOf(found, zone), RemedyOf(found));
         var action = found.RunningOut || found.Detail == Findings.OfHost ? NextActions.Configure : NextActions.Wait;
         return new Message(title, body).Advise(action, advice.English, advice.Chinese, "xcron queue list");
     }
 
     /// <summary>Those that have expired have a problem of their own.</summary>
-    public static Phrase TitleOfEnd(Finding found) => found.RunningOut
+    public static Wording TitleOfEnd(Finding found) => found.RunningOut
         ? new(
             $"No further runs are expected to miss their deadline in queue {found.Name}",
             $"队列 {found.Name} 中预计不会再有执行错过最晚开始时间")
         : new($"Runs of queue {found.Name} no longer wait for their host", $"队列 {found.Name} 的执行已不再等待目标主机");
 
     /// <summary>Null unless runs in a queue were not sent before their deadline.</summary>
-    public static Phrase? OfMissed(Finding found) => found.Queue is not { } queue ? null : new(
+    public static Wording? OfMissed(Finding found) => found.Queue is not { } queue ? null : new(
         $"They were in queue {queue}. Check whether it was paused, or its limits are too low.",
         $"它们属于队列 {queue}，请检查该队列是否曾被暂停，或限制是否过低。");
 
-    private static Phrase ForecastOf(Finding found, Zone zone)
+    private static Wording ForecastOf(Finding found, Zone zone)
     {
         if (found.Until is not { } until)
             return new("xcron cannot tell yet when the last one will be sent.", "xcron 暂时无法估计积压何时结束。");
-        var end = Phrase.TimeInZone(until.UnixMs, zone);
+        var end = InWords.TimeInZone(until.UnixMs, zone);
         return new($"At the recent rate, sending them takes until {end.English}.", $"按最近的速度，积压将持续到 {end.Chinese}。");
     }
 
-    private static Phrase RemedyOf(Finding found) => found.Detail == Findings.OfHost
+    private static Wording RemedyOf(Finding found) => found.Detail == Findings.OfHost
         ? new(
             "The limit is the node's, not the queue's. If the service can take more, raise max_per_host and "
                 + "max_concurrent under [callback].",

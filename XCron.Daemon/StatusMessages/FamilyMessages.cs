@@ -11,7 +11,7 @@ namespace XCron.Daemon.StatusMessages;
 internal static class FamilyMessages
 {
     /// <summary>Null for a finding of another kind.</summary>
-    public static Message? Of(Finding found, Phrase names, Zone zone) => found.Kind switch
+    public static Message? Of(Finding found, Wording names, Zone zone) => found.Kind switch
     {
         FindingKinds.RunsRetrying => OfRetrying(found, zone),
         FindingKinds.RunsWaiting => OfWaiting(found, names),
@@ -25,7 +25,7 @@ internal static class FamilyMessages
     };
 
     /// <summary>They may also have failed for good, which has an alert of its own.</summary>
-    public static Phrase TitleOfEnd(Finding found)
+    public static Wording TitleOfEnd(Finding found)
     {
         var (english, chinese) = found.Kind switch
         {
@@ -42,13 +42,13 @@ internal static class FamilyMessages
     {
         var error = PlainText.Of(found.Error ?? "").TrimEnd('.');
         var title = AlertMessages.OfFamily(TaskNews.Failed, PlainText.Of(found.Match ?? found.Family!), found.Count);
-        var latest = found.Run is null ? new Message(Phrase.None, Phrase.None) : RunMessages.Of(found.Run);
+        var latest = found.Run is null ? new Message(Wording.None, Wording.None) : RunMessages.Of(found.Run);
         var message = latest with
         {
             Title = error.Length == 0 ? title
                 : new($"{title.English}: {error}", $"{title.Chinese}：{StoredErrors.InChinese(error)}"),
-            Body = found.Run is null ? Phrase.None
-                : Phrase.Sentences(
+            Body = found.Run is null ? Wording.None
+                : Wording.Sentences(
                     AlertMessages.Latest(latest.Title).WithFullStop(), latest.Body, BacklogMessages.OfMissed(found)),
         };
         return CommandOf(found, OtherActions.RetryAll) is not { } command ? message : message.Advise(
@@ -67,41 +67,41 @@ internal static class FamilyMessages
         : (found.Match ?? found.Family) is null ? $"xcron list --state {state} --type once"
         : CommandLines.ForFamily("list", new() { Family = found.Family, Match = found.Match, State = state });
 
-    private static Phrase NameOf(Finding found) =>
+    private static Wording NameOf(Finding found) =>
         (found.Name ?? (!found.Rest && found.Tasks?.ToArray() is [var only] ? only.TaskId : null)) is { } name
             ? new(PlainText.Of(name), $"{PlainText.Of(name)} ")
             : new("further tasks", "其他任务");
 
     /// <summary>Such as "60 runs of order/*/cancel", followed by what they do.</summary>
-    private static Phrase TitleOf(Finding found, string single, string several, string chinese) => new(
-        $"{Phrase.Count(found.Count, "run", "runs")} of {NameOf(found).English} "
+    private static Wording TitleOf(Finding found, string single, string several, string chinese) => new(
+        $"{InWords.Count(found.Count, "run", "runs")} of {NameOf(found).English} "
             + (found.Count == 1 ? single : several),
         $"{NameOf(found).Chinese}的 {found.Count} 次执行{chinese}");
 
     private static Message OfRetrying(Finding found, Zone zone)
     {
-        var since = Phrase.TimeInZone(found.Since!.Value.UnixMs, zone);
+        var since = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
         var endpoint = PlainText.Of(found.Endpoint ?? "");
         var error = PlainText.Of(found.Detail ?? "").TrimEnd('.');
-        Phrase? cause = endpoint.Length == 0 ? null
+        Wording? cause = endpoint.Length == 0 ? null
             : error.Length == 0 ? new($"They wait for {endpoint}.", $"它们在等待 {endpoint}。")
             : new(
                 $"The last attempt at {endpoint} failed: {error}.",
                 $"对 {endpoint} 的最近一次尝试失败：{StoredErrors.InChinese(error)}。");
-        Phrase next = found.Sparing
+        Wording next = found.Sparing
             ? new(
                 "xcron is sparing the service, and speeds up as retries succeed.",
                 "xcron 正在放慢重试以保护服务，重试成功后会加快。")
             : new("xcron keeps trying, as far as the retry of each task allows.", "xcron 会在每个任务的 retry 允许的范围内继续尝试。");
         return new Message(
                 TitleOf(found, "is retrying", "are retrying", "在重试中"),
-                Phrase.Sentences(new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"), cause))
+                Wording.Sentences(new($"The trouble began on {since.English}.", $"问题开始于 {since.Chinese}。"), cause))
             .Advise(
                 NextActions.FixService, $"{next.English} Check that service.", $"{next.Chinese}请检查该服务。",
                 "xcron runs --status retrying");
     }
 
-    private static Message OfWaiting(Finding found, Phrase names)
+    private static Message OfWaiting(Finding found, Wording names)
     {
         var message =
             new Message(TitleOf(found, "is late, and not sent yet", "are late, and not sent yet", "已迟到，尚未发出"), names);
@@ -119,7 +119,7 @@ internal static class FamilyMessages
                 "所在节点追上进度后就会发送。xcron 的运维人员可以在 runs_late 中看到原因。");
     }
 
-    private static Message OfPaused(Finding found, Phrase names)
+    private static Message OfPaused(Finding found, Wording names)
     {
         if (found.Detail == Findings.OfQueue)
         {
@@ -130,7 +130,7 @@ internal static class FamilyMessages
                     "队列恢复之前不会发送。该队列不在你的前缀之内，请联系其负责人。");
         }
 
-        Phrase next = found.RunningOut
+        Wording next = found.RunningOut
             ? new(
                 "Their time is running out, and those without any left are not sent at the resume.",
                 "它们的时间即将用尽，已用尽的在恢复时不会发送。")
@@ -138,7 +138,7 @@ internal static class FamilyMessages
         var isByRestore = found.Detail == TaskWords.PausedByRestore;
         var hasNotes = found.Tasks?.Any(static task => task.Detail is not null) == true;
         var command = isByRestore || hasNotes ? null : CommandOf(found, OtherActions.ResumeAll);
-        Phrase advice = isByRestore
+        Wording advice = isByRestore
             ? new(
                 "A restore has paused them. Delete those that were done since the backup, and resume the others.",
                 "它们是恢复备份时暂停的。请删除备份之后已完成的任务，再恢复其余任务。")
@@ -151,10 +151,10 @@ internal static class FamilyMessages
             command ?? LookAt(found, "paused"));
     }
 
-    private static Message OfExpired(Finding found, Phrase names)
+    private static Message OfExpired(Finding found, Wording names)
     {
         var title = TitleOf(found, "has expired at its deadline", "have expired at their deadline", "错过了最晚开始时间");
-        var body = Phrase.Sentences(
+        var body = Wording.Sentences(
             BacklogMessages.OfMissed(found), found.Run is null ? names : RunMessages.Of(found.Run).Body);
         return new Message(title, body).Advise(
             NextActions.Inspect,
@@ -165,7 +165,7 @@ internal static class FamilyMessages
 
     private static Message OfCutOff(Finding found, Zone zone)
     {
-        var since = Phrase.TimeInZone(found.Since!.Value.UnixMs, zone);
+        var since = InWords.TimeInZone(found.Since!.Value.UnixMs, zone);
         return new Message(
                 TitleOf(found, "was cut off at its timeout", "were cut off at their timeout", "因超时被断开"),
                 new(
@@ -179,14 +179,14 @@ internal static class FamilyMessages
                 LookAt(found, "completed"));
     }
 
-    private static Message OfFailedRetry(Finding found, Phrase names)
+    private static Message OfFailedRetry(Finding found, Wording names)
     {
         var run = found.Run is null ? null : RunMessages.Of(found.Run);
         return new Message(
                 TitleOf(
                     found, "was dismissed, and its retry has failed", "were dismissed, and their retries have failed",
                     "已忽略，之后的重试失败了"),
-                run is null ? names : Phrase.Sentences(run.Title.WithFullStop(), run.Body))
+                run is null ? names : Wording.Sentences(run.Title.WithFullStop(), run.Body))
             .Advise(
                 NextActions.Inspect,
                 "It stays dismissed, so this is shown only for a day. If the work is needed, retry it again.",
@@ -194,15 +194,15 @@ internal static class FamilyMessages
                 found.Run?.Next?.Command ?? "xcron runs --status dismissed");
     }
 
-    private static Message OfDropped(Finding found, Phrase names, Zone zone)
+    private static Message OfDropped(Finding found, Wording names, Zone zone)
     {
-        var last = Phrase.TimeInZone(found.Until!.Value.UnixMs, zone);
-        var least = found.More ? new("At least ", "至少 ") : Phrase.None;
+        var last = InWords.TimeInZone(found.Until!.Value.UnixMs, zone);
+        var least = found.More ? new("At least ", "至少 ") : Wording.None;
         return new Message(
                 new(
-                    $"{least.English}{Phrase.Count(found.Count, "failed task was", "failed tasks were")} removed",
+                    $"{least.English}{InWords.Count(found.Count, "failed task was", "failed tasks were")} removed",
                     $"{least.Chinese}{found.Count} 个失败的任务已被移除"),
-                Phrase.Sentences(
+                Wording.Sentences(
                     new(
                         "Nobody had retried or dismissed them. failed_retention had passed, or their name, queue or "
                             + $"memory was needed. The last was removed on {last.English}.",

@@ -30,7 +30,7 @@ internal static class FindingMessages
     /// <param name="zone">For times that belong to no task.</param>
     public static Message Of(Finding found, Zone zone) => OfNode(found, zone) ?? OfCluster(found, zone)
         ?? OfTasks(found) ?? FamilyMessages.Of(found, NamesOf(found), zone)
-        ?? new(Phrase.Same(found.Message ?? $"{found.Kind}: {found.Name} {found.Detail}".Trim()), Phrase.None);
+        ?? new(Wording.Same(found.Message ?? $"{found.Kind}: {found.Name} {found.Detail}".Trim()), Wording.None);
 
     private static NextStep[]? ActionsOf(Message message) =>
         message.Next is { Action: NextActions.ResumeQueue or NextActions.ContinueBackfill } next ? [next] : null;
@@ -131,13 +131,13 @@ internal static class FindingMessages
                 Say($"Node {name} is copying the history", $"节点 {name} 正在复制历史记录").Advise(
                     NextActions.Wait, "Keep the other nodes running, and replace none until this is done.",
                     "请保持其他节点运行，完成之前不要替换节点。"),
-            FindingKinds.HistoryGap when Phrase.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
+            FindingKinds.HistoryGap when InWords.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
                 $"The history of node {name} has a gap", $"节点 {name} 的历史记录有缺口",
                 new(
                     $"It lacks rows from before {end.English}, and no other node has them.",
                     $"缺少 {end.Chinese} 之前的部分记录，其他节点上也没有。")),
             FindingKinds.HistoryShort => OfShortHistory(found, zone),
-            FindingKinds.CertificateExpiring when Phrase.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
+            FindingKinds.CertificateExpiring when InWords.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
                     found.Expired
                         ? $"A certificate of node {name} has expired"
                         : $"A certificate of node {name} expires soon",
@@ -156,7 +156,7 @@ internal static class FindingMessages
 
     private static Message OfShortHistory(Finding found, Zone zone)
     {
-        var oldest = Phrase.TimeInZone(found.Until!.Value.UnixMs, zone);
+        var oldest = InWords.TimeInZone(found.Until!.Value.UnixMs, zone);
         var message = Say(
             $"The history of node {found.Name} reaches back only to {oldest.English}",
             $"节点 {found.Name} 的历史记录只能追溯到 {oldest.Chinese}");
@@ -220,9 +220,9 @@ internal static class FindingMessages
             FindingKinds.DataLost when name is null =>
                 Say("The tasks of an earlier cluster may be lost", "之前集群的任务可能已丢失", LostTasks)
                     .Advise(NextActions.AskOwner, "Ask the operator of xcron to restore them.", "请联系 xcron 的管理员恢复。"),
-            FindingKinds.DataLost when Phrase.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
+            FindingKinds.DataLost when InWords.TimeInZone(found.Until!.Value.UnixMs, zone) is var end => Say(
                     $"The tasks of cluster {name} may be lost", $"集群 {name} 的任务可能已丢失",
-                    Phrase.Sentences(
+                    Wording.Sentences(
                         LostTasks, new($"The newest backup is of {end.English}.", $"最新的备份时间是 {end.Chinese}。")))
                 .Advise(
                     NextActions.Restore,
@@ -232,7 +232,7 @@ internal static class FindingMessages
                     CommandLines.Restore(found.Detail!)),
             FindingKinds.Outage => OfOutage(found, zone),
             FindingKinds.More => Say(
-                $"{Phrase.Count(found.Count, "more item", "more items")} of the kind {found.Detail}",
+                $"{InWords.Count(found.Count, "more item", "more items")} of the kind {found.Detail}",
                 $"另有 {found.Count} 条 {found.Detail}",
                 new("They are shown when the others have ended.", "其他同类问题结束后才会显示。")),
             FindingKinds.CalendarEnding => Say(
@@ -243,7 +243,7 @@ internal static class FindingMessages
                 .Advise(NextActions.Configure, "Add the next dates.", "请补充之后的日期。"),
             FindingKinds.QueuePaused => Say(
                     $"Queue {name} is paused", $"队列 {name} 已暂停",
-                    new($"{Phrase.Count(found.Count, "run is", "runs are")} waiting.", $"{found.Count} 次执行正在等待。"))
+                    new($"{InWords.Count(found.Count, "run is", "runs are")} waiting.", $"{found.Count} 次执行正在等待。"))
                 .Advise(
                     NextActions.ResumeQueue,
                     "Resume it when its service is ready.",
@@ -253,15 +253,15 @@ internal static class FindingMessages
         };
     }
 
-    private static Phrase LostTasks => new(
+    private static Wording LostTasks => new(
         "This cluster is new, and has found the backups of another one that end before it began. Those tasks do "
             + "not run.",
         "本集群是新建的，却发现了另一个集群在此之前留下的备份。那些任务现在不会执行。");
 
     private static Message OfOutage(Finding found, Zone zone)
     {
-        var from = Phrase.Time(found.Since!.Value.UnixMs, zone);
-        var to = Phrase.TimeInZone(found.Until!.Value.UnixMs, zone);
+        var from = InWords.Time(found.Since!.Value.UnixMs, zone);
+        var to = InWords.TimeInZone(found.Until!.Value.UnixMs, zone);
         if (found.Detail == FindingKinds.WritesFailing)
         {
             return Say("xcron could not write reliably", "xcron 曾经无法正常写入", new(
@@ -270,13 +270,13 @@ internal static class FindingMessages
                 $"从 {from.Chinese} 到 {to.Chinese}，多数写入失败或超时。其间的创建和修改可能报错，执行可能迟到或被跳过。"));
         }
 
-        var message = Say("xcron was down", "xcron 曾经停止服务", Phrase.Sentences(
+        var message = Say("xcron was down", "xcron 曾经停止服务", Wording.Sentences(
             new(
                 $"No node could send from {from.English} to {to.English}.",
                 $"从 {from.Chinese} 到 {to.Chinese}，没有节点能够发送。"),
             found.Count == 0 ? null
                 : new(
-                    $"{Phrase.Count(found.Count, "run was", "runs were")} sent late or skipped.",
+                    $"{InWords.Count(found.Count, "run was", "runs were")} sent late or skipped.",
                     $"{found.Count} 次执行因此迟到或被跳过。")));
         return found.Count == 0
             ? message
@@ -297,7 +297,7 @@ internal static class FindingMessages
             FindingKinds.BackfillStopped => BackfillMessages.Of(found.Backfill!),
             FindingKinds.NeedsBroken => Say(
                     "Tasks do not run, because their needs cannot be met", "有任务因依赖无法满足而不会执行",
-                    Phrase.Sentences(
+                    Wording.Sentences(
                         names,
                         new(
                             "A needed task is missing, has no done_within, or is in a cycle.",
@@ -316,7 +316,7 @@ internal static class FindingMessages
                         CommandLines.ResumeRestored),
             FindingKinds.AheadOfClock => Say(
                     "Tasks have run ahead of the clock", "有任务的执行超前于时钟",
-                    Phrase.Sentences(
+                    Wording.Sentences(
                         names,
                         new(
                             "A clock was ahead, and they sent runs early. Now they send nothing until that day "
@@ -333,7 +333,7 @@ internal static class FindingMessages
             "task_failing" or FindingKinds.RunsOutstanding => new(
                 AlertMessages.Of(
                     found.Kind == FindingKinds.RunsOutstanding ? TaskNews.Outstanding : TaskNews.Failed,
-                    [found.Name is { } name ? Phrase.Same(name) : new("A task", "某个任务")]),
+                    [found.Name is { } name ? Wording.Same(name) : new("A task", "某个任务")]),
                 DetailOf(found)),
             "more_failing" => AlertMessages.OfFurtherTasks(0, 0),
             FindingKinds.TasksPaused => Say("Tasks are paused", "有任务已暂停", names),
@@ -347,28 +347,28 @@ internal static class FindingMessages
     {
         var label = found.Tasks?.FirstOrDefault() is { Title: { } title } task
             ? AlertMessages.Task(task.Name ?? task.TaskId, 0, PlainText.Of(title))
-            : Phrase.Same(found.Run!.Name ?? found.Run.TaskId!);
+            : Wording.Same(found.Run!.Name ?? found.Run.TaskId!);
         var run = RunMessages.Of(found.Run!, label: label);
         if (found.Kind == FindingKinds.TasksFailing)
             return run;
 
-        var count = new Phrase(
-            $"{Phrase.Count(found.Count, "run", "runs")} of {label.English} {(found.Count == 1 ? "is" : "are")} "
+        var count = new Wording(
+            $"{InWords.Count(found.Count, "run", "runs")} of {label.English} {(found.Count == 1 ? "is" : "are")} "
                 + "outstanding",
             $"{label.Chinese} 的 {found.Count} 次执行已逾期");
         var why = found.Run!.Cause is RunCauses.Paused or RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped
             or RunCauses.Cancelled;
-        return run with { Title = count, Body = Phrase.Sentences(why ? run.Title.WithFullStop() : null, run.Body) };
+        return run with { Title = count, Body = Wording.Sentences(why ? run.Title.WithFullStop() : null, run.Body) };
     }
 
     /// <summary>The tasks without a place in the list, or all of a server before 0.5.</summary>
-    private static Message OfCount(Finding found, Phrase names)
+    private static Message OfCount(Finding found, Wording names)
     {
         var isFailing = found.Kind == FindingKinds.TasksFailing;
-        var over = found.More ? new("More than ", "超过 ") : found.Rest ? new("", "另有 ") : Phrase.None;
+        var over = found.More ? new("More than ", "超过 ") : found.Rest ? new("", "另有 ") : Wording.None;
         var one = isFailing ? "task" : "run";
         var further = found.Rest ? "further " : "";
-        var count = Phrase.Count(found.Count, $"{further}{one} is", $"{further}{one}s are");
+        var count = InWords.Count(found.Count, $"{further}{one} is", $"{further}{one}s are");
         return Say(
                 $"{over.English}{count} {(isFailing ? "failing" : "outstanding")}",
                 $"{over.Chinese}{found.Count} {(isFailing ? "个任务正在失败" : "次执行已逾期")}",
@@ -399,10 +399,10 @@ internal static class FindingMessages
             "Give all nodes the same [peer] shared_secret at the same time, or use TLS between them.",
             "请同时为所有节点设置相同的 [peer] shared_secret，或在节点之间启用 TLS。");
 
-    private static Message Say(string english, string chinese, Phrase? body = null) =>
-        new(new(english, chinese), body ?? Phrase.None);
+    private static Message Say(string english, string chinese, Wording? body = null) =>
+        new(new(english, chinese), body ?? Wording.None);
 
-    private static Phrase DetailOf(Finding found)
+    private static Wording DetailOf(Finding found)
     {
         var detail = PlainText.Of(found.Detail ?? "").TrimEnd('.');
         var (english, chinese) = found.Kind switch
@@ -415,25 +415,25 @@ internal static class FindingMessages
             _ => ("The cause:", "原因："),
         };
         return detail.Length == 0
-            ? Phrase.None
+            ? Wording.None
             : new($"{english} {detail}.", $"{chinese}{StoredErrors.InChinese(detail)}。");
     }
 
     private static string[] LabelsOf(Finding found) =>
         [.. (found.Tasks ?? []).Select(static task => task.Name ?? task.TaskId)];
 
-    private static Phrase NamesOf(Finding found)
+    private static Wording NamesOf(Finding found)
     {
-        var verb = found.Kind == FindingKinds.NeedsBroken ? new("needs ", "依赖 ") : Phrase.None;
+        var verb = found.Kind == FindingKinds.NeedsBroken ? new("needs ", "依赖 ") : Wording.None;
         var tasks = (found.Tasks ?? []).Take(Findings.MaxNamedTasks).ToArray();
-        var names = Phrase.Join(new(", ", "、"), tasks.Select(task => task.Detail is null
-            ? Phrase.Same(task.Name ?? task.TaskId)
+        var names = Wording.JoinNonEmpty(new(", ", "、"), tasks.Select(task => task.Detail is null
+            ? Wording.Same(task.Name ?? task.TaskId)
             : new(
                 $"{task.Name ?? task.TaskId} ({verb.English}{PlainText.Of(task.Detail)})",
                 $"{task.Name ?? task.TaskId}（{verb.Chinese}{PlainText.Of(task.Detail)}）")));
         var rest = found.More ? new(" and more", " 等")
             : found.Count > tasks.Length ? new($" and {found.Count - tasks.Length} more", $" 等 {found.Count} 个任务")
-            : Phrase.None;
+            : Wording.None;
         return new($"This concerns {names.English}{rest.English}.", $"涉及 {names.Chinese}{rest.Chinese}。");
     }
 }

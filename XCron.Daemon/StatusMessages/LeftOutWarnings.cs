@@ -10,11 +10,11 @@ internal static class LeftOutWarnings
         "Left out, because xcron does not recognise their ids: {0}. To reach them, use the filter match (--match) "
         + "with {2} in place of family.",
         "xcron 无法识别另外 {1} 个任务的 ID，已排除。要包含它们，请把筛选条件 family 换成 match（--match），值仍为 {2}。",
-        Phrase.Count(count, "task", "tasks"), count, family);
+        InWords.Count(count, "task", "tasks"), count, family);
 
     public static Wording Of(string reason, long count)
     {
-        var runs = Phrase.Count(count, "run", "runs");
+        var runs = InWords.Count(count, "run", "runs");
         return reason switch
         {
             LeftOutRuns.Dismissed => new(
@@ -37,7 +37,7 @@ internal static class LeftOutWarnings
             LeftOutRuns.Periodic => new(
                 "Left out: {0}. To dismiss their runs too, add until (--until).",
                 "已排除 {1} 个周期任务。要一并忽略它们的执行，请加上 until。",
-                Phrase.Count(count, "periodic task", "periodic tasks"), count),
+                InWords.Count(count, "periodic task", "periodic tasks"), count),
             LeftOutRuns.NotShown => new(
                 "Left out, because they have changed since the list was made: {0}. To reach them, make a new list.",
                 "已排除在列出之后发生变化的 {1} 次执行。请重新列出后再操作。",

@@ -23,10 +23,10 @@ internal static class RunMessages
     /// <param name="run">Without a cause, it has just not succeeded.</param>
     /// <param name="waiters">The tasks whose runs it blocks, if they are known.</param>
     /// <param name="label">Takes the place of the task's name.</param>
-    public static Message Of(TaskTime run, string[]? waiters = null, Phrase? label = null)
+    public static Message Of(TaskTime run, string[]? waiters = null, Wording? label = null)
     {
         var zone = ZoneCatalog.TryFind(run.Timezone ?? "", out var found) ? found : Zone.Utc;
-        var body = Phrase.Sentences(
+        var body = Wording.Sentences(
             StateOf(run, zone, BlockedBy(run, waiters ?? [])),
             run is { Error: { } error, Cause: not (RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped) }
                 && run.Failures > 0 && ErrorOf(error, MaxErrorBytes) is var last
@@ -42,16 +42,16 @@ internal static class RunMessages
         return new(TitleOf(run, label ?? LabelOf(run)), body) { Advice = AdviceOf(run, zone), Next = run.Next };
     }
 
-    private static Phrase LabelOf(TaskTime run) => run switch
+    private static Wording LabelOf(TaskTime run) => run switch
     {
-        { Name: { } name } => Phrase.Same(name),
+        { Name: { } name } => Wording.Same(name),
         { TaskId: { } id } => new($"Task {id}", $"任务 {id}"),
         _ => new("Another team's task", "其他团队的任务"),
     };
 
-    private static Phrase TitleOf(TaskTime run, Phrase label)
+    private static Wording TitleOf(TaskTime run, Wording label)
     {
-        Phrase what = run.Cause switch
+        Wording what = run.Cause switch
         {
             RunCauses.Missing => new("is missing, or has no done_within", "不存在，或没有 done_within"),
             RunCauses.Paused => new("is paused", "已暂停"),
@@ -63,8 +63,8 @@ internal static class RunMessages
             RunCauses.Running => new("is running", "执行中"),
             _ => new("is waiting", "等待中"),
         };
-        var error = run.Error is null ? Phrase.None : ErrorOf(run.Error, MaxErrorBytes);
-        var from = run.Host is null ? Phrase.None
+        var error = run.Error is null ? Wording.None : ErrorOf(run.Error, MaxErrorBytes);
+        var from = run.Host is null ? Wording.None
             : new($" {(run.Error?.StartsWith("HTTP ", StringComparison.Ordinal) == true ? "from" : "at")} {run.Host}",
                 $"（{run.Host}）");
         return run.Error is null || run.Cause is not (RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped)
@@ -74,10 +74,10 @@ internal static class RunMessages
                 $"{label.Chinese} {what.Chinese}：{error.Chinese}{from.Chinese}");
     }
 
-    private static Phrase StateOf(TaskTime run, Zone zone, Phrase blocks)
+    private static Wording StateOf(TaskTime run, Zone zone, Wording blocks)
     {
-        var time = Phrase.TimeInZone(run.ScheduledTime.UnixMs, zone);
-        Phrase state = run.Cause switch
+        var time = InWords.TimeInZone(run.ScheduledTime.UnixMs, zone);
+        Wording state = run.Cause switch
         {
             RunCauses.Missing => new("is needed", "被其他任务依赖"),
             RunCauses.Paused => new("is waiting for the resume", "正在等待任务恢复"),
@@ -94,8 +94,8 @@ internal static class RunMessages
             null or RunCauses.Skipped or RunCauses.Cancelled => new("has not succeeded", "没有成功"),
             _ => new("has not begun", "还没有开始"),
         };
-        var heard = run.HeardTime is { } last ? Phrase.Time(last.UnixMs, zone) : null;
-        return Phrase.Sentences(
+        var heard = run.HeardTime is { } last ? InWords.Time(last.UnixMs, zone) : null;
+        return Wording.Sentences(
             new(
                 $"The run of {time.English} {state.English}{blocks.English}.",
                 $"{time.Chinese}的执行{state.Chinese}{blocks.Chinese}。"),
@@ -104,23 +104,23 @@ internal static class RunMessages
                 : new($"Its worker was last heard on {heard.English}.", $"执行器最后一次报告是在 {heard.Chinese}。"));
     }
 
-    private static Phrase BlockedBy(TaskTime run, string[] waiters)
+    private static Wording BlockedBy(TaskTime run, string[] waiters)
     {
         if (run.Waiting == 0)
-            return run.Blocks ? new(", and will block later runs", "，将阻塞之后的执行") : Phrase.None;
+            return run.Blocks ? new(", and will block later runs", "，将阻塞之后的执行") : Wording.None;
         if (waiters is [] || (waiters is [var only] && only == (run.Name ?? run.TaskId)))
             return new(
-                $", and blocks {Phrase.Count(run.Waiting, "later run", "later runs")}", $"，阻塞了之后的 {run.Waiting} 次执行");
+                $", and blocks {InWords.Count(run.Waiting, "later run", "later runs")}", $"，阻塞了之后的 {run.Waiting} 次执行");
 
         var named = waiters.Take(MaxNamedWaiters).ToArray();
         var hasMore = waiters.Length > MaxNamedWaiters;
         return new(
-            $", and blocks {Phrase.Count(run.Waiting, "run", "runs")} of "
+            $", and blocks {InWords.Count(run.Waiting, "run", "runs")} of "
                 + $"{string.Join(", ", named)}{(hasMore ? " and more" : "")}",
             $"，阻塞了 {string.Join("、", named)} {(hasMore ? "等任务" : "")}的 {run.Waiting} 次执行");
     }
 
-    private static Phrase? PauseOf(TaskTime run)
+    private static Wording? PauseOf(TaskTime run)
     {
         if (run.PausedBy is null)
             return null;
@@ -133,7 +133,7 @@ internal static class RunMessages
     }
 
     /// <summary>Why xcron advises no retry. Null if there is no such reason.</summary>
-    private static Phrase? CautionOf(TaskTime run) => run.Caution switch
+    private static Wording? CautionOf(TaskTime run) => run.Caution switch
     {
         Cautions.DayIsDone => new("Its day has succeeded at another hour.", "当天已在其他钟点执行成功。"),
         Cautions.DayHasOtherRun => new("Its day has a run at another hour.", "当天在其他钟点另有一次执行。"),
@@ -150,11 +150,11 @@ internal static class RunMessages
         _ => null,
     };
 
-    private static Phrase? WorkOf(TaskTime run)
+    private static Wording? WorkOf(TaskTime run)
     {
         var detail = run.WorkDetail is { } own && ErrorOf(own, MaxErrorBytes) is var error
             ? new($" ({error.English})", $"（{error.Chinese}）")
-            : Phrase.None;
+            : Wording.None;
         return run.Work switch
         {
             null => null,
@@ -164,10 +164,10 @@ internal static class RunMessages
         };
     }
 
-    private static Phrase AdviceOf(TaskTime run, Zone zone)
+    private static Wording AdviceOf(TaskTime run, Zone zone)
     {
-        var retryTime = run.RetryTime is { } retry ? Phrase.Time(retry.UnixMs, zone) : null;
-        var giveUpTime = run.GiveUpTime is { } giveUp ? Phrase.Time(giveUp.UnixMs, zone) : null;
+        var retryTime = run.RetryTime is { } retry ? InWords.Time(retry.UnixMs, zone) : null;
+        var giveUpTime = run.GiveUpTime is { } giveUp ? InWords.Time(giveUp.UnixMs, zone) : null;
         return run.Next?.Action switch
         {
             NextActions.Resume => new(
@@ -187,12 +187,12 @@ internal static class RunMessages
                 "The schedule has changed, and a later run may be for the same period. If it is, dismiss this run. If "
                     + "not, retry it.",
                 "计划已经修改，之后的一次执行可能属于同一周期。如果是，请忽略这次执行；否则请重试。"),
-            NextActions.Inspect when CautionOf(run) is { } caution => Phrase.Sentences(
+            NextActions.Inspect when CautionOf(run) is { } caution => Wording.Sentences(
                 caution, new("Look at the run, and decide whether its work is still needed.", "请查看这次执行，判断工作是否仍需完成。")),
             NextActions.Verify => new(
                 "Ask the service whether it did the work. If it did, dismiss the run. If not, retry it.",
                 "请先向服务核实：已完成则忽略，未完成则重试。"),
-            NextActions.FixService => Phrase.Sentences(
+            NextActions.FixService => Wording.Sentences(
                 retryTime is null
                     ? new("xcron is retrying.", "xcron 正在重试。")
                     : new($"xcron retries on {retryTime.English}.", $"xcron 将在 {retryTime.Chinese} 重试。"),
@@ -202,7 +202,7 @@ internal static class RunMessages
             NextActions.CheckWorker when run.Cause == RunCauses.Cancelled => new(
                 "Its worker may still be at work. If it has stopped, cancel the run again, and then retry it.",
                 "执行器可能仍在工作。如果它已停止，请再取消一次，然后重试。"),
-            NextActions.CheckWorker => Phrase.Sentences(
+            NextActions.CheckWorker => Wording.Sentences(
                 new(
                     "Check that the service is still at work. If it is not, cancel the run and retry it.",
                     "请确认服务仍在工作；如果不是，请取消这次执行再重试。"),
@@ -217,11 +217,11 @@ internal static class RunMessages
                 new("Finish the upgrade of all nodes. Then you can retry the run.", "请先完成所有节点的升级，然后才能重试。"),
             NextActions.AskOwner => new("Ask the owner of that task.", "请联系该任务的负责人。"),
             NextActions.Inspect => new("Look at what it is waiting for.", "请查看它在等待什么。"),
-            _ => Phrase.None,
+            _ => Wording.None,
         };
     }
 
-    private static Phrase ErrorOf(string error, int maxBytes) =>
+    private static Wording ErrorOf(string error, int maxBytes) =>
         new(Cut(error, maxBytes), Cut(StoredErrors.InChinese(error), maxBytes));
 
     private static string Cut(string text, int maxBytes) => Utf8Text.CutVisibly(PlainText.Of(text), maxBytes);

@@ -7,16 +7,37 @@ using System.Text.Json.Serialization;
 namespace XCron.Daemon.Text;
 
 /// <summary>
-/// An entry of the catalogues in this folder, with its values. It becomes a text only when the reader is known.
-/// In a template, «callback.url» is the path of a request's field, and a form leaves out ⟦what only programs need⟧.
+/// A text in English and Chinese. It is either finished, or a template with values that is filled in when the reader is
+/// known. In a template, «callback.url» is the path of a request's field, and a form leaves out ⟦what only programs
+/// need⟧. The folder Errors has the templates of all refusals and warnings.
 /// </summary>
-/// <param name="english">The template, with values by position, such as {0}.</param>
-/// <param name="chinese">The same in Chinese.</param>
-/// <param name="values">A value that is a wording is written for the same reader.</param>
 [JsonConverter(typeof(WordingConverter))]
-internal sealed class Wording(string english, string chinese, params object?[] values) : IEquatable<Wording>
+internal sealed class Wording : IEquatable<Wording>
 {
+    private readonly string _english;
+    private readonly string _chinese;
+
+    // Null if the texts are finished.
+    private readonly object?[]? _values;
+
+    /// <summary>Two finished texts. Braces and marks mean nothing in them, so they can contain a user's text.</summary>
+    public Wording(string english, string chinese)
+    {
+        _english = english;
+        _chinese = chinese;
+    }
+
+    /// <param name="english">The template, with values by position, such as {0}.</param>
+    /// <param name="chinese">The same in Chinese.</param>
+    /// <param name="values">A value that is a wording is written for the same reader.</param>
+    public Wording(string english, string chinese, params object?[] values)
+        : this(english, chinese) => _values = values;
+
+    public static Wording None { get; } = Same("");
+
     public string English => Write(isChinese: false);
+
+    public string Chinese => Write(isChinese: true);
 
     /// <summary>The path of the first field that the text names, or null.</summary>
     public string? Field => FieldIn(Write(isChinese: false, isForForm: true));
@@ -29,7 +50,17 @@ internal sealed class Wording(string english, string chinese, params object?[] v
 
     public static Wording Concat(params Wording[] parts) => Join("", "", parts);
 
-    public static Wording Sentences(IEnumerable<Wording> parts) => Join(" ", "", parts);
+    /// <summary>A template that has marks, and no values.</summary>
+    public static Wording Marked(string english, string chinese) => new(english, chinese, values: []);
+
+    /// <summary>A name, or what somebody else wrote.</summary>
+    public static Wording Same(string text) => new(text, text);
+
+    /// <summary>Leaves out the parts that are null or empty.</summary>
+    public static Wording Sentences(params Wording?[] parts) => JoinNonEmpty(new(" ", ""), parts);
+
+    public static Wording JoinNonEmpty(Wording separator, IEnumerable<Wording?> parts) => Join(
+        separator.English, separator.Chinese, parts.OfType<Wording>().Where(static part => part.English.Length > 0));
 
     public static Wording Join(string englishSeparator, string chineseSeparator, IEnumerable<Wording> parts)
     {
@@ -44,14 +75,22 @@ internal sealed class Wording(string english, string chinese, params object?[] v
             ? forForm[(start + 1)..end]
             : null;
 
+    /// <summary>A title, for a place where other sentences follow on the same line.</summary>
+    public Wording WithFullStop() => new($"{English.TrimEnd('.')}.", $"{Chinese}。");
+
+    public string In(Language language) => Write(isChinese: language == Language.Chinese);
+
     /// <summary>For a form, paths keep their marks, so that the form can put its labels there.</summary>
     public string Write(bool isChinese, bool isForForm = false)
     {
-        var template = isChinese ? chinese : english;
-        var written = new object?[values.Length];
-        for (var i = 0; i < values.Length; i++)
+        var template = isChinese ? _chinese : _english;
+        if (_values is null)
+            return template;
+
+        var written = new object?[_values.Length];
+        for (var i = 0; i < _values.Length; i++)
         {
-            written[i] = values[i] switch
+            written[i] = _values[i] switch
             {
                 Wording part => part.Write(isChinese, isForForm),
 

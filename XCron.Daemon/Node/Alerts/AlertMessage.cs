@@ -173,7 +173,7 @@ internal sealed class AlertMessage
     private TaskRecord? TaskOf(Incident incident) =>
         incident.IsOfTask() ? _tasks?.Find(new TaskId((long)incident.Subject)) : null;
 
-    private string Say(Phrase phrase) => phrase.In(_options.Language);
+    private string Say(Wording phrase) => phrase.In(_options.Language);
 
     private string? LinkTo(string page) =>
         _options.ConsoleUrl.Length == 0 ? null : $"{_options.ConsoleUrl.TrimEnd('/')}/{page}";
@@ -221,7 +221,7 @@ internal sealed class AlertMessage
         var filter = news.Name.IsPattern ? "match" : "family";
         return new(
             Say(AlertMessages.OfFamily(what, news.Name.Text, same.Length).WithFullStop()),
-            Say(Phrase.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.Body)),
+            Say(Wording.Sentences(AlertMessages.Latest(example.Title).WithFullStop(), example.Body)),
             LinkTo($"tasks?{filter}={Uri.EscapeDataString(news.Name.Text)}&order=last_failure"))
         {
             Advice = news.IsOver ? "" : Say(AlertMessages.Next("xcron list --failing")),
@@ -237,7 +237,7 @@ internal sealed class AlertMessage
         string[] waiters = [.. waiting.Select(static task => task!.Own.Name ?? task.Own.TaskId!).Distinct()];
         var message = MessageOf(first, waiters);
         return new(
-            Say(message.Title.WithFullStop()), Say(Phrase.Sentences(message.Body, message.Advice)), LinkOf(first))
+            Say(message.Title.WithFullStop()), Say(Wording.Sentences(message.Body, message.Advice)), LinkOf(first))
         {
             Advice = message.Next?.Command is { } command ? Say(AlertMessages.Next(command)) : "",
             Incidents = same.Length,

@@ -4,6 +4,7 @@ using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;
@@ -79,9 +80,9 @@ internal sealed class FindingDetector(
     private static bool HasTurnedInto(Finding former, Finding found) =>
         found.Kind == FindingKinds.QueueBacklog ? found.RunningOut && !former.RunningOut
         : found.Kind is FindingKinds.CertificateExpiring or FindingKinds.WritesRefused or FindingKinds.WritesFailing
-            && TitleOf(former) != TitleOf(found);
+            && !TitleOf(former).Equals(TitleOf(found));
 
-    private static Phrase TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;
+    private static Wording TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;
 
     private static Reading EndOf(Incident incident) =>
         new(incident.Kind, incident.Subject, Begins: false, Ends: true) { Detail = incident.Detail };

@@ -7,6 +7,7 @@ using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;
@@ -73,7 +74,7 @@ internal sealed class TaskAlert
 
     private bool IsOver => AlertMessage.IsOver(_incident);
 
-    private Phrase Label =>
+    private Wording Label =>
         AlertMessages.Task(_incident.Name, _incident.Subject, _account?.Task.Definition.Title ?? "");
 
     /// <param name="isNew">Whether the address has not heard of the incident yet.</param>
@@ -87,39 +88,39 @@ internal sealed class TaskAlert
             return run is null ? end : run with
             {
                 Title = end.Title,
-                Body = Phrase.Sentences(end.Body, run.Title.WithFullStop(), run.Body),
+                Body = Wording.Sentences(end.Body, run.Title.WithFullStop(), run.Body),
             };
         }
 
         var others = Blocker is not null ? null
             : IsOutstanding ? AlertMessages.OutstandingInAll(_incident.Outstanding)
-            : _incident.Count > 1 ? AlertMessages.FailedSince(_incident.Count, Phrase.Time(_incident.BeganMs, _zone))
+            : _incident.Count > 1 ? AlertMessages.FailedSince(_incident.Count, InWords.Time(_incident.BeganMs, _zone))
             : null;
-        return run! with { Body = Phrase.Sentences(run.Body, others) };
+        return run! with { Body = Wording.Sentences(run.Body, others) };
     }
 
     private Message OfEnd(bool isNew)
     {
-        var time = Phrase.TimeInZone(_incident.ScheduledMs, _zone);
+        var time = InWords.TimeInZone(_incident.ScheduledMs, _zone);
         if (IsOutstanding)
         {
             var news = HasCaughtUp ? TaskNews.CaughtUp : TaskNews.NothingOutstanding;
-            return new(AlertMessages.Of(news, [Label]), isNew ? AlertMessages.WasOutstanding(time) : Phrase.None);
+            return new(AlertMessages.Of(news, [Label]), isNew ? AlertMessages.WasOutstanding(time) : Wording.None);
         }
 
         // A later success says nothing about the days before it.
         var rest = AlertMessages.StillUnresolved(_account?.Unsettled.Count(IsLeftUndone) ?? 0);
         if (_incident.Dismissed)
         {
-            var dismissed = Phrase.Sentences(AlertMessages.WasDismissed(time), rest);
+            var dismissed = Wording.Sentences(AlertMessages.WasDismissed(time), rest);
             return new(AlertMessages.Of(TaskNews.Dismissed, [Label]), dismissed);
         }
 
         if (isNew && RunMessages.Of(Own, label: Label) is var failure)
-            return failure with { Body = Phrase.Sentences(failure.Body, AlertMessages.SucceedsAgain, rest) };
+            return failure with { Body = Wording.Sentences(failure.Body, AlertMessages.SucceedsAgain, rest) };
 
-        var failed = AlertMessages.FailedSince(_incident.Count, Phrase.TimeInZone(_incident.BeganMs, _zone));
-        return new(AlertMessages.Of(TaskNews.Recovered, [Label]), Phrase.Sentences(failed, rest));
+        var failed = AlertMessages.FailedSince(_incident.Count, InWords.TimeInZone(_incident.BeganMs, _zone));
+        return new(AlertMessages.Of(TaskNews.Recovered, [Label]), Wording.Sentences(failed, rest));
     }
 
     /// <summary>An extra run has no debt, and still needs its success.</summary>

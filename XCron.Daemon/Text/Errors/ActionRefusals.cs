@@ -124,7 +124,7 @@ internal static class ActionRefusals
         "日历 \"{0}\" 仍被 {1} 个任务使用（含已结束的）。请先修改或删除它们",
         name, tasks);
 
-    public static readonly Wording InBackfill = new(
+    public static readonly Wording InBackfill = Wording.Marked(
         "a backfill of this chain has not ended; wait for it, or end it⟦ with \"cancel\": true. queryTask shows it⟧",
         "这条任务链的补跑尚未结束。请等待，或取消补跑");
 

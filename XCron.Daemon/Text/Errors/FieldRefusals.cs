@@ -95,21 +95,21 @@ internal static class FieldRefusals
         "one line of at most 200 characters, without control characters",
         "一行文字，最多 200 个字符，不含控制字符");
 
-    public static readonly Wording Format = new(
+    public static readonly Wording Format = Wording.Marked(
         "⟦a string: ⟧for type 1 a cron expression, for type 2 a unix timestamp, a date and time, or a delay",
         "周期任务的 cron 表达式，或一次性任务的时间");
 
     public static readonly Wording Url = new("an absolute http or https URL", "以 http:// 或 https:// 开头的完整地址");
 
     public static readonly Wording Timezone =
-        new("⟦a string, ⟧an IANA time zone such as \"Europe/Berlin\"", "时区名称，如 Asia/Shanghai");
+        Wording.Marked("⟦a string, ⟧an IANA time zone such as \"Europe/Berlin\"", "时区名称，如 Asia/Shanghai");
 
     public static readonly Wording CalendarName = new("the name of a calendar", "日历的名称");
 
     public static readonly Wording QueueName = new("the name of a queue", "队列的名称");
 
     public static readonly Wording NotBelowMinBackoff =
-        new(" and not less than «min_backoff»", "，且不小于 «min_backoff»");
+        Wording.Marked(" and not less than «min_backoff»", "，且不小于 «min_backoff»");
 
     public static Wording OneOf(object? others, object? last) =>
         new("\"{0}\" or \"{1}\"", "\"{0}\" 或 \"{1}\"", others, last);

@@ -8,7 +8,7 @@ internal static class NodeRefusals
     public static Wording LacksRole(object? role, object? what, object? needed) =>
         new("your role is {0}; {1} needs the role {2}", "你的角色是 {0}，{1}需要 {2} 角色", role, what, needed);
 
-    public static readonly Wording NoKey = new(
+    public static readonly Wording NoKey = Wording.Marked(
         "the API key is missing or wrong; send it in the header \"Authorization: Bearer KEY\" or \"X-Api-Key: KEY\"",
         "API 密钥缺失或有误⟦，请通过请求头 \"Authorization: Bearer KEY\" 或 \"X-Api-Key: KEY\" 发送⟧");
 
@@ -142,7 +142,7 @@ internal static class NodeRefusals
     public static readonly Wording Defect =
         new("a bug in xcron; find this uuid in the log", "xcron 内部错误，请在日志中查找此响应的 uuid");
 
-    public static readonly Wording NoFreshRead = new(
+    public static readonly Wording NoFreshRead = Wording.Marked(
         "no leader or no majority responded within request_timeout; with consistency=stale the node answers from "
         + "its own memory",
         "领导者或多数节点未能及时响应⟦；使用 consistency=stale 可读取本节点的数据⟧");

@@ -164,7 +164,7 @@ internal static class ScheduleRefusals
     public static readonly Wording WrappedManual =
         new("has @manual in spring(); write it without the wrapper", "中的 @manual 不能放在 spring() 里");
 
-    public static readonly Wording HasCommand = new(
+    public static readonly Wording HasCommand = Wording.Marked(
         "has a command after its five fields; leave it out, and let «callback.url» start the work",
         "的五个字段之后带有命令。请删除命令，改由 «callback.url» 启动工作");
 
@@ -287,15 +287,15 @@ internal static class ScheduleRefusals
         "«working_days» 不能包含 {0}，应为 1 到 {1}，或倒数的 -1 到 -{1}",
         day, max);
 
-    public static readonly Wording DayOffWithWorkingDays = new(
+    public static readonly Wording DayOffWithWorkingDays = Wording.Marked(
         "«day_off» is given, but «working_days» never names a day off; leave one of them out",
         "«day_off» 不能与 «working_days» 同时设置，因为后者不会落在休息日");
 
-    public static readonly Wording DaysLimitedTwice = new(
+    public static readonly Wording DaysLimitedTwice = Wording.Marked(
         "«working_days» is given, but «format» also limits the days; write * as day-of-month and day-of-week",
         "已设置 «working_days»，但 «format» 也限定了日期。请把日和星期都写成 *");
 
-    public static readonly Wording PartsWithOtherDays = new(
+    public static readonly Wording PartsWithOtherDays = Wording.Marked(
         "«day_off» moves runs, but the expressions of «format» have different days; give them the same days, or "
         + "use one task for each",
         "«day_off» 会移动执行，但 «format» 中各表达式的日期不同。请使用相同的日期，或分成多个任务");
@@ -304,7 +304,7 @@ internal static class ScheduleRefusals
         "an interval can only skip days off; use a cron expression to move runs or to count working days",
         "固定间隔只能跳过休息日。要移动执行或按工作日计数，请用 cron 表达式");
 
-    public static readonly Wording CalendarWithoutTimes = new(
+    public static readonly Wording CalendarWithoutTimes = Wording.Marked(
         "«calendar» is given, but «format» has no times of its own; leave it out",
         "不能设置 «calendar»，因为 «format» 没有自己的执行时间");
 
@@ -314,9 +314,9 @@ internal static class ScheduleRefusals
         path);
 
     public static readonly Wording NeverAgain =
-        new("«format»: the expression never fires again", "«format»：表达式不会再触发");
+        Wording.Marked("«format»: the expression never fires again", "«format»：表达式不会再触发");
 
-    public static readonly Wording NotAfterToday = new(
+    public static readonly Wording NotAfterToday = Wording.Marked(
         "«format»: today has had its run, and the expression does not fire between tomorrow and «end_at»; use a "
         + "later «end_at»",
         "«format»：今天已经执行过，而从明天到 «end_at» 表达式不会触发。请推迟结束时间");
@@ -330,7 +330,7 @@ internal static class ScheduleRefusals
     public static Wording OffAndOn(object? date) =>
         new("{0:O} is in both off and on; must be in only one of them", "{0:O} 不能既是休息日又是工作日", date);
 
-    public static readonly Wording NoWorkingDay = new(
+    public static readonly Wording NoWorkingDay = Wording.Marked(
         "the calendar has no working day; give weekdays⟦, or dates in on that are not after through⟧",
         "日历中没有工作日。请选择每周的工作日，或在截止日期之前指定工作日");
 

@@ -14,7 +14,7 @@ internal static class TaskRefusals
     public static readonly Wording HasOneRun =
         new("has only one run, and its failure sends an alert", "只执行一次，失败时就会告警");
 
-    public static readonly Wording NeedsNoZone = new(
+    public static readonly Wording NeedsNoZone = Wording.Marked(
         "«timezone» is given, but a one-time task has no time zone unless its format is a date and time without an "
         + "offset; leave it out",
         "请清除 «timezone»：一次性任务只有在时间不带偏移时才需要时区");
@@ -27,11 +27,11 @@ internal static class TaskRefusals
     public static Wording NotForOneTime(object? path, object? why) =>
         new("«{0}» is given, but a one-time task {1}; leave it out", "一次性任务{1}，请清除 «{0}»", path, why);
 
-    public static readonly Wording OnlyLatestAlone = new(
+    public static readonly Wording OnlyLatestAlone = Wording.Marked(
         "«only_latest» is set, but «done_within» is not; set both, or remove «only_latest»",
         "«only_latest» 需要同时设置 «done_within»");
 
-    public static readonly Wording FollowerHasDoneWithin = new(
+    public static readonly Wording FollowerHasDoneWithin = Wording.Marked(
         "a task with @after has the «done_within» of its chain; set it on the first task of the chain",
         "后续任务沿用任务链的 «done_within»，请在第一个任务上设置");
 
@@ -65,25 +65,25 @@ internal static class TaskRefusals
     public static readonly Wording OnWorkingDays =
         new(" on the working days of its calendar", "（只计日历中的工作日）");
 
-    public static readonly Wording UseLaterEnd = new("; use a later «end_at»", "。请推迟 «end_at»");
+    public static readonly Wording UseLaterEnd = Wording.Marked("; use a later «end_at»", "。请推迟 «end_at»");
 
     public static Wording GetWithBody(object? path) => new(
         "«{0}» is given, but a GET request has no body; leave one of them out",
         "GET 请求不能带 «{0}»。请清空它，或换一种请求方法",
         path);
 
-    public static readonly Wording GetWithContentHeader = new(
+    public static readonly Wording GetWithContentHeader = Wording.Marked(
         "«callback.headers» has a Content- header, but a GET request has no body",
         "«callback.headers» 含有 Content- 开头的项，但 GET 请求没有请求体");
 
     public static readonly Wording SetWithoutName =
-        new("set is given, but «name» is not; give the task a name", "任务集中的任务必须有 «name»");
+        Wording.Marked("set is given, but «name» is not; give the task a name", "任务集中的任务必须有 «name»");
 
-    public static readonly Wording NeedsWithoutOrder = new(
+    public static readonly Wording NeedsWithoutOrder = Wording.Marked(
         "«needs» is set, but «in_order» is not; set «in_order» to true, or remove «needs»",
         "«needs» 需要同时开启 «in_order»");
 
-    public static readonly Wording NeedsItself = new(
+    public static readonly Wording NeedsItself = Wording.Marked(
         "«needs» has the task's own name; remove it, because «in_order» already waits for its earlier times",
         "«needs» 不能包含任务自己，«in_order» 已经会等待之前的执行");
 
@@ -94,22 +94,22 @@ internal static class TaskRefusals
         "只有在 {0} 成功之后执行的后续任务才能按顺序执行",
         name);
 
-    public static readonly Wording OrderUnwatched = new(
+    public static readonly Wording OrderUnwatched = Wording.Marked(
         "«done_within» is not, so nobody would hear that the task is stuck; set «done_within», such as \"5h\"",
         "没有 «done_within»，任务卡住时不会有人知道。请先设置它，如 5h");
 
-    public static readonly Wording OrderWithMisfire = new(
+    public static readonly Wording OrderWithMisfire = Wording.Marked(
         "«misfire» \"skip\" drops missed times; remove «misfire»",
         "«misfire» 设为跳过会丢弃错过的执行，请改用其他选项");
 
-    public static readonly Wording OrderWithOverlap = new(
+    public static readonly Wording OrderWithOverlap = Wording.Marked(
         "«overlap» is not \"queue\"; remove «overlap», or set it to \"queue\"",
         "«overlap» 必须设为排队等待⟦（queue）⟧");
 
     public static readonly Wording OrderWithDeadline =
-        new("«deadline» drops late times; remove «deadline»", "«deadline» 会丢弃迟到的执行，请清除它");
+        Wording.Marked("«deadline» drops late times; remove «deadline»", "«deadline» 会丢弃迟到的执行，请清除它");
 
-    public static readonly Wording OrderWithOnlyLatest = new(
+    public static readonly Wording OrderWithOnlyLatest = Wording.Marked(
         "«only_latest» gives up earlier times; remove «only_latest»",
         "«only_latest» 只要求最近一次成功，会放弃之前的执行");
 
@@ -121,7 +121,7 @@ internal static class TaskRefusals
 
     public static Wording IsSet(object? path) => new("«{0}» is set", "设置了 «{0}»", path);
 
-    public static readonly Wording OverlapSkips = new("«overlap» is \"skip\"", "«overlap» 设为了跳过");
+    public static readonly Wording OverlapSkips = Wording.Marked("«overlap» is \"skip\"", "«overlap» 设为了跳过");
 
     public static Wording NotForManual(object? what) =>
         new("{0}, but a task with @manual has no schedule; remove it", "{0}，但手动任务没有计划，请清除此项", what);
@@ -132,7 +132,7 @@ internal static class TaskRefusals
         "«retry.for» 不能与 «{0}» 同时设置：前者由 xcron 自行决定尝试次数和间隔",
         path);
 
-    public static readonly Wording RetryForPeriodic = new(
+    public static readonly Wording RetryForPeriodic = Wording.Marked(
         "«retry.for» is given, but only a one-time task can have it; use «retry.max_attempts», or «in_order» to "
         + "retry each run until it succeeds",
         "«retry.for» 只适用于一次性任务。请改用 «retry.max_attempts»，或开启 «in_order» 一直重试到成功");
@@ -155,7 +155,9 @@ internal static class TaskRefusals
         bytes, maxBytes, requestBytes, extraBytes);
 
     public static readonly Wording NothingToChange =
-        new("the request has no field to change⟦; must have at least one besides task_id or name⟧", "没有要修改的内容");
+        Wording.Marked(
+            "the request has no field to change⟦; must have at least one besides task_id or name⟧",
+            "没有要修改的内容");
 
     public static Wording OtherType(object? type, object? stored) => new(
         "type and format are those of a task of type {0}; must be of type {1}, because you cannot change the type "
@@ -184,8 +186,8 @@ internal static class TaskRefusals
         "{0} {1}, which {2}; {3}",
         "{0} {1} {2}。请{3}",
         follows
-            ? new Wording("«in_order» is set, but «format» follows", "已开启 «in_order»，但 «format» 中的前置任务")
-            : new Wording("«needs» has", "«needs» 中的"),
+            ? Wording.Marked("«in_order» is set, but «format» follows", "已开启 «in_order»，但 «format» 中的前置任务")
+            : Wording.Marked("«needs» has", "«needs» 中的"),
         other,
         problem,
         advice);
@@ -221,12 +223,12 @@ internal static class TaskRefusals
 
     public static readonly Wording ChainBroken = new("runs after a task that does not exist", "的前置任务不存在");
 
-    public static readonly Wording Unwatched = new("has no «done_within»", "没有设置 «done_within»");
+    public static readonly Wording Unwatched = Wording.Marked("has no «done_within»", "没有设置 «done_within»");
 
     public static readonly Wording HasOnlyLatest =
-        new("has «only_latest», so not each of its runs must succeed", "的 «only_latest» 只要求最近一次成功");
+        Wording.Marked("has «only_latest», so not each of its runs must succeed", "的 «only_latest» 只要求最近一次成功");
 
-    public static readonly Wording MovesToNextDay = new(
+    public static readonly Wording MovesToNextDay = Wording.Marked(
         "runs with «day_off» \"next\", so a day can move past the run that needs it",
         "的 «day_off» 设为顺延，可能被移到依赖它的执行之后");
 
@@ -237,27 +239,27 @@ internal static class TaskRefusals
         "follows a calendar that it lacks. A run on a day off does not wait for the next working day",
         "使用了不同的日历，休息日的执行不会等到下一个工作日");
 
-    public static readonly Wording OrderBoth = new(
+    public static readonly Wording OrderBoth = Wording.Marked(
         "set «in_order» on the predecessor too, or remove it from the follower",
         "为前置任务也开启 «in_order»，或在后续任务上关闭它");
 
     public static readonly Wording CreateNeeded =
-        new("create or restore the missing task, or change «needs»", "创建或恢复缺少的任务，或修改 «needs»");
+        Wording.Marked("create or restore the missing task, or change «needs»", "创建或恢复缺少的任务，或修改 «needs»");
 
-    public static readonly Wording WatchNeeded = new(
+    public static readonly Wording WatchNeeded = Wording.Marked(
         "set «done_within» on it, or on the first task of its chain of successes",
         "为它或其任务链的第一个任务设置 «done_within»");
 
-    public static readonly Wording RemoveOnlyLatest = new(
+    public static readonly Wording RemoveOnlyLatest = Wording.Marked(
         "remove «only_latest» from it, or from the first task of its chain",
         "修改它或其任务链第一个任务的 «only_latest»");
 
     public static readonly Wording DoNotMoveLater =
-        new("use «day_off» \"skip\" or \"previous\" there", "把它的 «day_off» 改为跳过或提前");
+        Wording.Marked("use «day_off» \"skip\" or \"previous\" there", "把它的 «day_off» 改为跳过或提前");
 
     public static readonly Wording RemoveLink = new("remove one of these links", "去掉其中一个依赖");
 
-    public static readonly Wording UseSameCalendar = new(
+    public static readonly Wording UseSameCalendar = Wording.Marked(
         "use the same calendar, with «day_off» \"next\" on the task that waits",
         "使用同一个日历，并把等待方的 «day_off» 设为顺延");
 
@@ -269,7 +271,7 @@ internal static class TaskRefusals
         "«queue» {0} 不存在。请先创建它，或留空",
         name);
 
-    public static readonly Wording MayHaveRun = new(
+    public static readonly Wording MayHaveRun = Wording.Marked(
         "«format» is past, and finished tasks of that time were removed before completed_retention was over, for "
         + "example because memory was low, so this one may have run; if it has not, create it with \"+0s\"",
         "«format» 已经过去，而那时结束的任务已被提前清除，所以此任务可能执行过。如果确定没有，请用 \"+0s\" 创建");
@@ -287,13 +289,13 @@ internal static class TaskRefusals
     public static Wording TooManyFollowers(object? name, object? max) =>
         new("{0} already has {1} followers, which is the limit", "{0} 已有 {1} 个后续任务，达到了上限", name, max);
 
-    public static readonly Wording OrderTooEarly = new(
+    public static readonly Wording OrderTooEarly = Wording.Marked(
         "«in_order» cannot be switched on yet, because the task has yet to send a run that is dismissed or from "
         + "before «done_within»; set it after that run. If the task is paused, resume it first",
         "暂时不能开启 «in_order»：任务还要发送一次已忽略的、或设置 «done_within» 之前的执行。请在那之后开启；"
         + "若任务已暂停，请先恢复");
 
-    public static readonly Wording BodyStillNeeded = new(
+    public static readonly Wording BodyStillNeeded = Wording.Marked(
         "«callback.method» cannot become GET while a run with a body of its own is open; wait until that run has "
         + "ended, or cancel it",
         "还有自带请求体的执行未结束，«callback.method» 不能改为 GET。请等它结束，或取消它");

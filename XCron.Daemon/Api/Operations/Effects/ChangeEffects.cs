@@ -150,7 +150,7 @@ internal sealed class ChangeEffects
         && after.Definition.Type == TaskType.Periodic
             ?
             [
-                $"{DebtWarnings.NameOf(task)} had finished after {Phrase.Count(task.RunCount, "run", "runs")}. The "
+                $"{DebtWarnings.NameOf(task)} had finished after {InWords.Count(task.RunCount, "run", "runs")}. The "
                     + "replace starts it from the beginning, with new run ids. To only change it, use updateTask or "
                     + "xcron update.",
             ]

@@ -160,12 +160,12 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
         if (CountAfter(lastMs, usedMs) is > 0 and var later)
         {
-            _warnings.Add(RunWarnings.LeftOutLater(Phrase.Count(later, "run", "runs"), later));
+            _warnings.Add(RunWarnings.LeftOutLater(InWords.Count(later, "run", "runs"), later));
             WarnOfUnowed(due, Math.Max(lastMs, sinceMs - 1), usedMs);
         }
 
         if (CountAfter(usedMs, pastMs) is > 0 and var coming)
-            _warnings.Add(RunWarnings.LeftOutComing(Phrase.Count(coming, "run", "runs"), coming));
+            _warnings.Add(RunWarnings.LeftOutComing(InWords.Count(coming, "run", "runs"), coming));
         return times.Count > 0 ? null : new ApiError(
             ApiCode.NoSuchTask,
             Wording.Sentences([ActionRefusals.NothingToBackfill, .. _warnings]),

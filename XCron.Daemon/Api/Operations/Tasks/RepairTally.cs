@@ -66,7 +66,7 @@ internal sealed class RepairTally(StateAccess state)
     public ChangeTasksResponse ToResponse(bool isDryRun, long matched)
     {
         if (_dismissed is (PastDeadline: > 0, InTime: > 0 and var inTime))
-            _warnings.Add([RunWarnings.DismissesTimely(Phrase.Count(inTime, "run", "runs"), inTime)]);
+            _warnings.Add([RunWarnings.DismissesTimely(InWords.Count(inTime, "run", "runs"), inTime)]);
 
         LeftOutRuns[] leftOut = [.. _leftOut.Select(one => new LeftOutRuns { Reason = one.Key, Count = one.Value })];
         return new()

@@ -4,31 +4,15 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.StatusMessages;
 
-/// <summary>A text in both languages.</summary>
-internal sealed record Phrase(string English, string Chinese)
+/// <summary>Writes counts and times for the messages of status and alerts.</summary>
+internal static class InWords
 {
-    public static Phrase None { get; } = Same("");
-
-    /// <summary>A name, or what somebody else wrote.</summary>
-    public static Phrase Same(string text) => new(text, text);
-
-    public static Phrase Sentences(params Phrase?[] all) => Join(new(" ", ""), all);
-
-    /// <summary>Leaves out those that are null or empty.</summary>
-    public static Phrase Join(Phrase separator, IEnumerable<Phrase?> all)
-    {
-        Phrase[] some = [.. all.OfType<Phrase>().Where(static one => one.English.Length > 0)];
-        return new(
-            string.Join(separator.English, some.Select(static one => one.English)),
-            string.Join(separator.Chinese, some.Select(static one => one.Chinese)));
-    }
-
     /// <summary>Such as "1 run" or "1,200 runs".</summary>
     public static string Count(long count, string one, string several) =>
         string.Create(CultureInfo.InvariantCulture, $"{count:N0} {(count == 1 ? one : several)}");
 
     /// <summary>Such as "Fri 1 Jan 01:00", with the seconds if there are any.</summary>
-    public static Phrase Time(long unixMs, Zone zone)
+    public static Wording Time(long unixMs, Zone zone)
     {
         var local = zone.ToLocal(unixMs);
         var clock = local.ToString(local.Second == 0 ? "HH:mm" : "HH:mm:ss", CultureInfo.InvariantCulture);
@@ -38,7 +22,7 @@ internal sealed record Phrase(string English, string Chinese)
     }
 
     /// <summary>Such as "Fri 1 Jan 01:00 (Asia/Shanghai)". A message names its zone once.</summary>
-    public static Phrase TimeInZone(long unixMs, Zone zone)
+    public static Wording TimeInZone(long unixMs, Zone zone)
     {
         var time = Time(unixMs, zone);
         var name = zone.Timezone.Contains('/') || zone.Timezone == Zone.Utc.Timezone
@@ -46,9 +30,4 @@ internal sealed record Phrase(string English, string Chinese)
             : zone.ToLocal(unixMs).ToString("'UTC'zzz", CultureInfo.InvariantCulture);
         return new($"{time.English} ({name})", $"{time.Chinese}（{name}）");
     }
-
-    /// <summary>A title, for a place where other sentences follow on the same line.</summary>
-    public Phrase WithFullStop() => new($"{English.TrimEnd('.')}.", $"{Chinese}。");
-
-    public string In(Language language) => language == Language.Chinese ? Chinese : English;
 }

@@ -2,7 +2,7 @@ using System.Reflection;
 using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 
-namespace XCron.Daemon.Tests.StatusMessages;
+namespace XCron.Daemon.Tests.Text;
 
 internal sealed class WordingTests
 {
@@ -12,7 +12,7 @@ internal sealed class WordingTests
         Wording[] entries =
         [
             .. typeof(Wording).Assembly.GetTypes()
-                .Where(static type => type.IsAbstract && type.Namespace == typeof(Wording).Namespace)
+                .Where(static type => type.IsAbstract && type.Namespace == typeof(RunErrors).Namespace)
                 .SelectMany(static type => type.GetMembers(BindingFlags.Public | BindingFlags.Static))
                 .Select(static member => member is MethodInfo method
                     ? method.Invoke(null, new object?[method.GetParameters().Length])
@@ -29,6 +29,10 @@ internal sealed class WordingTests
             Assert.That(entries.Select(static one => one.Write(true, isForForm: true)), Has.None.Match("[⟦⟧]"));
         }
     }
+
+    [Test]
+    public void A_finished_text_is_never_read_as_a_template() =>
+        Assert.That(new Wording("«name» ⟦{0}⟧", "").English, Is.EqualTo("«name» ⟦{0}⟧"));
 
     [Test]
     public void A_value_is_never_read_as_a_template()
