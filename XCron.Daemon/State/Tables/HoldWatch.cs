@@ -3,39 +3,72 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Says which <see cref="Hold"/> a change can have ended. It does not look for those who wait, because their owners
-/// remember them. So its cost does not depend on the length of a chain. Only for the applier.
+/// Reports to the observers which <see cref="Hold"/> a change of a task may have ended. Each owner remembers which of
+/// its tasks wait for which holder, and then checks those tasks again. So this type never searches for waiting tasks,
+/// and its cost does not depend on the length of a chain. <see cref="StateTables"/> calls it on the applier's thread.
 /// </summary>
+/// <remarks>
+/// Example: the Tuesday of "report" waits for the Monday of "import". When Monday succeeds, the oldest open time of
+/// "import" changes. So "import" is reported, and the owner of "report" checks Tuesday again.
+/// </remarks>
 internal readonly struct HoldWatch(TaskIndex needs, StateObservers observers)
 {
-    /// <summary>Null means that the task is new, or gone.</summary>
+    /// <summary>Asks the owners to check all their waiting tasks, whichever task holds them back.</summary>
+    private static TaskId? AnyHolder => null;
+
+    /// <summary>Follows a change. Before is null for a new task, and after is null for a removed task.</summary>
     public void TaskChanged(TaskRecord? before, TaskRecord? after)
     {
         if (!MayHold(before) && !MayHold(after))
             return;
 
-        var former = PlaceOf(before);
-        var place = PlaceOf(after);
+        var formerRole = RoleOf(before);
+        var role = RoleOf(after);
         var isRenamed = before is not null && after is not null
             && !before.Definition.Utf8Name.SequenceEqual(after.Definition.Utf8Name);
-        if (former != place || isRenamed)
+        var hasNewRoleOrName = formerRole != role || isRenamed;
+        if (hasNewRoleOrName)
         {
-            // More tasks and links only end the wait for a missing task. Any other change can cut a chain in two.
-            var hasGrown = !isRenamed && former.Followers < place.Followers
-                && former with { Followers = place.Followers } == place;
-            observers.HoldChanged(before?.Links is null || hasGrown ? Hold.Missing : null);
+            var wasInChain = before?.Links is not null;
+            var hasOnlyGainedFollowers = !isRenamed && HasOnlyMoreFollowers(formerRole, role);
+            var mayHaveCutChain = wasInChain && !hasOnlyGainedFollowers;
+
+            // A cut chain can free any task. Otherwise, the change may have supplied a task that others are missing.
+            if (mayHaveCutChain)
+                observers.HoldChanged(AnyHolder);
+            else
+                observers.HoldChanged(Hold.Missing);
         }
 
-        if (before is not null && (former != place || isRenamed || TimesOf(before) != TimesOf(after!)))
+        // A new task has not held any other task back yet.
+        if (before is null)
+            return;
+        if (hasNewRoleOrName || HaveTimesChanged(before, after!))
             observers.HoldChanged(before.Id);
     }
 
-    private static (bool Exists, bool IsWatched, bool IsInOrder, TaskId Predecessor, int Followers) PlaceOf(
-        TaskRecord? task) =>
-        task is null ? default : (true, task.IsWatched, task.IsInOrder, task.Predecessor, task.Followers.Length);
+    private static Role RoleOf(TaskRecord? task) => task is null
+        ? default
+        : new Role(Exists: true, task.IsWatched, task.IsInOrder, task.Predecessor, task.Followers.Length);
 
-    private static (long, long?) TimesOf(TaskRecord task) => (Order.FirstOpenMs(task), task.Plan?.CalendarHash);
+    private static bool HasOnlyMoreFollowers(Role before, Role after) =>
+        before.FollowerCount < after.FollowerCount && before with { FollowerCount = after.FollowerCount } == after;
 
-    private bool MayHold(TaskRecord? task) =>
-        task is { IsWatched: true } or { Links: not null } && (!needs.IsEmpty || task.IsInOrder);
+    /// <summary>The calendar counts too, because a task holds others back while its plan is outdated.</summary>
+    private static bool HaveTimesChanged(TaskRecord before, TaskRecord after) =>
+        Order.FirstOpenMs(before) != Order.FirstOpenMs(after) || before.Plan?.CalendarHash != after.Plan?.CalendarHash;
+
+    /// <summary>Whether other tasks can wait for this task, through needs or through in_order.</summary>
+    private bool MayHold(TaskRecord? task)
+    {
+        if (task is null)
+            return false;
+        var isWatchedOrInChain = task.IsWatched || task.Links is not null;
+        var anyTaskHasNeeds = !needs.IsEmpty;
+        return isWatchedOrInChain && (anyTaskHasNeeds || task.IsInOrder);
+    }
+
+    /// <summary>The properties of a task that decide which other tasks can wait for it.</summary>
+    private readonly record struct Role(
+        bool Exists, bool IsWatched, bool IsInOrder, TaskId Predecessor, int FollowerCount);
 }

@@ -9,17 +9,21 @@ using static XCron.Daemon.State.Tables.ManualRunVerdict;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Answers "may this time be sent by hand?". The log acts on the verdict. The API asks with the very command that it
-/// would propose, so a dry run and the real call agree. Old log entries replay through this class, so the order of the
-/// refusals must stay. It changes nothing, and any thread may ask.
+/// Answers "may this time be sent by hand?" for the commands RetryRun and RunTask. The applier acts on the verdict. The
+/// API asks with the same command that it would propose, so a dry run and the real call agree. Old log entries replay
+/// through this class, so the order of the refusals must stay. It changes nothing, and any thread may ask.
 /// </summary>
+/// <remarks>
+/// Example: Monday's run has failed. RetryRun opens that run again, with its id. A RunTask for Monday only returns the
+/// failed run, because a time gets one run. A RunTask that names the failed run in "again" opens a new run.
+/// The parameter pendingRuns says how many runs the caller will open before this one. They need room too.
+/// </remarks>
 internal sealed class ManualRunCheck(StateTables tables)
 {
-    /// <summary>Only the latest run of a scheduled time can be retried. The verdict on another names it.</summary>
-    /// <param name="account">The task.</param>
-    /// <param name="command">The command.</param>
-    /// <param name="opening">How many runs the caller opens before this one.</param>
-    public ManualRunVerdict Of(TaskAccount account, RetryRun command, int opening = 0)
+    /// <summary>
+    /// Only the latest run of a time can be retried. For an earlier run, the verdict names the latest.
+    /// </summary>
+    public ManualRunVerdict Of(TaskAccount account, RetryRun command, int pendingRuns = 0)
     {
         var task = account.Task;
         if (!tables.Version.Has(Rule.ListedRunsCanBeRetried))
@@ -34,80 +38,69 @@ internal sealed class ManualRunCheck(StateTables tables)
             return new Refused(ResultCode.Settled);
 
         var latest = account.RunsAt(named.ScheduledMs)[0];
-        if (latest.Sequence != named.Sequence || (command.Attempt != 0 && command.Attempt != latest.Attempt)
-            || latest.Ended?.Status == RunStatus.Ok || (latest.IsOnlyListed && time.Standing == Standing.Succeeded))
+        var isOutdated = latest.Sequence != named.Sequence
+            || (command.Attempt != 0 && command.Attempt != latest.Attempt);
+        if (isOutdated || HasSucceeded(latest, time))
             return new Known(latest);
         if (latest.Open is { } open)
         {
-            // A retry in bulk also reaches orders with counted attempts.
-            var isWaitingOrder = command.InBulk && account.IsOneTime && open.State == RunState.AwaitingRetry;
-            var canHasten = isWaitingOrder || OrderRules.CanHasten(task, open, tables.Version);
+            // A retry in bulk also hastens a one-time task that waits for one of its max_attempts.
+            var isWaitingOneTime = command.InBulk && account.IsOneTime && open.State == RunState.AwaitingRetry;
+            var canHasten = isWaitingOneTime || OrderRules.CanHasten(task, open, tables.Version);
             return canHasten ? new Hasten(open) : new Known(latest);
         }
 
         if (IsLeftToBackfill(task, latest))
             return new Refused(ResultCode.InBackfill);
-        return HasRoom(task, latest.ScheduledMs, opening)
+        return HasRoom(task, latest.ScheduledMs, pendingRuns)
             ? new Reopen(latest.Ended!)
             : new Refused(ResultCode.TooManyRuns);
     }
 
     /// <summary>A past time gets only one run, unless the command names the run to repeat.</summary>
-    /// <param name="account">The task.</param>
-    /// <param name="command">The command.</param>
-    /// <param name="opening">How many runs the caller opens before this one.</param>
-    public ManualRunVerdict Of(TaskAccount account, RunTask command, int opening = 0)
+    public ManualRunVerdict Of(TaskAccount account, RunTask command, int pendingRuns = 0)
     {
         var task = account.Task;
         if (command.NowMs <= 0 || command.ScheduledMs < 0 || command.ScheduledMs > command.NowMs)
             return new Refused(ResultCode.Invalid);
-        if (command is { ScheduledMs: 0, Again: "" })
-        {
-            return command.Body.IsEmpty || task.TakesOwnBodies
-                ? OfNewRun(task, FreeTime(account, command, tables.Version), "", command.Body, command, opening)
-                : new Refused(ResultCode.TakesNoBody);
-        }
+        if (command is not { ScheduledMs: 0, Again: "" })
+            return OfPastTime(account, command, pendingRuns);
 
-        var former = account.Runs.Find(run => RunId.Format(task.Id, run.Sequence) == command.Again);
-        if (command.Again.Length > 0 && former is null && RefuseForgotten(account, command) is { } forgotten)
-            return forgotten;
-
-        var timeMs = former?.ScheduledMs ?? command.ScheduledMs;
-        var time = account.At(timeMs);
-        if (command.UnlessSettled && time.IsSettled)
-            return new Refused(ResultCode.Settled);
-        var hasOwnBody = former?.HasOwnBody ?? (command.HadOwnBody || time.HasOwnBody);
-        var body = hasOwnBody && task.TakesOwnBodies ? task.OwnBodies?.Find(timeMs)?.Body : null;
-        if (hasOwnBody && body is null)
-            return new Refused(ResultCode.BodyForgotten);
-
-        var known = account.Runs.Find(run => run.ScheduledMs == timeMs && run.HasOwnBody == hasOwnBody
-            && (run.Sequence > (former?.Sequence ?? 0) || (run.IsOpen && run == former)));
-        if (known is not null)
-            return new Known(known);
-        if (command.Again.Length == 0 && time is { Latest: null, Standing: Standing.Succeeded })
-        {
-            return new Known(
-                new(null, new() { Sequence = timeMs, ScheduledMs = timeMs, Attempt = 0, Status = RunStatus.Ok }));
-        }
-
-        // The id of a run with its own body does not follow from its time, so a receiver would take this for new work.
-        if (hasOwnBody && command.Again.Length == 0 && time.Skip is null)
-            return new Refused(ResultCode.BodyForgotten);
-
-        // An update can have made it a due time since the proposer looked.
-        var isOffSchedule = command.OffSchedule && !(tables.Version.Has(Rule.ReservedDueTimes)
-            && (timeMs == task.NextDueMs || timeMs == task.QueuedDueMs));
-        return !hasOwnBody && !isOffSchedule && task.IsStillDue(timeMs)
-            ? new Refused(IsBehind(task, timeMs) ? ResultCode.EarlierTimeOpen : ResultCode.StillDue)
-            : OfNewRun(task, timeMs, former?.AfterRun ?? "", body ?? ByteString.Empty, command, opening);
+        // The command names neither a time nor a run, so it asks for a new run now.
+        if (!command.Body.IsEmpty && !task.TakesOwnBodies)
+            return new Refused(ResultCode.TakesNoBody);
+        var timeMs = FindUnusedTime(account, command, tables.Version);
+        return OfNewRun(task, timeMs, afterRun: "", command.Body, command, pendingRuns);
     }
 
-    /// <summary>Whether the task can open a run for this time, after so many others.</summary>
-    public bool HasRoom(TaskRecord task, long timeMs, int opening) =>
-        task.Runs.Count + opening < OpenRuns.Most || OrderRules.HasSpareRoom(task, timeMs, tables.Version);
+    /// <summary>Whether the task can open a run for this time, after the pending runs.</summary>
+    public bool HasRoom(TaskRecord task, long timeMs, int pendingRuns) =>
+        task.Runs.Count + pendingRuns < OpenRuns.Most || OrderRules.HasSpareRoom(task, timeMs, tables.Version);
 
-    /// <summary>For the repetition of a run that the history has dropped. Null if it may be sent.</summary>
+    /// <summary>
+    /// A run that only the log of failures still has counts as a success if its time has succeeded since.
+    /// </summary>
+    private static bool HasSucceeded(RunAccount run, TimeAccount time) =>
+        run.Ended?.Status == RunStatus.Ok || (run.IsOnlyListed && time.Standing == Standing.Succeeded);
+
+    /// <summary>
+    /// The run that already does what the command asks for, or null. That is a run for the same time with the same kind
+    /// of body. For a repetition, it must be newer than the run to repeat, or be that run while it is still open.
+    /// </summary>
+    private static RunAccount? FindExisting(TaskAccount account, long timeMs, bool hasOwnBody, RunAccount? toRepeat)
+    {
+        return account.Runs.Find(run => IsSameWork(run) && (IsNewer(run) || (run.IsOpen && run == toRepeat)));
+
+        bool IsSameWork(RunAccount run) => run.ScheduledMs == timeMs && run.HasOwnBody == hasOwnBody;
+
+        bool IsNewer(RunAccount run) => run.Sequence > (toRepeat?.Sequence ?? 0);
+    }
+
+    /// <summary>Stands for the run of a time that has succeeded, when the history has forgotten that run.</summary>
+    private static RunAccount ForgottenSuccessAt(long timeMs) =>
+        new(null, new() { Sequence = timeMs, ScheduledMs = timeMs, Attempt = 0, Status = RunStatus.Ok });
+
+    /// <summary>Judges the repetition of a run that the history has dropped. Returns null if it may be sent.</summary>
     private static Refused? RefuseForgotten(TaskAccount account, RunTask command)
     {
         var task = account.Task;
@@ -117,54 +110,125 @@ internal sealed class ManualRunCheck(StateTables tables)
         if (command.UnrepeatedAt == 0)
             return new(ResultCode.UnknownRun);
 
-        // If another call has repeated the run since the proposer looked, the history must still show that.
-        var ended = task.RunCount + task.MissedCount - command.UnrepeatedAt;
-        return ended < 0 || ended > task.Definition.KeptRuns / 2 ? new(ResultCode.Changed) : null;
+        // UnrepeatedAt is the number of ended and skipped runs at which the proposer saw no repetition. If another call
+        // has repeated the run since then, the history must still show that. So only a few runs may have ended.
+        var endedSince = task.RunCount + task.MissedCount - command.UnrepeatedAt;
+        var historyShowsAllSince = endedSince >= 0 && endedSince <= task.Definition.KeptRuns / 2;
+        return historyShowsAllSince ? null : new(ResultCode.Changed);
     }
 
-    /// <summary>The time is the id of the run, so it must not be that of another run or of the next due time.</summary>
-    private static long FreeTime(TaskAccount account, RunTask command, ClusterVersion version)
+    /// <summary>
+    /// The scheduled time for a run "now". In a periodic task, that time is also the id of the run. So it moves back by
+    /// milliseconds until it is neither a due time nor the time of other work.
+    /// </summary>
+    private static long FindUnusedTime(TaskAccount account, RunTask command, ClusterVersion version)
     {
-        var record = account.Task;
-        var freeMs = command.NowMs;
-        while (version.Has(Rule.IdsOfTimes) && record.Definition.Type == TaskType.Periodic
-            && (freeMs == record.NextDueMs || freeMs == record.QueuedDueMs
-                || account.Runs.Exists(run => run.Sequence == freeMs) || IsOtherWork(account.At(freeMs))))
-            freeMs--;
-        return freeMs;
+        var task = account.Task;
+        var timeMs = command.NowMs;
+        if (!version.Has(Rule.IdsOfTimes) || task.Definition.Type != TaskType.Periodic)
+            return timeMs;
+        while (IsNextOrQueued(task, timeMs) || account.Runs.Exists(run => run.Sequence == timeMs)
+            || IsOtherWork(account.At(timeMs)))
+            timeMs--;
+        return timeMs;
 
-        bool IsOtherWork(TimeAccount time) =>
-            time.HasOwnBody || (!command.Body.IsEmpty && time is not { Latest: null, Debt: null });
+        // A run with its own body shares its time with no other run, and with no debt.
+        bool IsOtherWork(TimeAccount time)
+        {
+            if (time.HasOwnBody)
+                return true;
+            return !command.Body.IsEmpty && time is not { Latest: null, Debt: null };
+        }
     }
 
-    /// <summary>Runs that wait for a retry also wait until the new run has ended, unless runs may overlap.</summary>
+    private static bool IsNextOrQueued(TaskRecord task, long timeMs) =>
+        timeMs == task.NextDueMs || timeMs == task.QueuedDueMs;
+
+    /// <summary>Judges a command that names a past time, or a run to repeat.</summary>
+    private ManualRunVerdict OfPastTime(TaskAccount account, RunTask command, int pendingRuns)
+    {
+        var task = account.Task;
+        var isRepetition = command.Again.Length > 0;
+        var toRepeat = account.Runs.Find(run => RunId.Format(task.Id, run.Sequence) == command.Again);
+        if (isRepetition && toRepeat is null && RefuseForgotten(account, command) is { } refusal)
+            return refusal;
+
+        var timeMs = toRepeat?.ScheduledMs ?? command.ScheduledMs;
+        var time = account.At(timeMs);
+        if (command.UnlessSettled && time.IsSettled)
+            return new Refused(ResultCode.Settled);
+
+        var hasOwnBody = toRepeat?.HasOwnBody ?? (command.HadOwnBody || time.HasOwnBody);
+        var body = hasOwnBody && task.TakesOwnBodies ? task.OwnBodies?.Find(timeMs)?.Body : null;
+        if (hasOwnBody && body is null)
+            return new Refused(ResultCode.BodyForgotten);
+
+        if (FindExisting(account, timeMs, hasOwnBody, toRepeat) is { } existing)
+            return new Known(existing);
+        if (!isRepetition && time is { Latest: null, Standing: Standing.Succeeded })
+            return new Known(ForgottenSuccessAt(timeMs));
+
+        // The id of a run with its own body does not follow from its time, so a receiver would take this for new work.
+        if (hasOwnBody && !isRepetition && time.Skip is null)
+            return new Refused(ResultCode.BodyForgotten);
+
+        // The schedule will send this time itself, so a run by hand would do the work twice.
+        if (!hasOwnBody && !IsOffSchedule(task, timeMs, command) && task.IsStillDue(timeMs))
+            return new Refused(WaitsForEarlierTime(task, timeMs) ? ResultCode.EarlierTimeOpen : ResultCode.StillDue);
+        return OfNewRun(task, timeMs, toRepeat?.AfterRun ?? "", body ?? ByteString.Empty, command, pendingRuns);
+    }
+
+    /// <summary>
+    /// The proposer says whether the schedule lacks the time. But an update can have made it due since.
+    /// </summary>
+    private bool IsOffSchedule(TaskRecord task, long timeMs, RunTask command)
+    {
+        var hasBecomeDue = tables.Version.Has(Rule.ReservedDueTimes) && IsNextOrQueued(task, timeMs);
+        return command.OffSchedule && !hasBecomeDue;
+    }
+
+    /// <summary>
+    /// Judges whether a new run can open, and whether the owner may send it at once. Runs that only wait for a retry do
+    /// not prevent it. They wait until the new run has ended, unless runs may overlap.
+    /// </summary>
     private ManualRunVerdict OfNewRun(
-        TaskRecord task, long timeMs, string afterRun, ByteString body, RunTask command, int opening)
+        TaskRecord task, long timeMs, string afterRun, ByteString body, RunTask command, int pendingRuns)
     {
         var mayWait = command.Waits;
         var nowMs = command.NowMs;
         if (Backfills.HasYetToDo(task, timeMs, tables))
             return new Refused(ResultCode.InBackfill);
 
-        // The repair of a debt waits for the earlier ones. A person who asks for a run is told of them.
-        if (IsBehind(task, timeMs) && !(mayWait && task.Ledger!.Owes(timeMs)))
-            return new Refused(ResultCode.EarlierTimeOpen);
+        // Monday is open, and a person asks for Tuesday. That is refused, unless the task owes Tuesday and the command
+        // may wait. The run then opens, and waits for Monday.
+        if (WaitsForEarlierTime(task, timeMs))
+        {
+            var isWaitingRepair = mayWait && task.Ledger!.Owes(timeMs);
+            if (!isWaitingRepair)
+                return new Refused(ResultCode.EarlierTimeOpen);
+        }
 
-        // xcron is still at work on the only run of the task. A second one would do that work twice.
-        if (task.RetriesForTime && (!task.Runs.IsEmpty || IsDue(task, nowMs)))
-            return new Refused(task.Runs.IsEmpty ? ResultCode.WaitsForService : ResultCode.StillRetrying);
+        // With retry.for, xcron is still at work on the only run of the task. A second run would do that work twice.
+        if (task.RetriesForTime)
+        {
+            if (!task.Runs.IsEmpty)
+                return new Refused(ResultCode.StillRetrying);
+            if (IsDue(task, nowMs))
+                return new Refused(ResultCode.WaitsForService);
+        }
 
-        // A long job gets its token from a claim.
-        var waits = mayWait || task.Queue is not null || task.Definition.IsAsync
+        // Such a run waits for a claim by the owner. A long job must, because it gets its token from the claim.
+        var waitsForClaim = mayWait || task.Queue is not null || task.Definition.IsAsync
             || tables.Order.HoldOf(task, timeMs) is not null;
-        var owner = waits ? OwnerSession.None : tables.Owners.Current.Of(task);
-        if (owner.IsNone && !waits)
+        var owner = waitsForClaim ? OwnerSession.None : tables.Owners.Current.Of(task);
+        if (owner.IsNone && !waitsForClaim)
             return new Refused(ResultCode.NoOwner);
+
         var isGoingOn = task.Runs.CountUnderWay() > 0
             || task.Runs.FindNotBegun(task.Phase == TaskPhase.Paused) is not null;
         if (isGoingOn && task.Definition.Overlap != Overlap.Allow && !mayWait)
             return new Refused(ResultCode.RunGoingOn);
-        return HasRoom(task, timeMs, opening)
+        return HasRoom(task, timeMs, pendingRuns)
             ? new Open(timeMs, afterRun, body, owner)
             : new Refused(ResultCode.TooManyRuns);
     }
@@ -176,6 +240,6 @@ internal sealed class ManualRunCheck(StateTables tables)
     private bool IsLeftToBackfill(TaskRecord task, RunAccount run) =>
         task.Backfill?.StoppedRun?.Sequence != run.Sequence && Backfills.HasYetToDo(task, run.ScheduledMs, tables);
 
-    private bool IsBehind(TaskRecord task, long timeMs) =>
+    private bool WaitsForEarlierTime(TaskRecord task, long timeMs) =>
         task.Ordering.WaitsForEarlierTimes && tables.Order.EarlierThan(task, timeMs) is not null;
 }

@@ -5,18 +5,23 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// The links of all chains, and the oldest open time of each step. So <see cref="Order"/> need not decode the records
-/// of a whole chain. It follows from the tasks, so it is not in snapshots. Thread-safe.
+/// An index of all chains. A chain consists of tasks that are linked by @after, its steps. The index has the links, and
+/// the oldest open (unsettled) time of each step, so <see cref="Order"/> need not decode the records of a whole chain.
+/// It follows from the tasks, so it is not in snapshots. Thread-safe.
 /// </summary>
+/// <remarks>
+/// Example: in the chain import, clean, report, only "report" still has Monday open. For the Tuesday of "import",
+/// <see cref="OldestAround"/> names "report" as the step after it. The record of "clean" is never read.
+/// </remarks>
 internal sealed class OpenSteps
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<TaskId, Step> _steps = [];
 
-    // How often a link has ended or changed. A shortcut is valid until that happens again.
+    // How often a link has ended or changed. The shortcut of a step is valid until this number changes.
     private long _cuts;
 
-    /// <summary>Null means that the task is new, or gone.</summary>
+    /// <summary>Follows a change. Before is null for a new task, and after is null for a removed task.</summary>
     public void TaskChanged(TaskRecord? before, TaskRecord? after)
     {
         if (before?.Links is null && after?.Links is null)
@@ -26,7 +31,11 @@ internal sealed class OpenSteps
         lock (_lock)
         {
             if (!_steps.TryGetValue(id, out var step))
-                _steps[id] = step = new Step(id);
+            {
+                step = new Step(id);
+                _steps[id] = step;
+            }
+
             step.Group.Open.Remove((step.OpenMs, id));
             var former = step.Followers;
             if (after?.Links is null)
@@ -56,8 +65,9 @@ internal sealed class OpenSteps
     }
 
     /// <summary>
-    /// Of the steps in order before this one, and of those after it: the one with the oldest open time, if that is
-    /// before the given time. Null if the task is in no chain.
+    /// Finds the steps in order that can hold a time of this task back: the step with the oldest open time among the
+    /// steps before the task, and the same among the steps after it. An id is 0 if there is no such step. The caller
+    /// must still compare the open time of Before with the given time. Returns null if the task is in no chain.
     /// </summary>
     public (TaskId Before, TaskId After)? OldestAround(TaskId task, long timeMs)
     {
@@ -74,7 +84,9 @@ internal sealed class OpenSteps
         }
     }
 
-    /// <summary>Of the steps before this one: the first of the chain, and those with an open time. In order.</summary>
+    /// <summary>
+    /// The first step of the chain, and then the other steps before this task that have an open time.
+    /// </summary>
     public List<TaskId> Before(TaskId task)
     {
         List<TaskId> found = [];
@@ -100,17 +112,23 @@ internal sealed class OpenSteps
                 return task;
             var start = step;
             while (start is { FollowsSuccesses: true, Earlier: { } earlier })
-                start = start.Shortcut is var (to, cuts) && cuts == _cuts ? _steps[to] : earlier;
+            {
+                var hasValidShortcut = start.Shortcut?.Cuts == _cuts;
+                start = hasValidShortcut ? _steps[start.Shortcut!.Value.To] : earlier;
+            }
+
             step.Shortcut = start == step ? null : (start.Id, _cuts);
             return start.Id;
         }
     }
 
-    /// <summary>If steps have the same time, the earlier step wins.</summary>
+    /// <summary>
+    /// The earlier step in order with the oldest open time. If two steps have that time, the earlier step wins.
+    /// </summary>
     private static TaskId OldestBefore(Step task)
     {
         var oldest = default(TaskId);
-        var oldestMs = long.MaxValue - 1;
+        var oldestMs = long.MaxValue - 1; // so a step without an open time never wins
         for (var step = task.Earlier; step is { IsInOrder: true }; step = step.Earlier)
         {
             if (step.OpenMs <= oldestMs)
@@ -123,7 +141,9 @@ internal sealed class OpenSteps
         return oldest;
     }
 
-    /// <summary>Whether only steps in order lead from the second to the first.</summary>
+    /// <summary>
+    /// Whether the later step comes after the earlier step, and all steps on the way to it are in order.
+    /// </summary>
     private bool Follows(TaskId later, Step earlier)
     {
         var step = _steps[later];
@@ -132,7 +152,10 @@ internal sealed class OpenSteps
         return step == earlier;
     }
 
-    /// <summary>Most changes leave the followers as they are, or add or remove one of thousands.</summary>
+    /// <summary>
+    /// Links again the followers that may differ between the two lists. Most changes leave the followers as they are,
+    /// or add or remove one of thousands, so the common beginning and end are skipped.
+    /// </summary>
     private void LinkChanged(ReadOnlySpan<TaskId> former, ReadOnlySpan<TaskId> followers)
     {
         var same = former.CommonPrefixLength(followers);
@@ -157,8 +180,9 @@ internal sealed class OpenSteps
     private void Link(Step step)
     {
         var former = step.Earlier;
-        step.Earlier = _steps.TryGetValue(step.Predecessor, out var earlier)
-            && earlier.Followers.BinarySearch(step.Id) >= 0 ? earlier : null;
+        var isLinked =
+            _steps.TryGetValue(step.Predecessor, out var earlier) && earlier.Followers.BinarySearch(step.Id) >= 0;
+        step.Earlier = isLinked ? earlier : null;
         if (former is not null && former != step.Earlier)
             _cuts++;
         step.Earlier?.Group.Join(step.Group);
@@ -172,22 +196,32 @@ internal sealed class OpenSteps
 
         public ImmutableArray<TaskId> Followers { get; set; } = [];
 
+        /// <summary>The predecessor, or null unless both tasks have the link.</summary>
         public Step? Earlier { get; set; }
 
+        /// <summary>The last answer of <see cref="StartOf"/>, with the number of cuts at that moment.</summary>
         public (TaskId To, long Cuts)? Shortcut { get; set; }
 
         public bool FollowsSuccesses { get; set; }
 
         public bool IsInOrder { get; set; }
 
+        /// <summary>The oldest open time, or long.MaxValue if there is none.</summary>
         public long OpenMs { get; set; } = long.MaxValue;
 
-        public Group Group { get => field = field.Current; } = new();
+        public Group Group
+        {
+            get
+            {
+                field = field.Current;
+                return field;
+            }
+        } = new();
     }
 
     /// <summary>
-    /// The open times of steps that are linked, or have been. Groups are never split, so they differ between nodes.
-    /// That changes no answer, because only the links decide which of the steps count.
+    /// The open times of steps that are linked, or have been, as a union-find structure. Groups are never split, so
+    /// they differ between nodes. That changes no answer, because only the links decide which of the steps count.
     /// </summary>
     private sealed class Group
     {
@@ -208,7 +242,7 @@ internal sealed class OpenSteps
                 large.Open.Add(open);
             small.Open.Clear();
             small._joined = large;
-            large._size = large._size + small._size;
+            large._size += small._size;
         }
     }
 }

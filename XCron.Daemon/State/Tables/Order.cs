@@ -7,54 +7,73 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Answers "what holds this time back?" for in_order and needs. Pure functions of the state, without a clock.
-/// <see cref="Ordering"/> names what else in_order decides.
+/// Answers "what holds this time back?" for in_order and needs. The answers depend only on the state, and not on a
+/// clock. <see cref="Ordering"/> names what else in_order decides.
 /// </summary>
 /// <remarks>
-/// Nothing about a wait is stored: the backlog is the next due time, left where it is. The owner asks before it arms a
-/// task, and the log asks again before it grants the claim. So a stale answer starts nothing, and a crash loses
-/// nothing. An owner remembers the <see cref="Hold"/>, and asks again when <see cref="HoldWatch"/> names it.
+/// With in_order, a task's Tuesday waits until its Monday is settled, which means that Monday has succeeded or was
+/// dismissed. It also waits for Monday in the steps of its chain (the tasks linked by @after) that are in order. With
+/// needs, Tuesday waits until the needed tasks have settled all times up to and including Tuesday.
+/// Nothing about a wait is stored: the next due time just stays where it is. The owner asks before it arms a task, and
+/// the log asks again before it grants the claim. So a stale answer starts nothing, and a crash loses nothing. An owner
+/// remembers the <see cref="Hold"/>, and asks again when <see cref="HoldWatch"/> reports its task.
 /// </remarks>
-/// <param name="state">The tasks.</param>
-/// <param name="openSteps">Spares the walks along a chain. Without it, the same times are held.</param>
+/// <param name="state">The tasks to read.</param>
+/// <param name="openSteps">An index that saves the walks along a chain. Without it, the same times are held.</param>
 internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 {
-    /// <summary>What keeps a time from its next attempt, or null. Needs count only until its run begins.</summary>
+    // A time in the past, so that the attempt starts at once. It cannot be 0, which means "must wait".
+    private const long AtOnceMs = 1;
+
+    /// <summary>What keeps a time from its next attempt, or null. Needs count only until the run begins.</summary>
     public Hold? HoldOf(TaskRecord task, long timeMs)
     {
         var run = task.Runs.FindAt(timeMs);
         if (!task.Ordering.WaitsForEarlierTimes || run is { IsUnderWay: true } or { IsOfBackfill: true })
             return null;
 
-        // An extra run that has been accepted goes first.
-        return (run is null || task.Ordering.RetriesUntilDone(run) ? EarlierThan(task, timeMs) : null)
-            ?? (run is null or { State: RunState.NotBegun } ? NeedOf(task, timeMs) : null);
+        // An extra run, such as a manual run for a time that is not owed, does not wait for earlier times.
+        var isExtraRun = run is not null && !task.Ordering.RetriesUntilDone(run);
+        if (!isExtraRun && EarlierThan(task, timeMs) is { } earlier)
+            return earlier;
+
+        var hasBegun = run is not null && run.State != RunState.NotBegun;
+        return hasBegun ? null : NeedOf(task, timeMs);
     }
 
-    /// <summary>The oldest unsettled time before this one, of the task or another step in order; or null.</summary>
-    public Hold? EarlierThan(TaskRecord task, long timeMs) => Oldest(
-        openSteps?.OldestAround(task.Id, timeMs) is var (before, after)
-            ? new[] { state.Find(before), task, state.Find(after) }.OfType<TaskRecord>()
-            : StepsAround(task),
-        timeMs - 1,
-        isNeed: false);
+    /// <summary>
+    /// The oldest unsettled time before this time, of the task or another step in order. Null for none.
+    /// </summary>
+    public Hold? EarlierThan(TaskRecord task, long timeMs)
+    {
+        var steps = openSteps?.OldestAround(task.Id, timeMs) is { } around
+            ? new[] { state.Find(around.Before), task, state.Find(around.After) }.OfType<TaskRecord>()
+            : StepsAround(task);
+        return Oldest(steps, untilMs: timeMs - 1, isNeed: false);
+    }
 
-    /// <summary>When a task in order can make its next attempt, and for which open run; 0 if it must wait.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="held">Is told of each hold on which the answer depends.</param>
+    /// <summary>
+    /// When a task in order can make its next attempt, and for which open run. The run is null if the attempt is for a
+    /// new due time. The time is 0 if the task must wait.
+    /// </summary>
+    /// <param name="task">A task in order.</param>
+    /// <param name="held">Is called with each hold on which the answer depends.</param>
     public (long AtMs, OpenRun? Run) NextStart(TaskRecord task, Action<TaskId, Hold>? held = null)
     {
         var runs = task.Runs;
         var isPaused = task.Phase == TaskPhase.Paused;
         if (runs.CountUnderWay() > 0)
             return default;
-        if (runs.Where(run => !run.IsHeldBy(isPaused) && IsFree(run.ScheduledMs)).MinBy(static run => run.RetryAtMs)
-            is { } next)
+        var freeRuns = runs.Where(run => !run.IsHeldBy(isPaused) && IsFree(run.ScheduledMs));
+        if (freeRuns.MinBy(static run => run.RetryAtMs) is { } next)
             return (next.RetryAtMs, next);
 
-        // All open runs are held back, also extra ones, so a due time that is free goes first.
-        var (dueMs, atMs) = task.QueuedDueMs != 0 ? (task.QueuedDueMs, 1) : (task.NextDueMs, task.NextRunMs);
-        return dueMs == 0 || isPaused || !IsFree(dueMs) ? default : (atMs, null);
+        // All open runs are held back, also extra runs, so a due time that is free goes first.
+        var isQueued = task.QueuedDueMs != 0;
+        var dueMs = isQueued ? task.QueuedDueMs : task.NextDueMs;
+        if (dueMs == 0 || isPaused || !IsFree(dueMs))
+            return default;
+        return (isQueued ? AtOnceMs : task.NextRunMs, null);
 
         bool IsFree(long timeMs)
         {
@@ -65,26 +84,34 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         }
     }
 
-    /// <summary>Like <see cref="TaskRecord.WakeAtMs"/>, but a task that waits for another one sleeps.</summary>
+    /// <summary>
+    /// Like <see cref="TaskRecord.WakeAtMs"/>, but returns 0 (do not wake) while the task is held back.
+    /// </summary>
     public long WakeAtMs(TaskRecord task, OwnerSession owner, Action<TaskId, Hold> held)
     {
+        // A finished task would wake only to be removed, but it must stay while another task needs it.
         if (task.IsFinished && IsNeeded(task))
             return 0;
-        if (task is not { IsInOrder: true } or { Runs.IsEmpty: true, NextDueMs: 0, QueuedDueMs: 0 }
-            || task.Runs.HasForeign(owner))
+
+        var hasNothingToStart = task is { Runs.IsEmpty: true, NextDueMs: 0, QueuedDueMs: 0 };
+        if (!task.IsInOrder || hasNothingToStart || task.Runs.HasForeign(owner))
             return task.WakeAtMs(owner);
 
         // A long job that nobody has confirmed is sent again while it is under way.
         var startMs = task.Runs.FindAtWork() is { IsHeld: false } job ? job.RetryAtMs : NextStart(task, held).AtMs;
-        return task.Skips(task.NextDueMs) && (startMs == 0 || task.NextRunMs < startMs) ? task.NextRunMs : startMs;
+        if (!task.Skips(task.NextDueMs))
+            return startMs;
+
+        // The next due time is dismissed. Its skip is recorded on time, even if the task is held back.
+        return startMs == 0 ? task.NextRunMs : Math.Min(task.NextRunMs, startMs);
     }
 
-    /// <summary>For the applier, and one change. It allocates nothing for a task that cannot matter.</summary>
+    /// <summary>
+    /// Whether a new definition would cause an <see cref="OrderFault"/> that is an error. The applier asks for every
+    /// create, so this allocates nothing for a task that cannot matter.
+    /// </summary>
     public bool Refuses(TaskRecord? before, EncodedDefinition after) =>
-        (before is { IsWatched: true } or { IsFollower: true } || state.Unlinked.Count > 0
-            || after.IsInOrder
-            || (!state.Needs.IsEmpty && after.Type == TaskType.Periodic))
-        && NewCheck().Change(before, after).Errors.Any();
+        CanCauseFault(before, after) && NewCheck().Change(before, after).Errors.Any();
 
     /// <summary>Begins to judge a change against all tasks.</summary>
     public OrderCheck NewCheck() => new(state, openSteps);
@@ -94,11 +121,11 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         Down(FirstOf(task)).Find(
             static step => step.Backfill?.Active is not null || step.Runs.OfBackfill is not null);
 
-    /// <summary>The oldest time of a task for which later ones wait; the maximum for none.</summary>
+    /// <summary>The oldest time of a task for which later times wait, or long.MaxValue if there is none.</summary>
     public static long FirstOpenMs(TaskRecord task) =>
         Math.Min(new RecordAccount(task).FirstUnsettledMs, task.Backfill?.Active?.Times[0] ?? long.MaxValue);
 
-    /// <summary>Whether a task names it in needs.</summary>
+    /// <summary>Whether the task is watched, and another task names it in needs.</summary>
     public bool IsNeeded(TaskRecord task) => task.IsWatched && state.Needs.Contains(NameOf(task));
 
     /// <summary>Whether a follower owes the times that its predecessor dismisses, because others wait for it.</summary>
@@ -108,17 +135,28 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     /// <summary>The first step of the task's chain.</summary>
     public TaskRecord FirstOf(TaskRecord task) => OpenUpTo(task)[0];
 
-    /// <summary>The first step of its chain, at least those with an open time on the way, and then the task.</summary>
-    public List<TaskRecord> OpenUpTo(TaskRecord task) => !task.IsFollower ? [task]
-        : openSteps is null ? [.. Up(task).Reverse()]
-        : [.. openSteps.Before(task.Id).Select(state.Find).OfType<TaskRecord>(), task];
+    /// <summary>
+    /// The steps from the first of the chain down to the task. Steps in between are left out only if they have no open
+    /// time.
+    /// </summary>
+    public List<TaskRecord> OpenUpTo(TaskRecord task)
+    {
+        if (!task.IsFollower)
+            return [task];
+        if (openSteps is null)
+            return [.. Up(task).Reverse()];
+        return [.. openSteps.Before(task.Id).Select(state.Find).OfType<TaskRecord>(), task];
+    }
 
     /// <summary>The task, and the steps before it up to the first of its chain.</summary>
     public IEnumerable<TaskRecord> Up(TaskRecord task)
     {
         yield return task;
         while (task.IsFollower && state.Find(task.Predecessor) is { } earlier && earlier.HasFollower(task.Id))
-            yield return task = earlier;
+        {
+            task = earlier;
+            yield return task;
+        }
     }
 
     /// <summary>The task and all that follow it, each after its predecessor.</summary>
@@ -126,12 +164,16 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 
     private static string NameOf(TaskRecord task) => task.Definition.Name;
 
+    /// <summary>
+    /// The oldest open time up to and including untilMs. If two tasks have that time, the first is named.
+    /// </summary>
     private static Hold? Oldest(IEnumerable<TaskRecord> tasks, long untilMs, bool isNeed)
     {
         Hold? oldest = null;
         foreach (var task in tasks)
         {
-            if (FirstOpenMs(task) is var firstMs && firstMs <= untilMs)
+            var firstMs = FirstOpenMs(task);
+            if (firstMs <= untilMs)
             {
                 oldest = new Hold(NameOf(task), task, firstMs, isNeed);
                 untilMs = firstMs - 1;
@@ -139,6 +181,19 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         }
 
         return oldest;
+    }
+
+    private bool CanCauseFault(TaskRecord? before, EncodedDefinition after)
+    {
+        if (before is { IsWatched: true } or { IsFollower: true })
+            return true;
+
+        // Any task can take a name that an unlinked follower waits for.
+        if (state.Unlinked.Count > 0 || after.IsInOrder)
+            return true;
+
+        // A periodic task can take a name that another task needs.
+        return !state.Needs.IsEmpty && after.Type == TaskType.Periodic;
     }
 
     private Hold? NeedOf(TaskRecord task, long timeMs) => task.Definition.Needs
@@ -150,12 +205,16 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
             return new Hold(name, null, timeMs, IsNeed: true);
 
         var steps = OpenUpTo(needed);
-        if (steps[0].Definition.After is { } missing)
-            return new Hold(missing.Name, null, timeMs, IsNeed: true);
+        var first = steps[0];
 
-        // A change of the calendar can bring an earlier due time.
-        return Oldest(steps, timeMs, isNeed: true)
-            ?? (state.Calendars.IsOutdated(steps[0]) ? new(NameOf(steps[0]), steps[0], timeMs, IsNeed: true) : null);
+        // If the first step that was found follows another task, that task is missing.
+        if (first.Definition.After is { } missing)
+            return new Hold(missing.Name, null, timeMs, IsNeed: true);
+        if (Oldest(steps, timeMs, isNeed: true) is { } open)
+            return open;
+
+        // A change of the calendar can bring an earlier due time, so the time waits until the chain is planned again.
+        return state.Calendars.IsOutdated(first) ? new Hold(NameOf(first), first, timeMs, IsNeed: true) : null;
     }
 
     /// <summary>The task with the steps in order before and after it, earlier steps first.</summary>
@@ -176,11 +235,11 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 /// <summary>A time that must be settled before another one starts.</summary>
 /// <param name="Name">The name of its task, or empty.</param>
 /// <param name="Task">Null if no watched task has this name, which only an import can cause.</param>
-/// <param name="ScheduledMs">The time.</param>
+/// <param name="ScheduledMs">The time that is not settled yet.</param>
 /// <param name="IsNeed">Whether the wait is due to needs.</param>
 internal sealed record Hold(string Name, TaskRecord? Task, long ScheduledMs, bool IsNeed)
 {
-    /// <summary>Stands for all tasks that are missing.</summary>
+    /// <summary>The id 0. It stands for the holder in all holds whose task is missing.</summary>
     public static TaskId Missing => default;
 
     /// <summary>Whether it is the current time of a backfill, which can be at any of its steps.</summary>

@@ -5,16 +5,22 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Judges in_order and needs in the state that some changes would leave, whatever their order. The applier uses it to
-/// decide, so concurrent calls cannot combine into a fault. The proposer uses it to explain. Only new faults count, so
-/// what an import has left can be mended step by step. Not thread-safe.
+/// Finds the faults of in_order and needs that a set of changes would cause. The caller adds the changes in any order,
+/// and then reads <see cref="Errors"/> or <see cref="NewFaults"/>. The applier decides with this check, so concurrent
+/// calls cannot combine into a fault. The proposer uses it to explain a refusal. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// Example: "report" needs "import". A delete of "import" causes the fault Missing at "report", and is refused. Only
+/// new faults count, so the faults that imported tasks have brought along can be mended step by step.
+/// </remarks>
 internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
 {
-    // By name. Null means that no task has the name.
+    // The changed tasks before and after the changes, by name. Null means that no task has the name.
     private readonly Dictionary<string, OrderTerms?> _before = new(StringComparer.Ordinal);
     private readonly Dictionary<string, OrderTerms?> _after = new(StringComparer.Ordinal);
-    private TaskId? _created;
+
+    // Null unless Created was called.
+    private TaskId? _createdId;
 
     public IEnumerable<OrderFault> Errors => NewFaults(warns: false);
 
@@ -32,7 +38,7 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     /// </summary>
     public OrderCheck Created(TaskId id, EncodedDefinition definition)
     {
-        _created = id;
+        _createdId = id;
         return Add(id, definition);
     }
 
@@ -52,6 +58,9 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         return this;
     }
 
+    /// <summary>
+    /// The faults that exist after the changes and not before. With warns, this includes the warnings.
+    /// </summary>
     public IEnumerable<OrderFault> NewFaults(bool warns = true)
     {
         var before = GraphOf(_before, warns);
@@ -60,10 +69,11 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         foreach (var task in FindAffected(causes))
         {
             var known = before.FaultsOf(_before.GetValueOrDefault(task.Name, task));
-            foreach (var fault in after.FaultsOf(task).Where(fault => !known.Any(old => Covers(old, fault))))
+            foreach (var fault in after.FaultsOf(task).Where(fault => !known.Any(old => IsSameFault(old, fault))))
             {
-                // A cycle is also found at tasks that are far from the change.
-                var cause = _after.ContainsKey(task.Name) ? task.Name
+                // A cycle is also found at tasks that are far from the change. A fault without a cause is left out.
+                var cause = _after.ContainsKey(task.Name)
+                    ? task.Name
                     : causes.GetValueOrDefault(fault.Other) ?? causes.GetValueOrDefault(task.Name);
                 if (cause is not null)
                     yield return fault with { Cause = cause };
@@ -82,9 +92,17 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     private static OrderTerms? TermsOf(TaskRecord? task) =>
         task is null ? null : OrderTerms.Of(task.Id, task.Definition);
 
-    /// <summary>A task that is of no use to those that need it can make way for a better one.</summary>
-    private static bool Covers(OrderFault old, OrderFault fault) => old == fault
-        || (old.Other == fault.Other && old.Kind == OrderFaultKind.NotWatched && fault.Kind == OrderFaultKind.Missing);
+    /// <summary>
+    /// A needed task that is not watched is of no use. So its removal is no new fault, and a watched task can take its
+    /// name.
+    /// </summary>
+    private static bool IsSameFault(OrderFault old, OrderFault fault)
+    {
+        if (old == fault)
+            return true;
+        return old.Other == fault.Other && old.Kind == OrderFaultKind.NotWatched
+            && fault.Kind == OrderFaultKind.Missing;
+    }
 
     private OrderCheck Change(OrderTerms? before, OrderTerms? after)
     {
@@ -105,22 +123,40 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         return this;
     }
 
-    private OrderGraph GraphOf(Dictionary<string, OrderTerms?> changed, bool warns) => new(
-        name => changed.TryGetValue(name, out var task) ? task : TermsOf(state.FindByName(name)), warns,
-        mayHaveCycle: _created is null && !AddsOnlyAnEnd())
+    /// <summary>The stored tasks, with the changed tasks laid over them.</summary>
+    private OrderGraph GraphOf(Dictionary<string, OrderTerms?> changed, bool warns)
     {
-        // The stored links hold only if the change leaves all of them as they are.
-        Shortcut = changed == _after && (_created is not null || AddsOnlyAnEnd()) ? StoredStartOf : null,
-    };
+        // A task that the applier has accepted, or that nothing waits for, closes no cycle and changes no stored link.
+        var keepsStoredLinks = _createdId is not null || AddsOnlyUnawaitedTask();
+        var isAfterChanges = changed == _after;
+        return new OrderGraph(Read, warns, mayHaveCycle: !keepsStoredLinks)
+        {
+            Shortcut = isAfterChanges && keepsStoredLinks ? StoredStartOf : null,
+        };
 
-    private string StoredStartOf(string name) => openSteps is not null && state.FindByName(name) is { } task
-        ? state.Find(openSteps.StartOf(task.Id))?.Definition.Name ?? name
-        : name;
+        OrderTerms? Read(string name) =>
+            changed.TryGetValue(name, out var task) ? task : TermsOf(state.FindByName(name));
+    }
+
+    /// <summary>The name of the stored step from which a task inherits its watch, or else the given name.</summary>
+    private string StoredStartOf(string name)
+    {
+        if (openSteps is null || state.FindByName(name) is not { } task)
+            return name;
+        return state.Find(openSteps.StartOf(task.Id))?.Definition.Name ?? name;
+    }
 
     /// <summary>Whether the change is one new task that nothing waits for. No cycle can lead through it.</summary>
-    private bool AddsOnlyAnEnd() => _after.Count == 1 && _after.Values.First() is { Name: var name } task
-        && state.FindByName(name) is null && !state.Needs.Contains(name) && state.Unlinked.CountOf(name) == 0
-        && !task.NeededNames.Contains(name);
+    private bool AddsOnlyUnawaitedTask()
+    {
+        if (_after.Count != 1 || _after.Values.First() is not { } task)
+            return false;
+        var name = task.Name;
+        if (state.FindByName(name) is not null)
+            return false;
+        var isAwaited = state.Needs.Contains(name) || state.Unlinked.Contains(name) || task.NeededNames.Contains(name);
+        return !isAwaited;
+    }
 
     /// <summary>The changed tasks, the steps after them, and the tasks that need any of these.</summary>
     /// <param name="causes">Gets, for the changed tasks and their steps, the nearest changed task.</param>
@@ -133,8 +169,10 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         {
             var name = names[index];
             var followers = Stored(state.Unlinked.Of(name).Concat(state.FindByName(name)?.Followers ?? []));
-            foreach (var follower in followers.Where(follower => causes.TryAdd(follower.Name, causes[name])))
+            foreach (var follower in followers)
             {
+                if (!causes.TryAdd(follower.Name, causes[name]))
+                    continue;
                 names.Add(follower.Name);
                 affected.Add(follower);
             }
@@ -144,7 +182,11 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         return [.. affected, .. needing.Where(task => !causes.ContainsKey(task.Name))];
     }
 
-    private IEnumerable<OrderTerms> Stored(IEnumerable<TaskId> ids) => ids
-        .Where(id => _created is not { Value: not 0 } created || id.CompareTo(created) < 0)
-        .Select(state.Find).Select(TermsOf).OfType<OrderTerms>();
+    private IEnumerable<OrderTerms> Stored(IEnumerable<TaskId> ids) =>
+        ids.Where(id => !IsCreatedOrLater(id)).Select(state.Find).Select(TermsOf).OfType<OrderTerms>();
+
+    /// <summary>
+    /// Whether this is the task given to <see cref="Created"/>, or a later task. A dry run has the id 0.
+    /// </summary>
+    private bool IsCreatedOrLater(TaskId id) => _createdId is { Value: not 0 } created && id.CompareTo(created) >= 0;
 }

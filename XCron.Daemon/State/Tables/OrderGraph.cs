@@ -4,23 +4,27 @@ using XCron.Daemon.State.Encodings;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// How tasks wait for each other through @after and needs, in one state that is stored or planned. It reads only what
-/// it is asked about, and once. There is no recursion, because chains can be long. Not thread-safe.
+/// The graph of how tasks wait for each other through @after and needs, in one stored or planned state.
+/// <see cref="OrderCheck"/> asks it for the faults of a task. It reads a task only when it is needed, and only once.
+/// There is no recursion, because chains can be long. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// A chain's next time also waits for its steps. That is a wait for an earlier time, and no wait is for a later one.
-/// So only a cycle of @after and needs can be a deadlock.
+/// Example: "import" needs "report", and "report" follows "import". Each Monday then waits for the other Monday, which
+/// is a deadlock. That Tuesday's import also waits for Monday's report does no harm, because nothing waits for a later
+/// time. So only a cycle of @after and needs can be a deadlock.
 /// </remarks>
-/// <param name="read">Finds a task by its name.</param>
-/// <param name="warns">Whether to look for warnings too, which takes a walk to the start of each task's chain.</param>
-/// <param name="mayHaveCycle">False spares the walk through all that each task waits for.</param>
+/// <param name="read">Finds a task by its name, or returns null.</param>
+/// <param name="warns">Whether to find warnings too, which takes a walk to the start of each task's chain.</param>
+/// <param name="mayHaveCycle">False skips the search for cycles.</param>
 internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, bool mayHaveCycle)
 {
     private readonly Dictionary<string, OrderTerms?> _tasks = new(StringComparer.Ordinal);
     private readonly Dictionary<string, OrderTerms?> _starts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, bool> _isAcyclic = new(StringComparer.Ordinal);
 
-    /// <summary>Names an earlier step whose watch a task inherits, or the task itself.</summary>
+    /// <summary>
+    /// Optional. Maps the name of a task to an earlier step whose watch it inherits, or else to itself.
+    /// </summary>
     public Func<string, string>? Shortcut { get; init; }
 
     public IEnumerable<OrderFault> FaultsOf(OrderTerms? task)
@@ -36,19 +40,37 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
         }
     }
 
-    private OrderFaultKind? FaultOf(OrderTerms task, string need) => StartOf(Find(need)) switch
+    /// <summary>
+    /// The first fault that applies. A follower inherits its watch, so the start of its chain is judged.
+    /// </summary>
+    private OrderFaultKind? FaultOf(OrderTerms task, string need)
     {
-        _ when mayHaveCycle && !IsAcyclic(need) && WaitsFor(need, task.Name) => OrderFaultKind.Cycle,
-        null => Find(need) is null ? OrderFaultKind.Missing : OrderFaultKind.ChainBroken,
-        { HasWatch: false } => OrderFaultKind.NotWatched,
-        { OnlyLatest: true } => OrderFaultKind.OnlyLatest,
-        { Calendar.DayOff: DayOff.Next } => OrderFaultKind.MovesToNextDay,
-        { Calendar.Name: var calendar } when warns && calendar != StartOf(task)?.Calendar?.Name =>
-            OrderFaultKind.OtherCalendar,
-        _ => null,
-    };
+        var start = StartOf(Find(need));
+        if (mayHaveCycle && !IsAcyclic(need) && WaitsFor(need, task.Name))
+            return OrderFaultKind.Cycle;
+        if (start is null)
+            return Find(need) is null ? OrderFaultKind.Missing : OrderFaultKind.ChainBroken;
+        if (!start.HasWatch)
+            return OrderFaultKind.NotWatched;
+        if (start.OnlyLatest)
+            return OrderFaultKind.OnlyLatest;
+        if (start.Calendar is not { } calendar)
+            return null;
+        if (calendar.DayOff == DayOff.Next)
+            return OrderFaultKind.MovesToNextDay;
+        if (warns && calendar.Name != StartOf(task)?.Calendar?.Name)
+            return OrderFaultKind.OtherCalendar;
+        return null;
+    }
 
-    private OrderTerms? Find(string name) => _tasks.TryGetValue(name, out var task) ? task : _tasks[name] = read(name);
+    private OrderTerms? Find(string name)
+    {
+        if (_tasks.TryGetValue(name, out var task))
+            return task;
+        task = read(name);
+        _tasks[name] = task;
+        return task;
+    }
 
     /// <summary>The task whose watch this one inherits, or itself. Null if a step is missing.</summary>
     private OrderTerms? StartOf(OrderTerms? task)
@@ -58,24 +80,34 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
         {
             earlier = Shortcut?.Invoke(earlier) ?? earlier;
             passed.Add(earlier);
-            task = _starts.TryAdd(earlier, null) ? Find(earlier) : _starts[earlier];
+
+            // A name has the start null until the walk ends. So a walk in a circle ends too, with null.
+            var isFirstVisit = _starts.TryAdd(earlier, null);
+            task = isFirstVisit ? Find(earlier) : _starts[earlier];
         }
 
         passed.ForEach(name => _starts[name] = task);
         return task;
     }
 
-    private string[] AwaitedBy(string name) => Find(name) is not { } task ? []
-        : task.After is { } earlier ? [earlier, .. task.NeededNames]
-        : task.NeededNames;
+    /// <summary>The names that a task follows or needs.</summary>
+    private string[] AwaitedBy(string name)
+    {
+        if (Find(name) is not { } task)
+            return [];
+        return task.After is { } earlier ? [earlier, .. task.NeededNames] : task.NeededNames;
+    }
 
-    /// <summary>Whether no cycle can be reached from a task. One counts as cyclic until the search leaves it.</summary>
+    /// <summary>
+    /// Whether no cycle can be reached from a task. In this depth-first search, a task counts as cyclic until all tasks
+    /// that it waits for have been visited. So a path that leads back to the task reads false.
+    /// </summary>
     private bool IsAcyclic(string start)
     {
-        var open = new Stack<(string Name, bool IsLeft)>([(start, false)]);
+        var open = new Stack<(string Name, bool IsFinished)>([(start, false)]);
         while (open.TryPop(out var visit))
         {
-            if (visit.IsLeft)
+            if (visit.IsFinished)
             {
                 _isAcyclic[visit.Name] = AwaitedBy(visit.Name).All(name => _isAcyclic[name]);
             }
@@ -94,13 +126,17 @@ internal sealed class OrderGraph(Func<string, OrderTerms?> read, bool warns, boo
         var seen = new HashSet<string>(StringComparer.Ordinal);
         var open = new Stack<string>([start]);
         while (!seen.Contains(wanted) && open.TryPop(out var name))
-            Array.ForEach(seen.Add(name) ? AwaitedBy(name) : [], open.Push);
+        {
+            if (seen.Add(name))
+                Array.ForEach(AwaitedBy(name), open.Push);
+        }
+
         return seen.Contains(wanted);
     }
 }
 
 /// <summary>The parts of a definition that decide whether tasks can wait for each other.</summary>
-/// <param name="Name">For a task without one, "task" and its id.</param>
+/// <param name="Name">The name of the task. For a task without a name, it is "task" and the id.</param>
 internal sealed record OrderTerms(string Name)
 {
     public string? After { get; private init; }
@@ -117,14 +153,15 @@ internal sealed record OrderTerms(string Name)
 
     public string[] NeededNames => Needs.Split(' ', StringSplitOptions.RemoveEmptyEntries);
 
-    // One text, so that equal terms are equal records.
+    // The names are joined in one string, because a record compares strings by value but arrays by reference.
     private string Needs { get; init; } = "";
 
     public static OrderTerms Of(TaskId id, EncodedDefinition definition)
     {
         var after = definition.After;
         var watch = definition.Watch;
-        return new(definition.Name is not "" and var name ? name : $"task {id}")
+        var name = definition.Name;
+        return new(name.Length > 0 ? name : $"task {id}")
         {
             After = after?.Name,
             FollowsSuccesses = after?.When == AfterWhen.Succeeds,
