@@ -8,7 +8,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Moves backfills on, one run after another. The static methods are for any thread, the others for the applier.
+/// Moves backfills on, one run after another. A backfill sends a range of past times through a chain of tasks, its
+/// steps. For example, with the steps "import" and "report" it runs Monday's import, Monday's report, Tuesday's import
+/// and then Tuesday's report. The static methods are for any thread, the others for the applier.
 /// </summary>
 /// <remarks>
 /// The first task stores which step and time have the turn. That turn is in one of these states:
@@ -25,12 +27,16 @@ internal sealed class Backfills(StateTables tables)
     // Handlers hold records while they work, so other records change only after the command.
     private readonly LinkedList<StepEvent> _events = new();
 
-    /// <summary>The task that has the backfill of which this one is a step, or null.</summary>
-    public static TaskRecord? FirstOf(TaskRecord task, ITaskLookup state) =>
-        task.Backfill is { FirstTask: { Value: not 0 } id } && state.Find(id) is { Backfill.Active: { } active } first
-        && active.Steps.Any(step => step.TaskId == task.Id.Value)
-            ? first
-            : null;
+    /// <summary>
+    /// If the task is a step of an active backfill, returns the first task, which stores it. Otherwise null.
+    /// </summary>
+    public static TaskRecord? FirstOf(TaskRecord task, ITaskLookup state)
+    {
+        var firstId = task.Backfill?.FirstTask ?? default;
+        if (firstId == default || state.Find(firstId) is not { Backfill.Active: { } active } first)
+            return null;
+        return active.Steps.Any(step => step.TaskId == task.Id.Value) ? first : null;
+    }
 
     /// <summary>Whether a backfill has yet to finish this time, so that nobody else may send it in this step.</summary>
     public static bool HasYetToDo(TaskRecord task, long timeMs, ITaskLookup state) =>
@@ -39,7 +45,9 @@ internal sealed class Backfills(StateTables tables)
     /// <summary>The step that has the turn.</summary>
     public static TaskId TurnOf(Backfill backfill) => new(backfill.Steps[backfill.Step].TaskId);
 
-    /// <summary>Call this when a command has been applied.</summary>
+    /// <summary>
+    /// Handles what has happened to steps during a command. Call this when the command has been applied.
+    /// </summary>
     public void MoveOn()
     {
         while (_events.First?.Value is { } happened)
@@ -66,18 +74,21 @@ internal sealed class Backfills(StateTables tables)
         GoOn(first.Id, nowMs);
     }
 
-    /// <summary>Ends a stop. A restore may have left steps that do not know of the backfill.</summary>
+    /// <summary>
+    /// Links the steps to the backfill of this task, and lets the backfill run, also after a stop. The links are set
+    /// each time, because a restore may have left steps that do not know of the backfill.
+    /// </summary>
     public void GoOn(TaskId id, long nowMs)
     {
         var backfill = tables.Find(id)!.Backfill!.Active!;
         foreach (var step in StepsOf(backfill))
         {
-            // Later repetitions get higher numbers than all that the backfill will use.
+            // Later repetitions must get higher numbers than all that the backfill will use.
+            var lastSequence = RepeatsRuns(backfill) ? backfill.FirstSequence + backfill.Total - 1 : 0;
             Change(step with
             {
                 Backfill = (step.Backfill ?? BackfillState.None) with { FirstTask = id },
-                RunSequence = Math.Max(
-                    step.RunSequence, backfill.FirstSequence == 0 ? 0 : backfill.FirstSequence + backfill.Total - 1),
+                RunSequence = Math.Max(step.RunSequence, lastSequence),
             });
         }
 
@@ -97,25 +108,18 @@ internal sealed class Backfills(StateTables tables)
         }
 
         End(first.Id, nowMs);
-        if (backfill.FirstSequence == 0 || !tables.Version.Has(Rule.OwedRepetitions))
-            return;
-
-        var sequence = BackfillRules.SequenceOf(backfill);
-        var timeMs = backfill.Times[0];
-        foreach (var next in NextSteps(backfill).Where(next => !next.LeftOut.Contains(timeMs)))
-        {
-            if (tables.Find(new TaskId(next.TaskId)) is { } step
-                && new TaskAccount(step, tables.Failures) is var account
-                && BackfillRules.MustRepeat(account, sequence, timeMs))
-                Change(BackfillRules.Leave(account, sequence, timeMs, nowMs, tables.Version));
-        }
+        if (RepeatsRuns(backfill) && tables.Version.Has(Rule.OwedRepetitions))
+            OweUnfinishedRepetition(backfill, nowMs);
     }
 
     /// <summary>A step was paused, whether or not it was paused before.</summary>
     public void Paused(TaskId task, string cause) => _events.AddLast(new StepPaused(task, cause));
 
-    /// <param name="task">A step.</param>
-    /// <param name="timeDoneMs">The time whose later steps are to run although it is dismissed, or 0.</param>
+    /// <summary>Notes that a person has dismissed a time of a step.</summary>
+    /// <param name="task">The step.</param>
+    /// <param name="timeDoneMs">
+    /// The dismissed time if its work was done by hand, so that the later steps run. Otherwise 0.
+    /// </param>
     /// <param name="nowMs">The time of the dismissal.</param>
     public void Dismissed(TaskId task, long timeDoneMs, long nowMs)
     {
@@ -134,12 +138,37 @@ internal sealed class Backfills(StateTables tables)
             Paused(after.Id, after.Pause?.By == TaskWords.PausedBy410 ? TaskWords.PausedBy410 : BackfillWords.Pause);
         foreach (var run in ended)
         {
-            if (run is { Sequence: not 0, HasOwnBody: false })
+            var isSkip = run.Sequence == 0;
+            if (!isSkip && !run.HasOwnBody)
                 _events.AddLast(new RunEnded(after.Id, run));
         }
     }
 
-    /// <summary>The steps that have yet to do the current time, and whose predecessors have passed it on.</summary>
+    /// <summary>
+    /// Whether the backfill was started with "again". Its runs then have new numbers, counted from FirstSequence.
+    /// Otherwise, the number of each run is its time.
+    /// </summary>
+    private static bool RepeatsRuns(Backfill backfill) => backfill.FirstSequence != 0;
+
+    private static bool IsForCurrentTime(FinishedRun run, Backfill backfill) => RepeatsRuns(backfill)
+        ? run.Sequence == BackfillRules.SequenceOf(backfill)
+        : run.ScheduledMs == backfill.Times[0];
+
+    /// <summary>Whether this run has succeeded, or has ended and its time has succeeded in another way.</summary>
+    private static bool HasSucceeded(TaskAccount step, RunAccount? run)
+    {
+        if (run is null)
+            return false;
+        if (run.Ended?.Status == RunStatus.Ok)
+            return true;
+        return !run.IsOpen && step.At(run.ScheduledMs).Standing == Standing.Succeeded;
+    }
+
+    /// <summary>
+    /// The steps that have yet to do the current time, and whose predecessors have passed it on. In the list of steps,
+    /// each step comes right before the steps that follow it, and these have a greater depth. The first task has the
+    /// depth 0, and no predecessor in the backfill.
+    /// </summary>
     private static IEnumerable<BackfillStep> NextSteps(Backfill backfill)
     {
         var depth = int.MaxValue;
@@ -150,6 +179,24 @@ internal sealed class Backfills(StateTables tables)
             depth = step.Depth;
             if (depth > 0)
                 yield return step;
+        }
+    }
+
+    /// <summary>
+    /// Example: the backfill is cancelled after it has repeated Monday's import, but before Monday's report. The report
+    /// is now outdated, so its step owes Monday.
+    /// </summary>
+    private void OweUnfinishedRepetition(Backfill backfill, long nowMs)
+    {
+        var sequence = BackfillRules.SequenceOf(backfill);
+        var timeMs = backfill.Times[0];
+        foreach (var next in NextSteps(backfill).Where(next => !next.LeftOut.Contains(timeMs)))
+        {
+            if (tables.Find(new TaskId(next.TaskId)) is not { } step)
+                continue;
+            var account = new TaskAccount(step, tables.Failures);
+            if (BackfillRules.MustRepeat(account, sequence, timeMs))
+                Change(BackfillRules.Leave(account, sequence, timeMs, nowMs, tables.Version));
         }
     }
 
@@ -173,16 +220,13 @@ internal sealed class Backfills(StateTables tables)
         Advance(first.Id, dismissed.NowMs);
     }
 
-    /// <summary>The history may have no room for the run, so its end is taken from here.</summary>
+    /// <summary>Reads the result from the event, because the step's history may have no room for the run.</summary>
     private void GoOnAfter(TaskRecord first, RunEnded ended)
     {
         var backfill = first.Backfill!.Active!;
         var task = ended.Step;
         var run = ended.Run;
-        if (TurnOf(backfill) != task
-            || (backfill.FirstSequence == 0
-                ? run.ScheduledMs != backfill.Times[0]
-                : run.Sequence != BackfillRules.SequenceOf(backfill)))
+        if (TurnOf(backfill) != task || !IsForCurrentTime(run, backfill))
             return;
 
         if (run.Status == RunStatus.Ok)
@@ -206,21 +250,28 @@ internal sealed class Backfills(StateTables tables)
             var account = new TaskAccount(step, tables.Failures);
             var isLeftOut = backfill.Steps[backfill.Step].LeftOut.Contains(backfill.Times[0]);
             var run = isLeftOut ? null : BackfillRules.FindRun(account, backfill);
-            var isDone = isLeftOut || run?.Ended?.Status == RunStatus.Ok
-                || (run is { IsOpen: false } && account.At(run.ScheduledMs).Standing == Standing.Succeeded);
+            var isDone = isLeftOut || HasSucceeded(account, run);
+
+            // If Monday's import was dismissed, Monday's report has nothing to work on, and is left out too.
             if (isDone || run?.Ended is { IsDismissed: true })
             {
                 PassTurn(id, leavesOutLaterSteps: !isDone, nowMs);
                 continue;
             }
 
-            if (run is not { IsOpen: true } && step.Backfill?.StoppedRun is null && backfill.StoppedBy.Length == 0)
+            var hasOpenRun = run is { IsOpen: true };
+            var waitsForPerson = step.Backfill?.StoppedRun is not null;
+            var isStopped = backfill.StoppedBy.Length > 0;
+            if (!hasOpenRun && !waitsForPerson && !isStopped)
                 Open(account, backfill, run?.Ended, nowMs);
             return;
         }
     }
 
-    /// <summary>A run by hand may have failed for this time before. It keeps its id.</summary>
+    /// <summary>
+    /// Opens the step's run for the current time. If an earlier run has failed for this time, that run is opened again,
+    /// so that the service sees the same id.
+    /// </summary>
     private void Open(TaskAccount step, Backfill backfill, FinishedRun? failed, long nowMs)
     {
         var task = step.Task;
@@ -236,6 +287,9 @@ internal sealed class Backfills(StateTables tables)
         tables.Change(task, ReopenRules.Reopen(awaited, failed, nowMs, tables.Version));
     }
 
+    /// <summary>
+    /// Gives the turn to the next step. After the last step comes the next time, or the backfill ends.
+    /// </summary>
     private void PassTurn(TaskId id, bool leavesOutLaterSteps, long nowMs)
     {
         SetStopped(TurnOf(tables.Find(id)!.Backfill!.Active!), null);
@@ -286,7 +340,9 @@ internal sealed class Backfills(StateTables tables)
 
     private TaskRecord? FindFirst(TaskId step) => tables.Find(step) is { } task ? FirstOf(task, tables) : null;
 
-    /// <summary>Each is read when its turn comes, because a change of one step can change the next.</summary>
+    /// <summary>
+    /// Reads each record only when the caller reaches it, because a change of one step can change the next.
+    /// </summary>
     private IEnumerable<TaskRecord> StepsOf(Backfill backfill) =>
         backfill.Steps.Select(step => tables.Find(new TaskId(step.TaskId))).OfType<TaskRecord>();
 

@@ -9,17 +9,24 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Keeps the links between tasks and their followers, and passes the end of each run on to the followers. This happens
-/// in the log entry that ends the run, so no crash can lose or double a follower's run. Only for the applier.
+/// Keeps the links between tasks and their followers, and passes the end of each run on to the followers. A follower is
+/// a task with @after, the task that it names is its predecessor, and each task of such a chain is a step. Only for the
+/// applier.
 /// </summary>
+/// <remarks>
+/// Example: "report" follows the successes of "import". When Monday's import succeeds, the same log entry opens
+/// Monday's report, so no crash can lose or double that run. If the import is watched (done_within), the report
+/// inherits the watch, and now owes Monday by the same deadline.
+/// A follower is unlinked while no task has the name that it follows. The task that gets this name adopts it.
+/// </remarks>
 internal sealed class Chains(StateTables tables)
 {
     // The end of a follower's run can be passed on too. A queue instead of recursion, because chains can be long.
     private readonly Queue<EndedRun> _ended = new();
     private readonly Queue<(TaskId Task, FinishedRun Skip)> _dismissed = new();
 
-    // During a batch: the tasks from which watches are inherited when it ends.
-    private List<TaskId>? _toRewatch;
+    // During a batch, the tasks whose watches are updated again when the batch ends. Null at other times.
+    private List<TaskId>? _watchesToUpdate;
 
     /// <summary>
     /// Brings the links of other tasks up to date. A task that gets a name gets the followers of that name.
@@ -31,27 +38,37 @@ internal sealed class Chains(StateTables tables)
         if (before?.Links is not null || after?.Links is not null)
         {
             RelinkPredecessors(before, after);
-            foreach (var id in after is null ? before!.Followers : [])
-                tables.Unlinked.Add(tables.Tasks.Find(id)!);
-            foreach (var id in before is null ? after!.Followers : [])
-                tables.Unlinked.Remove(tables.Tasks.Find(id)!);
+            if (after is null)
+            {
+                foreach (var id in before!.Followers)
+                    tables.Unlinked.Add(tables.Tasks.Find(id)!);
+            }
+            else if (before is null)
+            {
+                // A restored task brings the ids of its followers, which were restored before it.
+                foreach (var id in after.Followers)
+                    tables.Unlinked.Remove(tables.Tasks.Find(id)!);
+            }
         }
 
         if (after is not null && tables.Unlinked.Count > 0 && tables.Version.Has(Rule.AdoptedFollowers))
             Adopt(after.Definition.Name);
         if (after?.Links is not null)
-            Rewatch(after.Id);
+            UpdateWatches(after.Id);
     }
 
-    /// <summary>Runs the steps of a batch. A chain that is unwatched only between two steps keeps its debts.</summary>
+    /// <summary>
+    /// Runs the changes of a batch. A chain that is unwatched only between two of them keeps its debts.
+    /// </summary>
     public T AsOneChange<T>(Func<T> steps)
     {
-        var changed = _toRewatch = tables.Version.Has(Rule.FollowersKeepDebts) ? [] : null;
+        List<TaskId>? changed = tables.Version.Has(Rule.FollowersKeepDebts) ? [] : null;
+        _watchesToUpdate = changed;
         var result = steps();
-        _toRewatch = null;
+        _watchesToUpdate = null;
         foreach (var id in changed?.Distinct().Where(id => tables.Tasks.Find(id) is not null) ?? [])
         {
-            Rewatch(id);
+            UpdateWatches(id);
             tables.Changes.ChargeEndedDebts(id);
         }
 
@@ -77,15 +94,16 @@ internal sealed class Chains(StateTables tables)
             tables.Change(task, task with { Revision = task.Revision + 1, Links = new(heir, task.Followers) });
         }
 
-        Rewatch(heir);
+        UpdateWatches(heir);
     }
 
     /// <summary>Notes the end of a run for <see cref="PassOn"/>.</summary>
     public void RunEnded(EndedRun ended) => _ended.Enqueue(ended);
 
     /// <summary>
-    /// A due time was settled without a success. A night that was booked by hand is not yet reconciled, so the
-    /// followers for which others wait now owe it.
+    /// A due time was settled without a success. The followers that other tasks wait for now owe this time. For
+    /// example, a person books Monday by hand and dismisses it. The follower that reconciles the bookings still has to
+    /// do Monday.
     /// </summary>
     public void TimeDismissed(TaskId task, long timeMs, long nowMs)
     {
@@ -93,13 +111,16 @@ internal sealed class Chains(StateTables tables)
         PassOn();
     }
 
-    /// <summary>These replace the future times that the task has dismissed before.</summary>
+    /// <summary>
+    /// Passes on the dismissal of future times. These times replace the future times dismissed earlier.
+    /// </summary>
     public void TimesDismissedAhead(TaskId task, OwedTimes coming, long nowMs)
     {
         foreach (var step in tables.Order.Down(tables.Find(task)!).Where(static step => step.IsWatched))
         {
-            if (DebtRules.WithoutComing(step, nowMs, long.MaxValue) is var left && !ReferenceEquals(left, step.Ledger))
-                tables.ChangeFollower(step, step with { Revision = step.Revision + 1, Ledger = left });
+            var ledger = DebtRules.WithoutComing(step, nowMs, long.MaxValue);
+            if (!ReferenceEquals(ledger, step.Ledger))
+                SetLedger(step, ledger);
         }
 
         foreach (var timeMs in DebtRules.TimesOf(coming))
@@ -125,10 +146,13 @@ internal sealed class Chains(StateTables tables)
         PassOn();
     }
 
-    /// <summary>The watched followers owe this time unless they know of it. Nothing is sent for it.</summary>
+    /// <summary>
+    /// A restore has found a success that was never passed on. Each watched follower that knows nothing of this time
+    /// now owes it. Nothing is sent for it.
+    /// </summary>
     public void SuccessWentUnheard(TaskId task, long timeMs, long nowMs)
     {
-        var skip = RunEnding.Skipped(timeMs, default, 1, nowMs, 0);
+        var skip = SkipOf(timeMs, nowMs);
         foreach (var follower in tables.Tasks.Find(task)!.Followers.Select(id => tables.Tasks.Find(id)!))
         {
             if (follower.IsWatched && FollowerRules.Takes(follower, timeMs)
@@ -141,10 +165,10 @@ internal sealed class Chains(StateTables tables)
     public void TimesMissed(TaskRecord before, FinishedRun skip) =>
         NotePassed(before, ListedTimes(before).Where(timeMs => skip.Touches(timeMs, timeMs)), skip.EndMs);
 
-    /// <summary>Tells the followers of the dismissed times that a command has just skipped.</summary>
+    /// <summary>Passes on the dismissed times that a command has just skipped.</summary>
     /// <param name="before">The task before the command.</param>
-    /// <param name="named">The times that the command names.</param>
-    /// <param name="lastMs">The last time that it skips.</param>
+    /// <param name="named">The times that the command names, or null.</param>
+    /// <param name="lastMs">The last time that the command skips.</param>
     /// <param name="nowMs">The time of the command.</param>
     public void TimesPassed(TaskRecord before, OwedTimes? named, long lastMs, long nowMs)
     {
@@ -161,42 +185,7 @@ internal sealed class Chains(StateTables tables)
         while (_ended.TryDequeue(out var ended))
         {
             foreach (var id in tables.Tasks.Find(ended.Task)!.Followers)
-            {
-                var follower = tables.Tasks.Find(id)!;
-                var after = follower.Definition.After!;
-
-                // A follower of every end has already had its run for this one.
-                if (ended.HadFailed && after.When == AfterWhen.Ends)
-                    continue;
-                if (ended.Run.IsDismissed && after.When == AfterWhen.Fails && ended.Run.Status == RunStatus.Failed
-                    && tables.Version.Has(Rule.DismissalsFailNothing))
-                    continue;
-
-                if (ended.Run.IsOfBackfill)
-                {
-                    OweBackfilled(follower, ended.Run, ended.DeadlineMs);
-                    continue;
-                }
-
-                // While the predecessor owed the time, the follower cannot have had it.
-                if (ended.DeadlineMs == 0 && HasForgotten(follower, ended.Run))
-                {
-                    var isFirstSuccess = tables.Version.Has(Rule.OwedFirstSuccesses)
-                        ? !ended.RepeatsSuccess
-                        : ended.Run.Sequence == ended.Run.ScheduledMs;
-                    if (isFirstSuccess)
-                        Owe(follower, RunEnding.Skipped(ended.Run.ScheduledMs, default, 1, ended.Run.EndMs, 0));
-                    continue;
-                }
-
-                var changed = FollowerRules.Follow(follower, after, ended.Run, tables.Version);
-                if (ended.DeadlineMs != 0 && follower.Ledger is not null)
-                    changed = FollowerRules.Owe(follower, changed, ended.Run, ended.DeadlineMs);
-                if (changed is not null)
-                    tables.ChangeFollower(follower, changed);
-                if (ended.DeadlineMs != 0 && changed?.Skips(ended.Run.ScheduledMs) == true)
-                    NoteDismissed(id, ended.Run.ScheduledMs, ended.Run.EndMs);
-            }
+                PassOnTo(tables.Tasks.Find(id)!, ended);
         }
 
         while (_dismissed.TryDequeue(out var dismissed))
@@ -209,13 +198,71 @@ internal sealed class Chains(StateTables tables)
     private static IEnumerable<long> ListedTimes(TaskRecord task) =>
         new RecordAccount(task).Debts.Select(static debt => debt.ScheduledMs);
 
-    /// <summary>Whether the follower may have done this time. It then owes it, and a person decides.</summary>
-    private static bool HasForgotten(TaskRecord follower, FinishedRun run) => run.Status == RunStatus.Ok
-        && (run.Marks & (RunMarks.RepeatsSteps | RunMarks.OffSchedule)) == 0
-        && follower is { Ledger: not null, Settled: { } settled }
-        && settled.HasForgotten(run.ScheduledMs, run.ScheduledMs) && FollowerRules.Takes(follower, run.ScheduledMs)
-        && run.ScheduledMs > follower.Ledger.SettledUntilMs
-        && TaskAccount.WithoutFailureLog(follower).At(run.ScheduledMs).IsForgotten;
+    /// <summary>An entry for one skipped time. It carries the time to the rules that expect an ended run.</summary>
+    private static FinishedRun SkipOf(long timeMs, long nowMs, SkipReason reason = default) =>
+        RunEnding.Skipped(timeMs, reason, 1, nowMs, 0);
+
+    /// <summary>
+    /// Whether the run is an ordinary success for a time of which the follower has forgotten the outcome.
+    /// </summary>
+    private static bool HasForgotten(TaskRecord follower, FinishedRun run)
+    {
+        var isOrdinarySuccess =
+            run.Status == RunStatus.Ok && (run.Marks & (RunMarks.RepeatsSteps | RunMarks.OffSchedule)) == 0;
+        if (!isOrdinarySuccess || follower is not { Ledger: { } ledger, Settled: { } settled })
+            return false;
+
+        var timeMs = run.ScheduledMs;
+        if (!settled.HasForgotten(timeMs, timeMs) || !FollowerRules.Takes(follower, timeMs))
+            return false;
+        return timeMs > ledger.SettledUntilMs && TaskAccount.WithoutFailureLog(follower).At(timeMs).IsForgotten;
+    }
+
+    /// <summary>Decides what the end of a run means for one follower. The first case that fits applies.</summary>
+    private void PassOnTo(TaskRecord follower, EndedRun ended)
+    {
+        var after = follower.Definition.After!;
+        var run = ended.Run;
+
+        // A follower of every end has already run when this run failed.
+        if (ended.HadFailed && after.When == AfterWhen.Ends)
+            return;
+
+        var isDismissedFailure = run.IsDismissed && run.Status == RunStatus.Failed;
+        if (isDismissedFailure && after.When == AfterWhen.Fails && tables.Version.Has(Rule.DismissalsFailNothing))
+            return;
+
+        if (run.IsOfBackfill)
+        {
+            OweBackfilled(follower, run, ended.DeadlineMs);
+            return;
+        }
+
+        // Example: Monday succeeds weeks late, and the follower has forgotten whether it did Monday. A run could do the
+        // work twice, so the follower only owes Monday, and a person decides. But if the predecessor still owed Monday,
+        // the follower cannot have done it.
+        if (!ended.HasPaidDebt && HasForgotten(follower, run))
+        {
+            if (IsFirstSuccess(ended))
+                Owe(follower, SkipOf(run.ScheduledMs, run.EndMs));
+            return;
+        }
+
+        var changed = FollowerRules.Follow(follower, after, run, tables.Version);
+        if (ended.HasPaidDebt && follower.IsWatched)
+            changed = FollowerRules.Owe(follower, changed, run, ended.DeadlineMs);
+        if (changed is null)
+            return;
+
+        tables.ChangeFollower(follower, changed);
+        if (ended.HasPaidDebt && changed.Skips(run.ScheduledMs))
+            NoteDismissed(follower.Id, run.ScheduledMs, run.EndMs);
+    }
+
+    /// <summary>Older versions count only the first run of a time, whose number is the time itself.</summary>
+    private bool IsFirstSuccess(EndedRun ended) => tables.Version.Has(Rule.OwedFirstSuccesses)
+        ? !ended.RepeatsSuccess
+        : ended.Run.Sequence == ended.Run.ScheduledMs;
 
     private void NotePassed(TaskRecord before, IEnumerable<long> times, long nowMs)
     {
@@ -224,27 +271,41 @@ internal sealed class Chains(StateTables tables)
     }
 
     private void NoteDismissed(TaskId task, long timeMs, long nowMs) =>
-        _dismissed.Enqueue((task, RunEnding.Skipped(timeMs, SkipReason.Dismissed, 1, nowMs, 0)));
+        _dismissed.Enqueue((task, SkipOf(timeMs, nowMs, SkipReason.Dismissed)));
 
-    /// <summary>A backfill opens the run itself. The debt stays if the backfill is cancelled before that.</summary>
+    /// <summary>
+    /// A backfill opens the follower's run itself, so the follower only gets the debt here. The debt stays if the
+    /// backfill is cancelled before it opens that run.
+    /// </summary>
     private void OweBackfilled(TaskRecord follower, FinishedRun run, long deadlineMs)
     {
-        if (run.Status == RunStatus.Ok && BackfillRules.IsRepetition(run) && tables.Version.Has(Rule.OwedRepetitions)
-            && follower.Definition.After!.When == AfterWhen.Succeeds
-            && !Backfills.HasYetToDo(tables.Find(follower.Predecessor)!, run.ScheduledMs, tables)
-            && new TaskAccount(follower, tables.Failures) is var step
-            && BackfillRules.MustRepeat(step, run.Sequence, run.ScheduledMs))
+        if (IsRepetitionOfCancelledBackfill(follower, run))
         {
-            // The attempt was in progress when its backfill was cancelled.
-            tables.ChangeFollower(
-                follower, BackfillRules.Leave(step, run.Sequence, run.ScheduledMs, run.EndMs, tables.Version));
-            return;
+            var step = new TaskAccount(follower, tables.Failures);
+            if (BackfillRules.MustRepeat(step, run.Sequence, run.ScheduledMs))
+            {
+                tables.ChangeFollower(
+                    follower, BackfillRules.Leave(step, run.Sequence, run.ScheduledMs, run.EndMs, tables.Version));
+                return;
+            }
         }
 
-        if (deadlineMs == 0 || !follower.IsWatched || !FollowerRules.Takes(follower, run.ScheduledMs))
-            return;
-        var ledger = DebtRules.PassOn(follower, run, deadlineMs);
-        tables.ChangeFollower(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
+        var hasPaidDebt = deadlineMs != 0;
+        if (hasPaidDebt && follower.IsWatched && FollowerRules.Takes(follower, run.ScheduledMs))
+            SetLedger(follower, DebtRules.PassOn(follower, run, deadlineMs));
+    }
+
+    /// <summary>
+    /// Whether the predecessor has repeated a time with success, in an attempt that was in progress when its backfill
+    /// was cancelled. No backfill will then repeat the time in this follower of successes.
+    /// </summary>
+    private bool IsRepetitionOfCancelledBackfill(TaskRecord follower, FinishedRun run)
+    {
+        var isSuccessfulRepetition = run.Status == RunStatus.Ok && BackfillRules.IsRepetition(run);
+        if (!isSuccessfulRepetition || !tables.Version.Has(Rule.OwedRepetitions))
+            return false;
+        return follower.Definition.After!.When == AfterWhen.Succeeds
+            && !Backfills.HasYetToDo(tables.Find(follower.Predecessor)!, run.ScheduledMs, tables);
     }
 
     private void OweDismissed(TaskRecord follower, FinishedRun skip)
@@ -252,6 +313,7 @@ internal sealed class Chains(StateTables tables)
         if (!tables.Order.OwesDismissed(follower) || !FollowerRules.Takes(follower, skip.ScheduledMs))
             return;
 
+        // If the follower has dismissed the time too, the dismissal goes on to its own followers.
         if (TaskAccount.WithoutFailureLog(follower).At(skip.ScheduledMs).Standing == Standing.Dismissed)
         {
             _dismissed.Enqueue((follower.Id, skip));
@@ -263,72 +325,90 @@ internal sealed class Chains(StateTables tables)
 
     private void Owe(TaskRecord follower, FinishedRun skip)
     {
-        var ledger = DebtRules.PassOn(follower, skip, skip.ScheduledMs + follower.Ledger!.Terms.WithinMs);
-        tables.ChangeFollower(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
+        var deadlineMs = skip.ScheduledMs + follower.Ledger!.Terms.WithinMs;
+        SetLedger(follower, DebtRules.PassOn(follower, skip, deadlineMs));
     }
 
+    private void SetLedger(TaskRecord follower, Ledger? ledger) =>
+        tables.ChangeFollower(follower, follower with { Revision = follower.Revision + 1, Ledger = ledger });
+
     /// <summary>
-    /// A follower of successes is watched like its predecessor. One whose predecessor is missing stays as it is,
-    /// because a restore adds followers first.
+    /// Updates the inherited watches of a task and of the steps after it. A follower of successes is watched like its
+    /// predecessor. A follower whose predecessor is missing stays as it is, because a restore adds followers first.
     /// </summary>
-    private void Rewatch(TaskId start)
+    private void UpdateWatches(TaskId start)
     {
         if (!tables.Version.Has(Rule.Debts))
             return;
-        _toRewatch?.Add(start);
+        _watchesToUpdate?.Add(start);
         var first = tables.Tasks.Find(start)!;
         if (tables.Tasks.Find(first.Predecessor) is { } predecessor && predecessor.HasFollower(start))
-            first = Inherit(first, predecessor) ?? first;
+            first = InheritWatch(first, predecessor) ?? first;
         var changed = new Queue<TaskRecord>([first]);
         while (changed.TryDequeue(out var task))
         {
             foreach (var id in task.Followers)
             {
-                if (Inherit(tables.Tasks.Find(id)!, task) is { } follower)
+                if (InheritWatch(tables.Tasks.Find(id)!, task) is { } follower)
                     changed.Enqueue(follower);
             }
         }
     }
 
-    /// <summary>Returns null if nothing changes.</summary>
-    private TaskRecord? Inherit(TaskRecord follower, TaskRecord predecessor)
+    /// <summary>Returns the follower as it is stored with its new watch, or null if nothing changes.</summary>
+    private TaskRecord? InheritWatch(TaskRecord follower, TaskRecord predecessor)
     {
-        var terms = predecessor.Ledger is { } ledger
-            && follower.Definition.After!.When == AfterWhen.Succeeds ? ledger.Terms : default;
-        var watched = DebtRules.Watch(follower, terms, sinceMs: 0);
-        return ReferenceEquals(watched, follower) || (!watched.IsWatched && _toRewatch is not null)
-            ? null
-            : tables.Change(follower, watched with { Revision = follower.Revision + 1 });
+        var inherits = predecessor.IsWatched && follower.Definition.After!.When == AfterWhen.Succeeds;
+        var terms = inherits ? predecessor.Ledger!.Terms : default;
+        var changed = DebtRules.Watch(follower, terms, sinceMs: 0);
+        if (ReferenceEquals(changed, follower))
+            return null;
+
+        // A later change of the batch may bring the watch back, so a watch ends only after the batch.
+        var isInBatch = _watchesToUpdate is not null;
+        if (isInBatch && !changed.IsWatched)
+            return null;
+        return tables.Change(follower, changed with { Revision = follower.Revision + 1 });
     }
 
+    /// <summary>
+    /// Moves a task from the followers of its former predecessor to the followers of its new predecessor.
+    /// </summary>
     private void RelinkPredecessors(TaskRecord? before, TaskRecord? after)
     {
         var task = (after ?? before)!.Id;
-        var former = before?.Predecessor;
-        var next = after?.Predecessor;
+        var hasOtherPredecessor = before?.Predecessor != after?.Predecessor;
         if (before is not null)
             tables.Unlinked.Remove(before);
-        if (former != next && tables.Tasks.Find(former ?? default) is { } left)
+        if (hasOtherPredecessor && tables.Tasks.Find(before?.Predecessor ?? default) is { } former)
         {
-            var index = left.Followers.BinarySearch(task);
-            SetFollowers(left, index < 0 ? left.Followers : left.Followers.RemoveAt(index));
+            var index = former.Followers.BinarySearch(task);
+            SetFollowers(former, index < 0 ? former.Followers : former.Followers.RemoveAt(index));
         }
 
         if (after is not { IsFollower: true })
             return;
-        var joined = tables.Tasks.Find(after.Predecessor);
-        if (joined?.Followers.BinarySearch(task) is >= 0)
+        var predecessor = tables.Tasks.Find(after.Predecessor);
+        if (predecessor is not null && predecessor.HasFollower(task))
             return;
-        if (joined is not null && former != next)
-            SetFollowers(joined, joined.Followers.Insert(~joined.Followers.BinarySearch(task), task));
-        else
+        if (predecessor is null || !hasOtherPredecessor)
+        {
             tables.Unlinked.Add(after);
+            return;
+        }
+
+        var sortedIndex = ~predecessor.Followers.BinarySearch(task);
+        SetFollowers(predecessor, predecessor.Followers.Insert(sortedIndex, task));
     }
 
-    /// <summary>Only 0.3 can have left followers that would make a cycle, or too many. These stay unlinked.</summary>
+    /// <summary>
+    /// Links the unlinked followers of a name to the task that has this name. Followers that would make a cycle or
+    /// exceed the limit stay unlinked. Only the release 0.3 can have left such followers.
+    /// </summary>
     private void Adopt(string name)
     {
-        if (tables.Unlinked.Of(name) is not [_, ..] waiting || tables.Tasks.FindByName(name) is not { } task)
+        var waiting = tables.Unlinked.Of(name);
+        if (waiting.Length == 0 || tables.Tasks.FindByName(name) is not { } task)
             return;
         var earlier = new Linking(tables).UpFrom(task);
         TaskId[] followers = [.. waiting.Except(earlier).Take(ChainLinks.MaxFollowers - task.Followers.Length)];
@@ -345,6 +425,9 @@ internal sealed class Chains(StateTables tables)
 /// <param name="Run">The run, or skipped due times.</param>
 /// <param name="HadFailed">Whether the same run had failed before its worker reported success.</param>
 /// <param name="RepeatsSuccess">Whether its time had succeeded before it began.</param>
-/// <param name="DeadlineMs">That of the debt which the run has paid, or 0.</param>
+/// <param name="DeadlineMs">The deadline of the debt that the run has paid, or 0 if it has paid none.</param>
 internal readonly record struct EndedRun(
-    TaskId Task, FinishedRun Run, bool HadFailed, bool RepeatsSuccess, long DeadlineMs);
+    TaskId Task, FinishedRun Run, bool HadFailed, bool RepeatsSuccess, long DeadlineMs)
+{
+    public bool HasPaidDebt => DeadlineMs != 0;
+}

@@ -4,15 +4,17 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Judges the link of a follower to its predecessor. The applier decides with it, and a dry run asks it.
+/// Checks the link from a follower (a task with @after) to its predecessor: the predecessor must exist and have room,
+/// and the link must not close a cycle. The handlers of creates, updates and restores use it. A follower is "unlinked"
+/// while no task has the name that it follows.
 /// </summary>
 internal readonly struct Linking(ITaskLookup state)
 {
     /// <summary>Finds the predecessor that a definition names. Returns a <see cref="ResultCode"/>.</summary>
     /// <param name="definition">A new definition.</param>
-    /// <param name="task">The task that gets it; 0 if it has no id yet.</param>
-    /// <param name="predecessor">0 if the definition names none.</param>
-    /// <param name="mayBeCycle">False spares the walk along the chain, which can be thousands of tasks long.</param>
+    /// <param name="task">The task that gets the definition, or 0 if it has no id yet.</param>
+    /// <param name="predecessor">The id of the predecessor, or 0 if the definition names none.</param>
+    /// <param name="mayBeCycle">False skips the walk along the chain, which can be thousands of tasks long.</param>
     public int FindPredecessor(
         EncodedDefinition definition, TaskId task, out TaskId predecessor, bool mayBeCycle = true)
     {
@@ -33,35 +35,43 @@ internal readonly struct Linking(ITaskLookup state)
             return ResultCode.Cycle;
         if (found.HasFollower(task))
             return ResultCode.Ok;
+
+        // A task without an id is new, so it cannot be among the steps before its predecessor.
         if (task != default && mayBeCycle && UpFrom(found).Contains(task))
             return ResultCode.Cycle;
         return found.Followers.Length < ChainLinks.MaxFollowers ? ResultCode.Ok : ResultCode.TooManyFollowers;
     }
 
     /// <summary>
-    /// The task and all before it in its chain. An unlinked follower still has the id of its former predecessor, which
-    /// another task can have by now. 0.3 follows that id too, so the way can be a circle.
+    /// The task and all steps before it in its chain. An unlinked follower still has the id of its former predecessor,
+    /// which another task can have by now. The version 0.3 follows that id too, so the walk must stop at a cycle.
     /// </summary>
     public IEnumerable<TaskId> UpFrom(TaskRecord task)
     {
         var seen = new HashSet<TaskId>();
-        for (var id = task.Id; id != default && seen.Add(id);)
-        {
+        for (var id = task.Id; id != default && seen.Add(id); id = PredecessorOf(id))
             yield return id;
-            id = state.Find(id) is { } found
-                && (!state.Version.Has(Rule.AdoptedFollowers) || !state.Unlinked.Contains(found))
-                    ? found.Predecessor
-                    : default;
-        }
     }
 
-    /// <summary>Whether a task that takes a free name would run after one that waits for this name.</summary>
+    /// <summary>Returns 0 if the chain ends at this task.</summary>
+    private TaskId PredecessorOf(TaskId id)
+    {
+        if (state.Find(id) is not { } task)
+            return default;
+        var isUnlinked = state.Version.Has(Rule.AdoptedFollowers) && state.Unlinked.Contains(task);
+        return isUnlinked ? default : task.Predecessor;
+    }
+
+    /// <summary>
+    /// Whether the task would follow a task that it adopts. For example, "report" is unlinked and follows the name
+    /// "import". A new task "import" that follows "report" would close a cycle.
+    /// </summary>
     private bool WouldFollowItsFollower(EncodedDefinition definition, TaskRecord predecessor)
     {
         if (state.Unlinked.Count == 0 || !state.Version.Has(Rule.AdoptedFollowers))
             return false;
         var name = definition.Name;
-        return state.Unlinked.CountOf(name) > 0 && state.FindByName(name) is null
-            && UpFrom(predecessor).Intersect(state.Unlinked.Of(name)).Any();
+        var adoptsFollowers = state.Unlinked.Contains(name) && state.FindByName(name) is null;
+        return adoptsFollowers && UpFrom(predecessor).Intersect(state.Unlinked.Of(name)).Any();
     }
 }
