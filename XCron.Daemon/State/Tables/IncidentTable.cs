@@ -7,22 +7,27 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// The incidents for which alerts are sent: tasks that fail or have outstanding times, and problems of nodes. The
-/// beginning, each reminder and the end of an incident get a number. So a single number shows which alerts an address
-/// has received, and the sending node can die at any time. Only the applier changes the table. Any thread can read it.
+/// Holds the incidents for which alerts are sent: tasks that fail or have outstanding times (debts past their
+/// deadline), and problems of nodes. Only the applier changes the table. Any thread can read it.
 /// </summary>
+/// <remarks>
+/// The beginning, each reminder and the end of an incident are "news", and news are numbered. For example, a task fails
+/// on Monday (news 7) and succeeds on Tuesday (news 8). An address that has received news 7 still needs news 8. So one
+/// number for each address shows what is left to send, and the sending node can die at any time. An ended incident is
+/// removed when all addresses have received its end.
+/// </remarks>
 internal sealed class IncidentTable
 {
     /// <summary>
-    /// The highest number of incidents of tasks. Others are only counted in one additional incident. A task
-    /// that begins to fail takes the place of one that was already reported.
+    /// The highest number of incidents of tasks. When the table is full, a task that begins to fail replaces an
+    /// incident that was already reported. If that is not possible, the task is only counted in one overflow incident.
     /// </summary>
     public const int MostTasks = 1000;
 
     /// <summary>How many of the last messages are kept for users.</summary>
     public const int MostMessages = 20;
 
-    private static readonly (IncidentKind, ulong) More = (IncidentKind.MoreFailing, 0);
+    private static readonly (IncidentKind, ulong) OverflowKey = (IncidentKind.MoreFailing, 0);
 
     private readonly Lock _lock = new();
 
@@ -34,35 +39,47 @@ internal sealed class IncidentTable
 
     // Invariant: contains exactly the ended incidents, by their key. Some address has not received their end yet.
     private readonly Dictionary<(IncidentKind, ulong), long> _ended = [];
-    private readonly SortedDictionary<ulong, long> _told = [];
+
+    // For the hash of each alert address, the last news that the address has received.
+    private readonly SortedDictionary<ulong, long> _delivered = [];
     private readonly Queue<RecordAlert> _messages = [];
     private AlertRoute[] _routes = [];
-    private long _news;
-    private int _tasks;
-    private int _finishedTasks;
+    private long _lastNews;
+    private int _taskIncidents;
+    private int _finishedTaskIncidents;
 
-    // Whether a search for a free place has failed, so that it is not repeated for each of many failures. Every change
-    // that can make a place free resets this.
+    // Whether TryMakeRoom has failed, for a task that begins to fail and for a task that keeps failing. The search is
+    // then not repeated for each of many failures. Every change that can make room resets this.
     private (bool ForNew, bool ForFailing) _isFull;
 
     /// <summary>For the applier.</summary>
     public int Count => _incidents.Count;
 
     /// <summary>Whether the invariants of the open and the ended incidents hold. For the applier.</summary>
-    public bool IsSound() => _open.Count + _ended.Count == Count
-        && _finishedTasks == (Count == 0 ? 0 : _incidents.Values.Count(IsOfFinishedTask))
-        && (Count == 0 || _incidents.Values.All(one =>
-            (one.Closed == 0 ? _open : _ended).GetValueOrDefault((one.Kind, one.Subject)) == one.Opened
-            && !IsDone(one, ToldToAll())));
+    public bool IsSound()
+    {
+        if (_open.Count + _ended.Count != Count)
+            return false;
+        if (Count == 0)
+            return _finishedTaskIncidents == 0;
+        return _finishedTaskIncidents == _incidents.Values.Count(IsOfFinishedTask)
+            && _incidents.Values.All(incident => IsIndexed(incident) && !IsEndDelivered(incident, DeliveredToAll()));
+
+        bool IsIndexed(Incident incident)
+        {
+            var index = incident.Closed == 0 ? _open : _ended;
+            return index.GetValueOrDefault((incident.Kind, incident.Subject)) == incident.Opened;
+        }
+    }
 
     /// <summary>The whole table at one moment, in the format of a snapshot. Do not modify the content.</summary>
     public AlertState Read()
     {
         lock (_lock)
         {
-            var state = new AlertState { News = _news, Routes = { _routes } };
+            var state = new AlertState { News = _lastNews, Routes = { _routes } };
             state.Incidents.AddRange(_incidents.Values);
-            foreach (var (hash, told) in _told)
+            foreach (var (hash, told) in _delivered)
                 state.Addresses.Add(new ToldAddress { Hash = hash, Told = told });
             state.Messages.AddRange(_messages);
             return state;
@@ -85,32 +102,43 @@ internal sealed class IncidentTable
         }
 
         foreach (var address in state.Addresses)
-            _told[address.Hash] = address.Told;
+            _delivered[address.Hash] = address.Told;
         foreach (var message in state.Messages)
             _messages.Enqueue(message);
         _routes = [.. state.Routes];
-        _news = state.News;
+        _lastNews = state.News;
     }
 
-    /// <summary>A run of the task was made and is over.</summary>
-    /// <param name="task">The task after it.</param>
-    /// <param name="run">The result. A failed run is not retried.</param>
-    /// <param name="wasFailing">Whether the run before it failed too. Never for one with its own body.</param>
-    /// <param name="version">That of the cluster.</param>
+    /// <summary>
+    /// A run has ended for good. A failure begins or continues an incident, and a success can end it.
+    /// </summary>
+    /// <param name="task">The task after the run has ended.</param>
+    /// <param name="run">The result of the run.</param>
+    /// <param name="wasFailing">Whether the run before it failed too. Always false for a run with its own body.</param>
+    /// <param name="version">The cluster version in force.</param>
     public void RunEnded(TaskRecord task, FinishedRun run, bool wasFailing, ClusterVersion version)
     {
-        // Most tasks never fail. The applier is the only writer, so it can check this without the lock.
-        var key = KeyOf(task.Id);
-        if (run.Status is RunStatus.Skipped or RunStatus.Cancelled || run.IsDismissed
-            || (run.Status == RunStatus.Ok && (!_open.ContainsKey(key) || task.HasFailed)))
+        if (run.Status is RunStatus.Skipped or RunStatus.Cancelled || run.IsDismissed)
             return;
+
+        var key = KeyOf(task.Id);
+        if (run.Status == RunStatus.Ok)
+        {
+            // Most tasks never fail. The applier is the only writer, so it can check this without the lock.
+            var hasRecovered = _open.ContainsKey(key) && !task.HasFailed;
+            if (!hasRecovered)
+                return;
+            lock (_lock)
+                End(key, run.EndMs, isNews: run.HasOwnBody || !FailsQuietly(task));
+            return;
+        }
+
+        var laterRunCanMakeUp = !run.HasOwnBody && task.Ledger is { Terms.OnlyLatest: true };
         lock (_lock)
         {
-            if (run.Status == RunStatus.Ok)
-                End(key, run.EndMs, isNews: run.HasOwnBody || !FailsQuietly(task));
-            else if (FailsQuietly(task))
+            if (FailsQuietly(task))
                 End(key, run.EndMs, isNews: false);
-            else if (run.HasOwnBody || task.Ledger is not { Terms.OnlyLatest: true })
+            else if (!laterRunCanMakeUp)
                 Fail(key, task, run, wasFailing, version);
         }
     }
@@ -158,10 +186,13 @@ internal sealed class IncidentTable
     /// <param name="after">The task as it is.</param>
     public void DebtsChanged(TaskRecord? before, TaskRecord after)
     {
-        var had = AlertedOf(before);
-        var has = AlertedOf(after);
+        var had = AlertedDebtsOf(before);
+        var has = AlertedDebtsOf(after);
         var key = (IncidentKind.RunsOutstanding, (ulong)after.Id.Value);
-        if (had == has || (has.Count <= had.Count && !_open.ContainsKey(key)))
+        if (had == has)
+            return;
+        var hasGrown = has.Count > had.Count;
+        if (!hasGrown && !_open.ContainsKey(key))
             return;
         var nowMs = after.Ledger?.ChangedMs ?? 0;
         lock (_lock)
@@ -174,14 +205,17 @@ internal sealed class IncidentTable
             }
 
             var wasOpen = _open.ContainsKey(key);
-            var incident = Take(key, after, nowMs, wasFailing: had.Count > 0);
+            var incident = FindOrBegin(key, after, nowMs, wasFailing: had.Count > 0);
             if (incident.Kind == IncidentKind.MoreFailing)
             {
-                incident.Outstanding += had.Count == 0 || incident.Outstanding == 0 ? 1 : 0;
+                // The overflow incident counts tasks, not times. So a task is counted only with its first time, or if
+                // nothing is counted yet.
+                if (had.Count == 0 || incident.Outstanding == 0)
+                    incident.Outstanding++;
             }
             else
             {
-                incident.HasNews |= wasOpen && has.Count > had.Count;
+                incident.HasNews |= wasOpen && hasGrown;
                 (incident.Outstanding, incident.ScheduledMs) = has;
             }
 
@@ -207,9 +241,10 @@ internal sealed class IncidentTable
         var news = remind.News.ToHashSet();
         lock (_lock)
         {
-            Incident[] due = [.. _incidents.Values.Where(one => one.Closed == 0 && news.Contains(one.LastNews()))];
-            foreach (var open in due)
-                Put(new Incident(open) { Renewed = ++_news, RenewedMs = remind.NowMs, HasNews = false });
+            // An incident that has had further news since the proposer read it needs no reminder.
+            var due = _incidents.Values.Where(incident => incident.Closed == 0 && news.Contains(incident.LastNews()));
+            foreach (var open in due.ToArray())
+                Put(new Incident(open) { Renewed = NextNews(), RenewedMs = remind.NowMs, HasNews = false });
             _isFull = default;
         }
 
@@ -233,49 +268,35 @@ internal sealed class IncidentTable
         return new ApplyResult(ResultCode.Ok);
     }
 
+    /// <summary>A node has listed its alert addresses, or reports the result of a message.</summary>
     public ApplyResult Apply(RecordAlert alert)
     {
         lock (_lock)
         {
-            // The first addresses are owed all events from here on, also those that end before a node has the turn.
-            if (_told.Count == 0 && alert.NodeId != 0)
-            {
-                foreach (var first in alert.Configured.Where(static address => address != AlertTurns.Heartbeat))
-                    _told[first] = 0;
-            }
-
-            if (alert.Error.Length == 0 && alert.Address != AlertTurns.Heartbeat)
-                _told[alert.Address] = Math.Max(alert.Told, _told.GetValueOrDefault(alert.Address));
-
-            // A node speaks only for itself. After an upgrade, others may not have listed their addresses yet.
-            var doubted = alert.NodeId == 0
-                ? _told.Keys.Except(alert.Configured)
-                : _routes.Select(static route => route.Address).Append(alert.Address);
-            if (alert.NodeId != 0)
-                _routes = AlertTurns.Apply(_routes, alert);
-            foreach (var forgotten in doubted.Except(_routes.Select(static route => route.Address)).ToArray())
-                _told.Remove(forgotten);
+            NoteDelivery(alert);
+            UpdateAddresses(alert);
             if (alert.SentMs != 0)
-            {
-                var message = alert.Clone();
-                message.Configured.Clear();
-                _messages.Enqueue(message);
-                if (_messages.Count > MostMessages)
-                    _messages.Dequeue();
-            }
+                KeepMessage(alert);
 
             _isFull = default;
-            var told = ToldToAll();
-            foreach (var incident in _incidents.Values.Where(incident => IsDone(incident, told)).ToArray())
+            var delivered = DeliveredToAll();
+            foreach (var incident in _incidents.Values.Where(incident => IsEndDelivered(incident, delivered)).ToArray())
                 Remove(incident);
         }
 
         return new ApplyResult(ResultCode.Ok);
     }
 
-    /// <summary>Whether a failure alone sends no alert. No later run makes up for one with its own body.</summary>
-    public static bool FailsQuietly(TaskRecord task) => task.Definition.IsWithoutAlert
-        || task is { Ledger.Terms.OnlyLatest: true, OwnBodies: null or { LatestFailure: null } };
+    /// <summary>
+    /// Whether a failure alone sends no alert. With only_latest, Tuesday's success makes up for Monday's failure, so
+    /// only a missed deadline sends an alert. But no later run makes up for a failed run with its own body.
+    /// </summary>
+    public static bool FailsQuietly(TaskRecord task)
+    {
+        if (task.Definition.IsWithoutAlert)
+            return true;
+        return task.Ledger is { Terms.OnlyLatest: true } && task.OwnBodies?.LatestFailure is null;
+    }
 
     private static FinishedRun? AlertedFailureOf(TaskRecord task) =>
         task.Ledger is { Terms.OnlyLatest: true } ? task.OwnBodies?.LatestFailure : task.OpenFailure;
@@ -288,47 +309,108 @@ internal sealed class IncidentTable
             throw new InvalidDataException($"This version does not know the incident kind {(int)kind}.");
     }
 
-    private static bool IsDone(Incident incident, long told) => incident.Closed != 0 && incident.LastNews() <= told;
+    private static bool IsEndDelivered(Incident incident, long delivered) =>
+        incident.Closed != 0 && incident.LastNews() <= delivered;
 
-    private static (long Count, long OldestMs) AlertedOf(TaskRecord? task) =>
-        task?.Ledger?.CountOutstanding() is ( > 0, _) and var outstanding
-        && !task.Definition.IsWithoutAlert ? outstanding : default;
-
-    /// <summary>Without an address, there are no alerts to send.</summary>
-    private long ToldToAll() => _told.Count == 0 ? long.MaxValue : _told.Values.Min();
-
-    private long ToldToAny() => _told.Count == 0 ? long.MaxValue : _told.Values.Max();
-
-    /// <summary>Returns a copy of the task's open incident, a new one, or the one for tasks without a place.</summary>
-    private Incident Take((IncidentKind, ulong) key, TaskRecord task, long nowMs, bool wasFailing)
+    /// <summary>
+    /// The number of outstanding times that call for an alert, and the oldest of them. Both are 0 for none.
+    /// </summary>
+    private static (long Count, long OldestMs) AlertedDebtsOf(TaskRecord? task)
     {
-        if (!_open.TryGetValue(key, out var opened) && !_ended.ContainsKey(key) && _tasks >= MostTasks
-            && !TryFreePlace(wasFailing))
+        if (task?.Ledger is not { } ledger)
+            return default;
+        var (count, oldestMs) = ledger.CountOutstanding();
+        return count > 0 && !task.Definition.IsWithoutAlert ? (count, oldestMs) : default;
+    }
+
+    /// <summary>
+    /// The last news that every address has received. Without an address, all news count as delivered.
+    /// </summary>
+    private long DeliveredToAll() => _delivered.Count == 0 ? long.MaxValue : _delivered.Values.Min();
+
+    /// <summary>The last news that at least one address has received.</summary>
+    private long DeliveredToAny() => _delivered.Count == 0 ? long.MaxValue : _delivered.Values.Max();
+
+    private long NextNews() => ++_lastNews;
+
+    private void NoteDelivery(RecordAlert alert)
+    {
+        // The first addresses must get all news from here on, also of incidents that end before any node sends.
+        // Commands from before the cluster version 0.5 have no node id.
+        if (_delivered.Count == 0 && alert.NodeId != 0)
         {
-            // A new failure must be reported, even if the message about an earlier flood has been sent.
-            key = More;
-            if (!wasFailing && _open.TryGetValue(More, out var earlier) && earlier <= ToldToAny())
-                Remove(_incidents[earlier]);
-            opened = _open.GetValueOrDefault(key);
+            foreach (var first in alert.Configured.Where(static address => address != AlertTurns.Heartbeat))
+                _delivered[first] = 0;
         }
 
+        if (alert.Error.Length == 0 && alert.Address != AlertTurns.Heartbeat)
+            _delivered[alert.Address] = Math.Max(alert.Told, _delivered.GetValueOrDefault(alert.Address));
+    }
+
+    /// <summary>Updates which node has which address, and forgets the addresses that no node has any longer.</summary>
+    private void UpdateAddresses(RecordAlert alert)
+    {
+        IEnumerable<ulong> mayBeGone;
+        if (alert.NodeId == 0)
+        {
+            // Before the cluster version 0.5, the command lists the addresses of the whole cluster.
+            mayBeGone = _delivered.Keys.Except(alert.Configured);
+        }
+        else
+        {
+            // A node speaks only for itself. After an upgrade, others may not have listed their addresses yet.
+            mayBeGone = _routes.Select(static route => route.Address).Append(alert.Address);
+            _routes = AlertTurns.Apply(_routes, alert);
+        }
+
+        foreach (var gone in mayBeGone.Except(_routes.Select(static route => route.Address)).ToArray())
+            _delivered.Remove(gone);
+    }
+
+    private void KeepMessage(RecordAlert alert)
+    {
+        var message = alert.Clone();
+        message.Configured.Clear();
+        _messages.Enqueue(message);
+        if (_messages.Count > MostMessages)
+            _messages.Dequeue();
+    }
+
+    /// <summary>
+    /// Returns a copy of the task's open incident, or a new incident. If the table has no room, returns the overflow
+    /// incident. The caller changes the result and stores it.
+    /// </summary>
+    private Incident FindOrBegin((IncidentKind, ulong) key, TaskRecord task, long nowMs, bool wasFailing)
+    {
         // An open incident keeps its number, so a task that keeps failing causes only one message.
-        return opened != 0
-            ? _incidents[opened].Clone()
-            : Begin(key, key == More ? "" : task.Definition.Name, nowMs, "");
+        if (_open.TryGetValue(key, out var opened))
+            return _incidents[opened].Clone();
+
+        var hasRoom = _ended.ContainsKey(key) || _taskIncidents < MostTasks;
+        if (hasRoom || TryMakeRoom(wasFailing))
+            return Begin(key, task.Definition.Name, nowMs, detail: "");
+
+        // A new failure must be reported, even if the message about an earlier overflow has been sent.
+        if (!wasFailing && _open.TryGetValue(OverflowKey, out var earlier) && earlier <= DeliveredToAny())
+            Remove(_incidents[earlier]);
+        return _open.TryGetValue(OverflowKey, out var overflow)
+            ? _incidents[overflow].Clone()
+            : Begin(OverflowKey, name: "", nowMs, detail: "");
     }
 
     private void Fail(
         (IncidentKind, ulong) key, TaskRecord task, FinishedRun run, bool wasFailing, ClusterVersion version)
     {
         var wasOpen = _open.ContainsKey(key);
-        var incident = Describe(Take(key, task, run.EndMs, wasFailing), run, version);
+        var incident = Describe(FindOrBegin(key, task, run.EndMs, wasFailing), run, version);
 
-        // The last message may have said that xcron is still trying, and now a person is needed. Or it was about
-        // other work, because one of the two runs has its own body.
-        if (wasOpen && (task.Ordering.HasEndlessRetries || (!wasFailing && task.OwnBodies is not null)))
+        // An open incident becomes news again in two cases. With endless retries, the last message may have said that
+        // xcron is still trying, and now a person is needed. Or the last message was about other work, because one of
+        // the two runs has its own body.
+        var isOtherWork = !wasFailing && task.OwnBodies is not null;
+        if (wasOpen && (task.Ordering.HasEndlessRetries || isOtherWork))
         {
-            incident.Renewed = ++_news;
+            incident.Renewed = NextNews();
             incident.RenewedMs = run.EndMs;
         }
 
@@ -352,19 +434,25 @@ internal sealed class IncidentTable
     }
 
     /// <summary>
-    /// Creates an incident. It replaces the previous one with this key. If no address has received the end of that one,
-    /// it continues in the new one. So a task that keeps changing between failure and success does not fill the table.
+    /// Creates an incident, which replaces an ended incident with the same key. If no address has received that end,
+    /// the new incident takes over its start and its count. So a task that keeps changing between failure and success
+    /// does not fill the table.
     /// </summary>
     private Incident Begin((IncidentKind Kind, ulong Subject) key, string name, long nowMs, string detail)
     {
         var incident = new Incident
         {
-            Opened = ++_news, Kind = key.Kind, Subject = key.Subject, Name = name, BeganMs = nowMs, Detail = detail,
+            Opened = NextNews(),
+            Kind = key.Kind,
+            Subject = key.Subject,
+            Name = name,
+            BeganMs = nowMs,
+            Detail = detail,
         };
         if (!_ended.TryGetValue(key, out var opened))
             return incident;
         var previous = _incidents[opened];
-        if (previous.Closed > ToldToAny())
+        if (previous.Closed > DeliveredToAny())
         {
             incident.BeganMs = previous.BeganMs;
             incident.Count = previous.Count;
@@ -383,47 +471,67 @@ internal sealed class IncidentTable
         if (!_open.TryGetValue(key, out var opened))
             return;
         var incident = _incidents[opened].Clone();
-        incident.Closed = isNews ? ++_news : opened;
+        incident.Closed = isNews ? NextNews() : opened;
         incident.EndedMs = nowMs;
         incident.Renewed = 0;
         incident.RenewedMs = 0;
         incident.HasNews = false;
         incident.Detail = detail ?? incident.Detail;
-        if (IsDone(incident, ToldToAll()))
+        if (IsEndDelivered(incident, DeliveredToAll()))
             Remove(incident);
         else
             Put(incident);
     }
 
     /// <summary>
-    /// Removes a task that succeeds again, or that has no future run and so will probably never succeed again. If there
-    /// is none, removes the oldest, whose recovery is then not reported. One address must know about the task. If it
-    /// had to be all, a single address that is down would keep new failures from the others.
+    /// Removes the incident of another task from the full table. Returns false if none may be removed.
     /// </summary>
-    /// <param name="wasFailing">Such a task gets a place only after a flood of finished tasks. Otherwise, tasks that
-    /// keep failing would replace each other and be reported again and again.</param>
-    private bool TryFreePlace(bool wasFailing)
+    private bool TryMakeRoom(bool wasFailing)
     {
         ref var isFull = ref wasFailing ? ref _isFull.ForFailing : ref _isFull.ForNew;
         if (isFull)
             return false;
-        var told = ToldToAny();
-        var known = _incidents.Values.Where(incident => incident.IsOfTask() && incident.LastNews() <= told);
-        var finished = known.Where(IsOfFinishedTask);
 
-        // If half of the table is not reported yet, this is a flood. It must not push out tasks that keep failing.
-        var old = wasFailing ? FirstOfMany(finished, _finishedTasks)
-            : finished.FirstOrDefault() ?? FirstOfMany(known, _tasks);
-        isFull = old is null;
-        if (old is not null)
-            Remove(old);
-        return old is not null;
-
-        // If everything was reported, the count is known. That saves a walk through the table for each failure.
-        Incident? FirstOfMany(IEnumerable<Incident> some, int most) =>
-            most > MostTasks / 2 && (told >= _news || some.Skip(MostTasks / 2).Any()) ? some.First() : null;
+        var replaced = FindReplaceable(wasFailing);
+        isFull = replaced is null;
+        if (replaced is null)
+            return false;
+        Remove(replaced);
+        return true;
     }
 
+    /// <summary>
+    /// Only an incident that one address has received can be replaced. If all addresses had to have it, a single
+    /// address that is down would keep new failures from the others.
+    /// </summary>
+    private Incident? FindReplaceable(bool wasFailing)
+    {
+        const int Half = MostTasks / 2;
+        var delivered = DeliveredToAny();
+        var reported = _incidents.Values.Where(incident => incident.IsOfTask() && incident.LastNews() <= delivered);
+        var finished = reported.Where(IsOfFinishedTask);
+
+        // A task that keeps failing gets room only after a flood of finished tasks. Otherwise, such tasks would replace
+        // each other, and be reported again and again.
+        if (wasFailing)
+            return OldestIfOverHalf(finished, _finishedTaskIncidents);
+
+        // A task that begins to fail replaces a finished task, or else the oldest task, whose recovery is then not
+        // reported. But while half of the table is not reported yet, this is a flood, and failing tasks stay.
+        return finished.FirstOrDefault() ?? OldestIfOverHalf(reported, _taskIncidents);
+
+        Incident? OldestIfOverHalf(IEnumerable<Incident> candidates, int countWithUnreported)
+        {
+            if (countWithUnreported <= Half)
+                return null;
+
+            // If everything was reported, the count is exact. That saves a walk through the table for each failure.
+            var isAllReported = delivered >= _lastNews;
+            return isAllReported || candidates.Skip(Half).Any() ? candidates.First() : null;
+        }
+    }
+
+    /// <summary>Whether the incident of a task has ended, or the task has no future run that could end it.</summary>
     private static bool IsOfFinishedTask(Incident? incident) =>
         incident is not null && incident.IsOfTask() && (incident.Final || incident.Closed != 0);
 
@@ -432,8 +540,11 @@ internal sealed class IncidentTable
         var key = (incident.Kind, incident.Subject);
         var before = _incidents.GetValueOrDefault(incident.Opened);
         if (before is null && incident.IsOfTask())
-            _tasks++;
-        _finishedTasks += (IsOfFinishedTask(incident) ? 1 : 0) - (IsOfFinishedTask(before) ? 1 : 0);
+            _taskIncidents++;
+        if (IsOfFinishedTask(before))
+            _finishedTaskIncidents--;
+        if (IsOfFinishedTask(incident))
+            _finishedTaskIncidents++;
         if ((before?.Final, before?.Closed) != (incident.Final, incident.Closed))
             _isFull = default;
         _incidents[incident.Opened] = incident;
@@ -451,14 +562,20 @@ internal sealed class IncidentTable
     private void Remove(Incident incident)
     {
         var key = (incident.Kind, incident.Subject);
-        _finishedTasks -= IsOfFinishedTask(_incidents.GetValueOrDefault(incident.Opened)) ? 1 : 0;
+        if (IsOfFinishedTask(_incidents.GetValueOrDefault(incident.Opened)))
+            _finishedTaskIncidents--;
         _incidents.Remove(incident.Opened);
         if (_open.GetValueOrDefault(key) == incident.Opened)
             _open.Remove(key);
         if (_ended.GetValueOrDefault(key) == incident.Opened)
             _ended.Remove(key);
         _isFull = default;
-        if (incident.IsOfTask() && --_tasks <= MostTasks / 2)
-            End(More, 0, isNews: false);
+        if (!incident.IsOfTask())
+            return;
+
+        // The overflow is over when half of the table is free again.
+        _taskIncidents--;
+        if (_taskIncidents <= MostTasks / 2)
+            End(OverflowKey, nowMs: 0, isNews: false);
     }
 }

@@ -3,10 +3,16 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
 
-/// <summary>What follows from the fields of an incident.</summary>
+/// <summary>
+/// Questions about an incident, for <see cref="IncidentTable"/> and for the code that words and sends alerts. The
+/// subject of an incident is the id of a task or of a node, depending on its kind.
+/// </summary>
 internal static class Incidents
 {
-    /// <summary>The number of its beginning, its last reminder or its end, whichever is the latest.</summary>
+    /// <summary>
+    /// The table numbers each event that needs an alert. This is the number of the incident's latest event: its
+    /// beginning, its last reminder or its end.
+    /// </summary>
     public static long LastNews(this Incident incident) =>
         Math.Max(incident.Opened, Math.Max(incident.Renewed, incident.Closed));
 
@@ -14,13 +20,19 @@ internal static class Incidents
     public static bool IsOfTask(this Incident incident) =>
         incident.Kind is IncidentKind.TaskFailing or IncidentKind.RunsOutstanding;
 
-    /// <summary>Whether it is a team's share of a problem. Its name then says which address it is for.</summary>
+    /// <summary>
+    /// Whether the incident is the part of a problem that concerns one team. Its name then says which alert address it
+    /// is for.
+    /// </summary>
     public static bool IsShare(this Incident incident) => incident is { Kind: IncidentKind.Finding, Name: not "" };
 
     /// <summary>Whether its subject is the id of a node.</summary>
-    public static bool IsOfNode(this Incident incident) => !incident.IsOfTask()
-        && incident.Kind is not (IncidentKind.MoreFailing or IncidentKind.CalendarEnding)
-            and not (IncidentKind.MemoryNearlyFull or IncidentKind.Finding);
+    public static bool IsOfNode(this Incident incident)
+    {
+        var isOfWholeCluster = incident.Kind is IncidentKind.MoreFailing or IncidentKind.CalendarEnding
+            or IncidentKind.MemoryNearlyFull or IncidentKind.Finding;
+        return !incident.IsOfTask() && !isOfWholeCluster;
+    }
 
     /// <summary>Whether a further report replaces the detail of an open incident.</summary>
     public static bool FollowsDetail(this IncidentKind kind) =>
