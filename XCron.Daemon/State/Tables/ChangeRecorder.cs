@@ -9,12 +9,16 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Writes the journal. While a command with an author is applied, its handlers say here what they have changed. So a
-/// change and its entry are one log entry, and no crash can leave one without the other. For the applier.
+/// Writes the <see cref="Journal"/>. A command has an author if a person has asked for it. While such a command is
+/// applied, its handlers note here what they have changed, and <see cref="End"/> writes the entries. So no crash can
+/// leave a change without its entry. Only for the applier.
 /// </summary>
 /// <remarks>
-/// A call can have many commands. What its earlier ones have done is read from the journal, so nothing is kept here
-/// between two commands, and a node that starts from a snapshot writes the same entries.
+/// A call of the API can have many commands. If it changes many tasks, it gets one summary in place of its entries. For
+/// example, its first command pauses 15 tasks, and writes 15 entries. Its second command pauses 10 more, and replaces
+/// those entries by one summary of 25 tasks.
+/// What the earlier commands have done is read from the journal. So nothing is kept here between two commands, and a
+/// node that starts from a snapshot writes the same entries.
 /// </remarks>
 internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
 {
@@ -32,7 +36,7 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
     private int _taskChanges;
     private long _endedDebts;
 
-    /// <summary>What a task that is paused now keeps. Null without an author.</summary>
+    /// <summary>Who pauses, when and why, for a task that this command pauses. Null without an author.</summary>
     public PauseMessage? Pause => _author is not { } author ? null : new PauseMessage
     {
         By = author.By,
@@ -52,14 +56,18 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         observers.CommandBegins(entry, author);
     }
 
-    /// <summary>These are counted for the next change of a task that is noted.</summary>
+    /// <summary>Notes debts that have ended. They are counted in the next change of a task that is noted.</summary>
     public void NoteEndedDebts(long count) => _endedDebts += count;
 
-    /// <summary>Counts the debts that have ended since the last note for the change of this task.</summary>
+    /// <summary>
+    /// Counts the debts that have ended since the last note. They go to the last change of this task, or else to the
+    /// last change of any task.
+    /// </summary>
     public void ChargeEndedDebts(TaskId task)
     {
-        (_changes.FindLast(change => change.Entry.TaskId == task.Value)
-            ?? _changes.FindLast(static change => IsCounted(change.Entry)))?.Entry.Debts += _endedDebts;
+        var change = _changes.FindLast(change => change.Entry.TaskId == task.Value)
+            ?? _changes.FindLast(static change => CanBeSummarized(change.Entry));
+        change?.Entry.Debts += _endedDebts;
         _endedDebts = 0;
     }
 
@@ -69,9 +77,9 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
     public void Note(ChangeAction action, TaskRecord task, ChangeEntry? details = null) =>
         Note(action, task, details, formerDefinition: null);
 
-    /// <param name="task">Before the change.</param>
-    /// <param name="run">A manual run.</param>
-    /// <param name="body">Its own, or empty.</param>
+    /// <summary>
+    /// Notes a manual run. The task is the record before the run, and the body is empty unless the run has its own.
+    /// </summary>
     public void NoteRun(TaskRecord task, OpenRun run, ByteString body)
     {
         var entry = new ChangeEntry { RunSequence = run.Sequence, ScheduledMs = run.ScheduledMs };
@@ -81,9 +89,11 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
     }
 
     public void NoteUpdate(TaskRecord before, TaskRecord after) =>
-        Note(ChangeAction.Update, after, null, before.DefinitionBytes);
+        Note(ChangeAction.Update, after, details: null, before.DefinitionBytes);
 
-    /// <summary>For a node, a queue or a calendar. It is null before its create and after its delete.</summary>
+    /// <summary>
+    /// Notes the change of a node, a queue or a calendar. Before is null for a create, and after is null for a delete.
+    /// </summary>
     public void Note(ChangeKind kind, string name, ChangeAction action, IMessage? before, IMessage? after)
     {
         if (_author is null)
@@ -102,7 +112,9 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
     /// <summary>Removes the entries that earlier commands of the call have written.</summary>
     public void Withdraw()
     {
-        foreach (var (stored, _) in _author is null ? [] : FindEarlier(_author))
+        if (_author is null)
+            return;
+        foreach (var (stored, _) in FindEarlier(_author))
             journal.Remove(stored);
     }
 
@@ -116,7 +128,7 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         observers.CommandEnded();
     }
 
-    private static bool IsCounted(ChangeEntry entry) =>
+    private static bool CanBeSummarized(ChangeEntry entry) =>
         entry.Kind == ChangeKind.Task || entry.Action == ChangeAction.Restore;
 
     private void Note(ChangeAction action, TaskRecord task, ChangeEntry? details, byte[]? formerDefinition)
@@ -124,6 +136,8 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         observers.Acted(action, task, details);
         if (_author is null)
             return;
+
+        // One-time tasks are too many for entries of their own. Only a bulk call counts them, in its summary.
         var isOneTime = task.Definition.Type == TaskType.OneShot;
         if (isOneTime && !_author.IsBulk)
             return;
@@ -131,15 +145,20 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         var name = task.Definition.Name;
         var debts = _endedDebts;
         _endedDebts = 0;
-        if (isOneTime || _taskChanges++ > MaxEntries)
+        if (isOneTime)
         {
-            _summary.Add(action, name, debts, task.Id.Value, isOneTime);
-            if (!isOneTime)
-            {
-                _summary.AddName(name);
-                _summary.AddName(new EncodedDefinition(formerDefinition).Name);
-            }
+            _summary.Add(action, name, debts, task.Id.Value, isOneTime: true);
+            return;
+        }
 
+        // These changes will end up in a summary anyway, so further ones go there at once.
+        var hasTooManyEntries = _taskChanges > MaxEntries;
+        _taskChanges++;
+        if (hasTooManyEntries)
+        {
+            _summary.Add(action, name, debts, task.Id.Value, isOneTime: false);
+            _summary.AddName(name);
+            _summary.AddName(new EncodedDefinition(formerDefinition).Name);
             return;
         }
 
@@ -156,18 +175,27 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         });
     }
 
+    /// <summary>Whether the call, with its earlier commands, is too large for an entry for each change.</summary>
+    private bool NeedsSummary(Author author)
+    {
+        var earlier = FindEarlier(author).Select(static found => found.Entry);
+        ChangeEntry[] all = [.. earlier.Concat(_changes.Select(static change => change.Entry)).Where(CanBeSummarized)];
+        var tasksInSummaries = _summary.Count + all.Sum(static entry => entry.Count);
+        var tasksWithEntries =
+            all.Where(static entry => !entry.IsSummary).DistinctBy(static entry => entry.TaskId).Count();
+        if (tasksInSummaries + tasksWithEntries > MaxTasks || all.Length > MaxEntries)
+            return true;
+
+        // A restore is always a summary. A call whose periodic tasks are already in a summary keeps that form.
+        return Array.Exists(all, static entry => entry.Action == ChangeAction.Restore || entry.Tasks.Count > 0);
+    }
+
     private void Write(Author author)
     {
-        var earlier = FindEarlier(author).Select(static one => one.Entry);
-        ChangeEntry[] all = [.. earlier.Concat(_changes.Select(static one => one.Entry)).Where(IsCounted)];
-        var tasks = _summary.Count + all.Sum(static entry => entry.Count)
-            + all.Where(static entry => !entry.IsSummary).DistinctBy(static entry => entry.TaskId).Count();
-        var isMany = tasks > MaxTasks || all.Length > MaxEntries || Array.Exists(
-            all, static entry => entry.Action == ChangeAction.Restore || entry.Tasks.Count > 0);
-
+        var needsSummary = NeedsSummary(author);
         foreach (var (entry, before, after) in _changes)
         {
-            if (isMany && IsCounted(entry))
+            if (needsSummary && CanBeSummarized(entry))
             {
                 _summary.Add(entry);
                 _summary.AddName(new EncodedDefinition(before).Name);
@@ -181,10 +209,11 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         if (_summary.IsEmpty)
             return;
 
-        // They are looked up again, because the journal may just have forgotten one to make room.
+        // The earlier entries are looked up again, because the journal may just have dropped one to make room.
         foreach (var (stored, entry) in FindEarlier(author))
         {
-            if (!entry.IsSummary && !(isMany && IsCounted(entry)))
+            var joinsSummary = entry.IsSummary || (needsSummary && CanBeSummarized(entry));
+            if (!joinsSummary)
                 continue;
             _summary.Add(entry);
             journal.Remove(stored);
@@ -200,8 +229,11 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         var found = new List<(JournalEntry, ChangeEntry)>();
         for (var index = entries.Count - 1; index >= Math.Max(0, entries.Count - MaxSearched); index--)
         {
-            if (entries[index] is var stored && stored.Call == author.Call && stored.Decode() is var entry
-                && entry.TimeMs == author.TimeMs)
+            var stored = entries[index];
+            if (stored.Call != author.Call)
+                continue;
+            var entry = stored.Decode();
+            if (entry.TimeMs == author.TimeMs)
                 found.Add((stored, entry));
         }
 

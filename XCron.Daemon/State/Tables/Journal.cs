@@ -7,26 +7,35 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// The latest changes that people have made. It is part of the state. Only the applier changes it, through
-/// <see cref="ChangeRecorder"/> or a restore. Any thread can read it.
+/// The latest changes that people have made, as listChanges shows them. The journal is part of the state. Only the
+/// applier changes it, through <see cref="ChangeRecorder"/> or a restore. Any thread can read it.
 /// </summary>
+/// <remarks>
+/// A full journal drops entries, and notes this as a gap. For example, after it has dropped Monday's entries for
+/// "pay/eu", a search for "pay/" since Monday may be incomplete, but a search since Tuesday is complete. Before the
+/// cluster version 0.5, the journal drops its oldest entries, and only notes that it has forgotten some.
+/// </remarks>
 internal sealed class Journal(Func<ClusterVersion> version)
 {
     public const int MaxBytes = 8 * 1024 * 1024;
 
-    /// <summary>Beyond that, the two gaps with the most similar names become one.</summary>
+    /// <summary>If there are more gaps, the two with the most similar prefixes become one.</summary>
     public const int MaxGaps = 64;
 
     /// <summary>As long as the name of a task can be.</summary>
     public const int MaxPrefixCharacters = 128;
 
-    /// <summary>Finding who has most reads all entries, so a full journal makes room for several at once.</summary>
+    /// <summary>
+    /// The choice of what to drop reads all entries, so a full journal frees up to this much more at once.
+    /// </summary>
     private const int SpareBytes = 16 * 1024;
 
     private static readonly StrictParser<ChangeEntry> Parser = new(ChangeEntry.Parser);
 
     // Volatile: readers on other threads get the list as it is after some change. They read the rest afterwards.
     private volatile ImmutableList<JournalEntry> _entries = [];
+
+    // Whether changes from before the oldest entry are missing.
     private volatile bool _hasForgotten;
 
     // Invariant: sorted by prefix, each prefix once.
@@ -35,18 +44,31 @@ internal sealed class Journal(Func<ClusterVersion> version)
     /// <summary>Oldest first. Invariant: sorted by order, each order once.</summary>
     public ImmutableList<JournalEntry> Entries => _entries;
 
+    /// <summary>
+    /// Whether a full journal drops the entries of its heaviest user (<see cref="JournalShares"/>), and not just the
+    /// oldest entries.
+    /// </summary>
     public bool IsShared => version().Has(Rule.SharedJournal);
 
-    /// <summary>Its memory. For the applier.</summary>
+    /// <summary>The memory that the entries take. For the applier.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Whether a change since this time, of a name with this prefix, may be missing.</summary>
-    public bool MayLack(string prefix, long fromMs) =>
-        (_hasForgotten && (_entries is not [var oldest, ..] || oldest.Decode().TimeMs >= fromMs))
-        || Array.Exists(_gaps, gap => gap.UntilMs >= fromMs
-            && prefix.AsSpan().CommonPrefixLength(gap.Prefix) == Math.Min(prefix.Length, gap.Prefix.Length));
+    public bool MayLack(string prefix, long fromMs)
+    {
+        if (_hasForgotten && !HasEntryBefore(fromMs))
+            return true;
+        return Array.Exists(_gaps, gap => gap.UntilMs >= fromMs && Overlap(prefix, gap.Prefix));
 
-    /// <summary>Gives the entry its order. The clocks of nodes differ, so the time alone would not do.</summary>
+        // Some name has both prefixes if one prefix begins with the other.
+        static bool Overlap(string first, string second) =>
+            first.AsSpan().CommonPrefixLength(second) == Math.Min(first.Length, second.Length);
+    }
+
+    /// <summary>
+    /// Adds a new entry. Its order is its time in microseconds, but always higher than that of the last entry, because
+    /// the clocks of nodes differ.
+    /// </summary>
     public void Add(ChangeEntry entry)
     {
         entry.Order = Math.Max(entry.TimeMs * 1000, _entries.IsEmpty ? 0 : _entries[^1].Order + 1);
@@ -62,15 +84,18 @@ internal sealed class Journal(Func<ClusterVersion> version)
     /// <summary>There were changes before the oldest entry.</summary>
     public void NoteForgotten() => _hasForgotten = true;
 
-    /// <summary>Adds an entry of a backup at its old place, and returns a <see cref="ResultCode"/>.</summary>
+    /// <summary>Adds an entry of a backup at its old position, and returns a <see cref="ResultCode"/>.</summary>
     public int Restore(RestoreChange restored)
     {
         if (restored.Entry is null)
             return ResultCode.Invalid;
         var entry = restored.Entry.Clone();
+
+        // In a merge, the backup's entries join entries that the journal already has. "Before the oldest entry" would
+        // then point at the wrong entry, so it becomes a gap for all names.
         var isMerge = IsShared && !_entries.IsEmpty;
         if (isMerge && entry.Order < _entries[0].Order)
-            DateForgotten();
+            TurnForgottenIntoGap();
         if (restored.HasForgotten && isMerge && entry.Order > _entries[0].Order)
             NoteGap("", entry.TimeMs);
         else if (restored.HasForgotten)
@@ -79,12 +104,9 @@ internal sealed class Journal(Func<ClusterVersion> version)
             NoteGap(gap.Prefix, gap.UntilMs);
 
         // Two clusters can have given the same order to different changes.
-        while (isMerge && IndexOf(entry.Order) is >= 0 and var index && KeyOf(_entries[index].Decode()) != KeyOf(entry))
+        while (isMerge && IsOrderTakenByOtherChange(entry))
             entry.Order++;
         return Insert(entry) ? ResultCode.Ok : ResultCode.Unchanged;
-
-        static (long, ChangeAction, string, long, long) KeyOf(ChangeEntry one) =>
-            (one.TimeMs, one.Action, one.Name, one.TaskId, one.ScheduledMs);
     }
 
     public void WriteTo(SnapshotHeader header)
@@ -103,7 +125,19 @@ internal sealed class Journal(Func<ClusterVersion> version)
             throw new InvalidDataException("The journal of the snapshot has an entry twice.");
     }
 
-    private int IndexOf(long order) => _entries.BinarySearch(new(order, 0, 0, ByteString.Empty), JournalEntry.ByOrder);
+    private bool HasEntryBefore(long timeMs) => _entries is [var oldest, ..] && oldest.Decode().TimeMs < timeMs;
+
+    private bool IsOrderTakenByOtherChange(ChangeEntry entry)
+    {
+        var index = IndexOf(entry.Order);
+        return index >= 0 && KeyOf(_entries[index].Decode()) != KeyOf(entry);
+
+        static (long, ChangeAction, string, long, long) KeyOf(ChangeEntry change) =>
+            (change.TimeMs, change.Action, change.Name, change.TaskId, change.ScheduledMs);
+    }
+
+    private int IndexOf(long order) =>
+        _entries.BinarySearch(new(order, Call: 0, TaskId: 0, ByteString.Empty), JournalEntry.ByOrder);
 
     private bool Insert(ChangeEntry change)
     {
@@ -127,25 +161,36 @@ internal sealed class Journal(Func<ClusterVersion> version)
             return;
         }
 
-        DateForgotten();
-        foreach (var dropped in JournalShares.FindLargest(_entries)
-            .TakeWhile(next => Bytes > MaxBytes || Bytes - next.Bytes >= MaxBytes - SpareBytes))
+        TurnForgottenIntoGap();
+        foreach (var entry in JournalShares.FindLargest(_entries))
         {
-            // Every team sees the calendars. A summary can have former names that begin in another way.
-            var change = dropped.Decode();
-            var prefix = change.Kind == ChangeKind.Calendar ? "" : change.Name;
-            foreach (var name in change.Names.Append(change.FormerName)
-                .Where(name => name.Length > 0 && !name.StartsWith(prefix, StringComparison.Ordinal)).Append(prefix))
-                NoteGap(string.Concat(name.TakeWhile(IsInPrefix).Take(MaxPrefixCharacters)), change.TimeMs);
-            Remove(dropped);
+            var isFull = Bytes > MaxBytes;
+            var wouldFreeTooMuch = Bytes - entry.Bytes < MaxBytes - SpareBytes;
+            if (!isFull && wouldFreeTooMuch)
+                break;
+            NoteGapsOf(entry.Decode());
+            Remove(entry);
         }
+    }
+
+    /// <summary>Notes a gap for each name by which a search could have found a dropped entry.</summary>
+    private void NoteGapsOf(ChangeEntry dropped)
+    {
+        // Every team sees the calendars, so their gap is for all names.
+        var prefix = dropped.Kind == ChangeKind.Calendar ? "" : dropped.Name;
+
+        // Former names can begin in another way.
+        var otherNames = dropped.Names.Append(dropped.FormerName)
+            .Where(name => name.Length > 0 && !name.StartsWith(prefix, StringComparison.Ordinal));
+        foreach (var name in otherNames.Append(prefix))
+            NoteGap(string.Concat(name.TakeWhile(IsInPrefix).Take(MaxPrefixCharacters)), dropped.TimeMs);
 
         // The address of a node can have other characters, which a backup could not write.
         static bool IsInPrefix(char next) => next is > ' ' and <= '~' and not '=';
     }
 
     /// <summary>Turns "before the oldest entry" into a time, because another entry may become the oldest.</summary>
-    private void DateForgotten()
+    private void TurnForgottenIntoGap()
     {
         if (_hasForgotten)
             NoteGap("", _entries[0].Decode().TimeMs);
@@ -192,10 +237,10 @@ internal sealed record JournalEntry(long Order, long Call, long TaskId, ByteStri
 
     public int Bytes => ObjectBytes + Encoded.Length;
 
-    /// <summary>In UTF-8.</summary>
+    /// <summary>The name in the entry, in UTF-8.</summary>
     public ReadOnlySpan<byte> Name => Encoded.Span[NameRange];
 
-    /// <summary>Tells keys and addresses apart. It is the same on every node.</summary>
+    /// <summary>A hash of the key or address that has made the change. It is the same on every node.</summary>
     public long ByHash { get; private init; }
 
     private Range NameRange { get; init; }
