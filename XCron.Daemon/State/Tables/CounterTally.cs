@@ -6,8 +6,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Updates the counters for each change of a record. They are computed from the change itself, so no rule can forget to
-/// count. Only the applier changes them. Any thread can read them.
+/// Keeps the numbers that <see cref="StateCounters"/> shows. <see cref="StateTables"/> calls it for each change of a
+/// record. The counts are computed from the change itself, so no rule can forget to count. Only the applier changes
+/// them. Any thread can read them.
 /// </summary>
 internal sealed class CounterTally
 {
@@ -15,9 +16,9 @@ internal sealed class CounterTally
     private readonly long[] _counts = new long[CounterNames.All.Length];
 
     // The tasks whose pause holds all their runs. Snapshots count them as running, but users see them as paused.
-    private long _held;
+    private long _heldByPause;
 
-    // Follows from the tasks, so it is not in snapshots.
+    // The one-time tasks with an open run that has failed. This follows from the tasks, so it is not in snapshots.
     private long _retrying;
 
     public void CountCreated(TaskRecord record)
@@ -47,15 +48,7 @@ internal sealed class CounterTally
     public void CountChanged(
         TaskRecord before, TaskRecord after, ReadOnlySpan<FinishedRun> ended, ClusterVersion version)
     {
-        // Whatever is claimed comes first.
-        var earlier = after.Run is null ? null : before.Runs.Find(after.Run.Sequence);
-        Counter? next = earlier is null || earlier.Attempt == after.Run!.Attempt ? null : earlier.State switch
-        {
-            RunState.AwaitingRetry or RunState.Accepted => Counter.Retries,
-            RunState.Claimed => Counter.Reclaims,
-            RunState.GivenBack => !version.Has(Rule.ReturnsAreNoReclaims) ? Counter.Reclaims : null,
-            RunState.NotBegun or RunState.Stopping => null,
-        };
+        var attemptCounter = CounterOfNewAttempt(before, after, version);
         lock (_lock)
         {
             CountState(before, -1);
@@ -70,7 +63,7 @@ internal sealed class CounterTally
             }
 
             _counts[(int)Counter.RunsSkipped] += after.MissedCount - before.MissedCount;
-            if (next is { } counter)
+            if (attemptCounter is { } counter)
                 _counts[(int)counter]++;
         }
     }
@@ -104,7 +97,7 @@ internal sealed class CounterTally
         lock (_lock)
         {
             counts = [.. _counts];
-            held = _held;
+            held = _heldByPause;
             retrying = _retrying;
         }
 
@@ -129,7 +122,7 @@ internal sealed class CounterTally
         };
     }
 
-    /// <summary>Each task counts in exactly one of the first six.</summary>
+    /// <summary>The counter for the state of a task. Each task counts in exactly one of these gauges.</summary>
     public static Counter GaugeOf(TaskRecord record) => GaugeOf(record.Phase, !record.Runs.IsEmpty);
 
     public static Counter GaugeOf(TaskPhase phase, bool isRunning) =>
@@ -143,20 +136,45 @@ internal sealed class CounterTally
             _ => throw new UnreachableException($"Phase {phase}"),
         };
 
-    private void CountState(TaskRecord record, int tasks)
+    /// <summary>
+    /// Retries or Reclaims if the change claims a further attempt of an open run. Otherwise null. A reclaim repeats an
+    /// attempt that was claimed and has no result.
+    /// </summary>
+    private static Counter? CounterOfNewAttempt(TaskRecord before, TaskRecord after, ClusterVersion version)
     {
-        _counts[(int)GaugeOf(record)] += tasks;
-        CountRuns(record, tasks);
+        // A claim makes its run the record's Run, so no other run can have a new attempt.
+        if (after.Run is not { } run)
+            return null;
+        var earlier = before.Runs.Find(run.Sequence);
+        if (earlier is null || earlier.Attempt == run.Attempt)
+            return null;
+
+        return earlier.State switch
+        {
+            RunState.AwaitingRetry or RunState.Accepted => Counter.Retries,
+            RunState.Claimed => Counter.Reclaims,
+            RunState.GivenBack => version.Has(Rule.ReturnsAreNoReclaims) ? null : Counter.Reclaims,
+            RunState.NotBegun or RunState.Stopping => null,
+        };
     }
 
-    private void CountRuns(TaskRecord record, int tasks)
+    /// <summary>Adds the task to its gauges (delta 1), or takes it out (delta -1).</summary>
+    private void CountState(TaskRecord record, int delta)
     {
-        _held += record.HasOnlyHeldRuns ? tasks : 0;
-        _retrying += record.Runs.FindFailing() is not null && record.Definition.Type == TaskType.OneShot ? tasks : 0;
+        _counts[(int)GaugeOf(record)] += delta;
+        CountRuns(record, delta);
+    }
+
+    private void CountRuns(TaskRecord record, int delta)
+    {
+        if (record.HasOnlyHeldRuns)
+            _heldByPause += delta;
+        if (record.Runs.FindFailing() is not null && record.Definition.Type == TaskType.OneShot)
+            _retrying += delta;
     }
 }
 
-/// <summary>The numbers of <see cref="StateCounters"/>, by place.</summary>
+/// <summary>The index of each number of <see cref="StateCounters"/> in the array of counts.</summary>
 internal enum Counter
 {
     Scheduled,

@@ -5,8 +5,9 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// An index of the watched tasks. It follows from their ledgers, so it is not in snapshots. Only the applier changes
-/// it. Any thread can read it.
+/// An index of the watched tasks (those with done_within), for the check of deadlines, for status and for lists. A debt
+/// is "outstanding" when its deadline has passed. The index follows from the ledgers, so it is not in snapshots. Only
+/// the applier changes it. Any thread can read it.
 /// </summary>
 internal sealed class DebtTable
 {
@@ -15,7 +16,7 @@ internal sealed class DebtTable
     private readonly Dictionary<TaskId, Entry> _tasks = [];
     private (long Runs, int Tasks) _outstanding;
 
-    // No task has an earlier deadline. It spares most calls of FindOver their walk.
+    // No task has an earlier deadline than this. So most calls of FindOver need not read all tasks.
     private long _earliestMs = long.MaxValue;
 
     /// <summary>How many times are outstanding, and of how many tasks.</summary>
@@ -52,28 +53,28 @@ internal sealed class DebtTable
         }
 
         over.Sort();
-        return [.. over.Select(static one => one.Task)];
+        return [.. over.Select(static found => found.Task)];
     }
 
     /// <summary>All watched tasks, in the order of their ids.</summary>
-    public IEnumerable<TaskId> FindWatched() => Find(static _ => 0).Select(static one => one.Task);
+    public IEnumerable<TaskId> FindWatched() => FindIds(static _ => true);
 
-    /// <summary>Those with a failed run that has not been retried, in the same order.</summary>
-    public IEnumerable<TaskId> FindWithFailures() =>
-        Find(static entry => entry.HasHadFailure ? 0 : null).Select(static one => one.Task);
+    /// <summary>The watched tasks with a failed run that has not been retried, in the order of their ids.</summary>
+    public IEnumerable<TaskId> FindWithFailures() => FindIds(static entry => entry.HasHadFailure);
 
-    public IEnumerable<TaskId> FindPausedByRestore() =>
-        Find(static entry => entry.IsPausedByRestore ? 0 : null).Select(static one => one.Task);
+    public IEnumerable<TaskId> FindPausedByRestore() => FindIds(static entry => entry.IsPausedByRestore);
 
-    /// <summary>The tasks that have outstanding times, each with its oldest, in that order.</summary>
+    /// <summary>The tasks that have outstanding times, each with its oldest such time, oldest first.</summary>
     public List<(long OldestMs, TaskId Task)> FindOutstanding() =>
-        Find(static entry => entry.Outstanding > 0 ? entry.OldestMs : null);
+        FindSorted(static entry => entry.Outstanding > 0, static entry => entry.OldestMs);
 
-    /// <summary>The tasks in order that have a due time which is not settled, in the same form.</summary>
+    /// <summary>
+    /// The tasks in order with a past time that is not settled, each with its oldest such time, oldest first.
+    /// </summary>
     public List<(long OldestMs, TaskId Task)> FindBehind(long nowMs) =>
-        Find(entry => entry.UnsettledMs <= nowMs ? entry.UnsettledMs : null);
+        FindSorted(entry => entry.UnsettledMs <= nowMs, static entry => entry.UnsettledMs);
 
-    /// <summary>Follows a change. Null means that the task did not exist before, or is gone.</summary>
+    /// <summary>Follows a change. Before is null for a new task, and after is null for a removed task.</summary>
     public void TaskChanged(TaskRecord? before, TaskRecord? after)
     {
         if (before?.Ledger is null && after?.Ledger is null)
@@ -99,15 +100,19 @@ internal sealed class DebtTable
         }
     }
 
-    private List<(long OldestMs, TaskId Task)> Find(Func<Entry, long?> oldestOf)
+    private IEnumerable<TaskId> FindIds(Func<Entry, bool> isWanted) =>
+        FindSorted(isWanted, timeOf: static _ => 0).Select(static found => found.Task);
+
+    /// <summary>The wanted tasks, sorted by a time and then by id.</summary>
+    private List<(long OldestMs, TaskId Task)> FindSorted(Func<Entry, bool> isWanted, Func<Entry, long> timeOf)
     {
         List<(long OldestMs, TaskId Task)> found = [];
         lock (_lock)
         {
             foreach (var (task, entry) in _tasks)
             {
-                if (oldestOf(entry) is { } oldestMs)
-                    found.Add((oldestMs, task));
+                if (isWanted(entry))
+                    found.Add((timeOf(entry), task));
             }
         }
 
@@ -115,6 +120,11 @@ internal sealed class DebtTable
         return found;
     }
 
+    /// <param name="DeadlineMs">The next deadline that is not handled yet.</param>
+    /// <param name="Outstanding">The number of outstanding times.</param>
+    /// <param name="OldestMs">The oldest outstanding time.</param>
+    /// <param name="UnsettledMs">For a task in order, its oldest unsettled time. Otherwise long.MaxValue.</param>
+    /// <param name="HasDebts">Whether the task owes any time, also before the deadline.</param>
     private readonly record struct Entry(
         long DeadlineMs, long Outstanding, long OldestMs, long UnsettledMs, bool HasDebts)
     {

@@ -4,8 +4,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// The failed one-time tasks that were removed although nobody had retried or dismissed them. It describes this cluster
-/// and not its tasks, so it is in no backup. Only the applier changes it. Any thread can read it.
+/// Counts the failed one-time tasks that were removed although nobody had retried or dismissed them, and names the
+/// latest of them. Status warns about them. The table describes this cluster and not its tasks, so it is in no backup.
+/// Only the applier changes it. Any thread can read it.
 /// </summary>
 internal sealed class DroppedFailures
 {
@@ -34,7 +35,7 @@ internal sealed class DroppedFailures
         _lastMs = _latest.LastOrDefault()?.TimeMs ?? 0;
     }
 
-    /// <summary>After a week without any, the count begins again.</summary>
+    /// <summary>Notes a dropped task. After a week without a dropped task, the count begins again.</summary>
     public void Add(TaskRecord task, long nowMs)
     {
         lock (_lock)
@@ -49,7 +50,7 @@ internal sealed class DroppedFailures
             if (_latest.Count == MaxNamed)
                 _latest.Dequeue();
             _latest.Enqueue(new DroppedTask { TaskId = task.Id.Value, Name = task.Definition.Name, TimeMs = nowMs });
-            _count = _count + 1;
+            _count++;
             _lastMs = nowMs;
         }
     }

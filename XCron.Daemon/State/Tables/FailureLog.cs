@@ -11,6 +11,11 @@ namespace XCron.Daemon.State.Tables;
 /// The latest failed runs of all tasks. They are in the state so that a node can still list and repeat them after a
 /// restart, even if their tasks have forgotten them. Only the applier changes the log. Any thread can read it.
 /// </summary>
+/// <remarks>
+/// The log also knows which failures still need a repair. When Monday's run fails, it is listed as "unrepeated". When
+/// another run for Monday succeeds, the failure stays listed, but is no longer unrepeated, and Monday is "repaired". If
+/// several runs for Monday have failed, only one of them is the unrepeated run, and stands for Monday.
+/// </remarks>
 internal sealed class FailureLog : IFailedRuns
 {
     public const int Kept = 10_000;
@@ -38,7 +43,11 @@ internal sealed class FailureLog : IFailedRuns
         get
         {
             lock (_lock)
-                return _forgottenUntilMs == 0 && _runs.Count == Kept ? _runs.Oldest.Run.EndMs : _forgottenUntilMs;
+            {
+                // Older versions do not store what they forget. A full log may have dropped runs before its oldest.
+                var isFullWithoutNote = _forgottenUntilMs == 0 && _runs.Count == Kept;
+                return isFullWithoutNote ? _runs.Oldest.Run.EndMs : _forgottenUntilMs;
+            }
         }
     }
 
@@ -78,7 +87,10 @@ internal sealed class FailureLog : IFailedRuns
             return _repaired.EndOf(task, scheduledMs);
     }
 
-    /// <summary>A run can also fail after a success, if somebody has asked for the work again.</summary>
+    /// <summary>
+    /// Whether a time has succeeded since it failed at failedMs. The order matters, because a run can also fail after a
+    /// success, if somebody has asked for the work again.
+    /// </summary>
     public bool IsRepaired(TaskId task, long scheduledMs, long failedMs) =>
         RepairedMs(task, scheduledMs) >= Math.Max(1, failedMs);
 
@@ -104,7 +116,7 @@ internal sealed class FailureLog : IFailedRuns
             throw new InvalidDataException("The failed runs of the snapshot are invalid.");
 
         foreach (var failed in runs)
-            List(failed);
+            Append(failed);
         foreach (var index in header.Unrepeated)
             _unrepeated[KeyOf(runs[index])] = runs[index].Run.Sequence;
         _forgottenUntilMs = header.FailuresForgottenUntilMs;
@@ -120,8 +132,8 @@ internal sealed class FailureLog : IFailedRuns
     }
 
     /// <summary>
-    /// Adds a run of a backup, and returns a <see cref="ResultCode"/>. The log takes none that it may have had
-    /// before: it may have forgotten the repetition too, and runFailed would then repeat the run again.
+    /// Adds a run of a backup, and returns a <see cref="ResultCode"/>. The log refuses a run that it may have had and
+    /// forgotten. It may have forgotten the repetition too, and runFailed would then repeat the run again.
     /// </summary>
     public int Restore(RestoreFailure restored, ClusterVersion version)
     {
@@ -129,13 +141,17 @@ internal sealed class FailureLog : IFailedRuns
             return ResultCode.Invalid;
         var failed = restored.Failed;
         var isNew = !Has(failed);
-        var isTaken = isNew && _runs.Count < Kept && (_forgottenUntilMs == 0 || failed.Run.EndMs > _forgottenUntilMs);
-        NoteForgotten(Math.Max(restored.ForgottenUntilMs, isNew && !isTaken ? failed.Run.EndMs : 0), version);
+        var mayBeForgotten = _forgottenUntilMs != 0 && failed.Run.EndMs <= _forgottenUntilMs;
+        var isTaken = isNew && _runs.Count < Kept && !mayBeForgotten;
+
+        // A new run that is not taken counts as forgotten.
+        var droppedEndMs = isNew && !isTaken ? failed.Run.EndMs : 0;
+        NoteForgotten(Math.Max(restored.ForgottenUntilMs, droppedEndMs), version);
         if (!isTaken)
             return ResultCode.Unchanged;
         lock (_lock)
         {
-            List(failed);
+            Append(failed);
             if (restored.Unrepeated)
                 _unrepeated.TryAdd(KeyOf(failed), failed.Run.Sequence);
         }
@@ -145,22 +161,27 @@ internal sealed class FailureLog : IFailedRuns
 
     public void RunEnded(TaskRecord task, FinishedRun run, ClusterVersion version)
     {
-        // Most runs repeat nothing. The applier is the only writer, so it can check this without the lock.
         if (run.IsFailure)
         {
             if (_runs.Count == Kept)
                 NoteForgotten(_runs.Oldest.Run.EndMs, version);
             Add(task, run, version);
+            return;
         }
-        else if (run.Status == RunStatus.Ok
-            && (task.HasAnyFailure || _unrepeated.ContainsKey((task.Id.Value, run.ScheduledMs))))
+
+        if (run.Status != RunStatus.Ok)
+            return;
+
+        // Most successes repair nothing. The applier is the only writer, so it can check this without the lock.
+        var time = (task.Id.Value, run.ScheduledMs);
+        var mayRepair = task.HasAnyFailure || _unrepeated.ContainsKey(time);
+        if (!mayRepair)
+            return;
+        lock (_lock)
         {
-            lock (_lock)
-            {
-                var isRepeat = _unrepeated.Remove((task.Id.Value, run.ScheduledMs));
-                if (version.Has(Rule.RepairsOutlastRestores))
-                    _repaired.Note(task, run, isRepeat);
-            }
+            var isRepeat = _unrepeated.Remove(time);
+            if (version.Has(Rule.RepairsOutlastRestores))
+                _repaired.Note(task, run, isRepeat);
         }
     }
 
@@ -179,7 +200,7 @@ internal sealed class FailureLog : IFailedRuns
     public void Forget(TaskId task, long sequence)
     {
         lock (_lock)
-            Array.ForEach(_runs.Remove(task, sequence), Unlist);
+            Array.ForEach(_runs.Remove(task, sequence), RemoveFromIndexes);
     }
 
     /// <summary>Marks the runs of a task from one scheduled time up to and including another.</summary>
@@ -187,9 +208,13 @@ internal sealed class FailureLog : IFailedRuns
     {
         lock (_lock)
         {
-            // Readers and snapshots may have the old messages.
             foreach (var entry in Between(task, firstMs, lastMs).SelectMany(run => _runs.Find(task, run.Sequence)))
-                (entry.Value = entry.Value.Clone()).Run.Marks |= (int)marks;
+            {
+                // Readers and snapshots may still have the old message, so a copy is changed.
+                var marked = entry.Value.Clone();
+                marked.Run.Marks |= (int)marks;
+                entry.Value = marked;
+            }
         }
     }
 
@@ -201,21 +226,26 @@ internal sealed class FailureLog : IFailedRuns
             _forgottenUntilMs = version.Has(Rule.NotedForgetting) ? Math.Max(_forgottenUntilMs, endMs) : 0;
     }
 
-    /// <summary>The run may have got marks since.</summary>
+    /// <summary>
+    /// Whether the log has this run. Marks are not compared, because the run may have got marks since.
+    /// </summary>
     private bool Has(FailedRun failed) => _runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence)
         .Any(known => failed.Run.Equals(new FinishedRunMessage(known.Value.Run) { Marks = failed.Run.Marks }));
 
-    private void List(FailedRun failed)
+    private void Append(FailedRun failed)
     {
         _runs.Enqueue(failed);
         _byTime.Add((failed.TaskId, failed.Run.ScheduledMs, failed.Run.Sequence));
     }
 
-    private void Unlist(FailedRun failed)
+    private void RemoveFromIndexes(FailedRun failed)
     {
         if (IsUnrepeated(failed))
             _unrepeated.Remove(KeyOf(failed));
-        if (_runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence).All(twin => KeyOf(twin.Value) != KeyOf(failed)))
+
+        // The same id can be listed twice, for example after a restore. Both then share one entry of the index.
+        var sameId = _runs.Find(new TaskId(failed.TaskId), failed.Run.Sequence);
+        if (sameId.All(other => KeyOf(other.Value) != KeyOf(failed)))
             _byTime.Remove((failed.TaskId, failed.Run.ScheduledMs, failed.Run.Sequence));
     }
 
@@ -226,8 +256,10 @@ internal sealed class FailureLog : IFailedRuns
         var task = new TaskId(oldest.TaskId);
         var timeMs = oldest.Run.ScheduledMs;
         var stoodForTime = IsUnrepeated(oldest);
-        Unlist(oldest);
-        if (stoodForTime && version.Has(Rule.OnlySuccessesRepair) && Between(task, timeMs, timeMs) is [.., var highest])
+        RemoveFromIndexes(oldest);
+        if (!stoodForTime || !version.Has(Rule.OnlySuccessesRepair))
+            return;
+        if (Between(task, timeMs, timeMs) is [.., var highest])
             _unrepeated[KeyOf(oldest)] = highest.Sequence;
     }
 
@@ -254,9 +286,10 @@ internal sealed class FailureLog : IFailedRuns
         {
             if (_runs.Count == Kept)
                 DropOldest(version);
-            List(failed);
+            Append(failed);
 
-            // Accounts ask about the run with the highest number, and would take its replacement for a success.
+            // The run with the highest number keeps standing for its time. An account asks about that run, and would
+            // take the time for repaired if a run with a lower number had replaced it.
             var earlier = version.Has(Rule.FailuresRepairNothing) ? _unrepeated.GetValueOrDefault(KeyOf(failed)) : 0;
             _unrepeated[KeyOf(failed)] = Math.Max(earlier, run.Sequence);
         }

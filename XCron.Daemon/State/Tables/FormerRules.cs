@@ -6,18 +6,33 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// What a change of a record does only for the logs and data of older releases. New features never need it.
+/// The parts of a record's change that only the logs and data of older releases need. <see cref="StateTables"/> and
+/// <see cref="RecordChange"/> call them. New features never need them.
 /// </summary>
 internal static class FormerRules
 {
-    /// <summary>0.3 tells followers and alerts only of the runs that the history has room for.</summary>
+    /// <summary>
+    /// The ended runs that followers and alerts hear of. The version 0.3 passes on only the last runs, for which the
+    /// history has room.
+    /// </summary>
     public static ReadOnlySpan<FinishedRun> PassedOn(
-        ReadOnlySpan<FinishedRun> ended, TaskRecord task, ClusterVersion version) =>
-        version.Has(Rule.EveryEndIsPassedOn) ? ended : ended[Math.Max(0, ended.Length - task.Definition.KeptRuns)..];
+        ReadOnlySpan<FinishedRun> ended, TaskRecord task, ClusterVersion version)
+    {
+        if (version.Has(Rule.EveryEndIsPassedOn))
+            return ended;
+        var withoutRoom = Math.Max(0, ended.Length - task.Definition.KeptRuns);
+        return ended[withoutRoom..];
+    }
 
-    /// <summary>Only the ledger shows what 0.4 has dismissed. When a watch ends, the runs take that over.</summary>
-    public static TaskRecord KeepDismissalsOf04(TaskRecord before, TaskRecord after, FailureLog failures) =>
-        before.Ledger is { Terms.OnlyLatest: false } && !after.IsWatched ? MarkSettled(before, after, failures) : after;
+    /// <summary>
+    /// The version 0.4 dismissed a failed Monday only by removing its debt from the ledger. When the task is no longer
+    /// watched, the ledger goes away. So Monday's run gets the mark "dismissed" at that moment.
+    /// </summary>
+    public static TaskRecord KeepDismissalsOf04(TaskRecord before, TaskRecord after, FailureLog failures)
+    {
+        var owedEveryTime = before.Ledger is { Terms.OnlyLatest: false };
+        return owedEveryTime && !after.IsWatched ? MarkSettled(before, after, failures) : after;
+    }
 
     private static TaskRecord MarkSettled(TaskRecord before, TaskRecord after, FailureLog failures)
     {

@@ -2,7 +2,10 @@ using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.State.Tables;
 
-/// <summary>Finds what users have stored. Rules that use only this give a proposer the answer of the applier.</summary>
+/// <summary>
+/// Finds what users have stored: tasks, queues and calendars. Both the applier's tables and the readers on other
+/// threads offer it. So a check that uses only this interface gives a proposer the same answer as the applier.
+/// </summary>
 internal interface ITaskLookup
 {
     /// <summary>The version in force. While this node replays its log, the cluster may have a newer one.</summary>
@@ -12,6 +15,7 @@ internal interface ITaskLookup
 
     CalendarTable Calendars { get; }
 
+    /// <summary>The tasks of each set.</summary>
     TaskIndex Sets { get; }
 
     /// <summary>The tasks that need each name.</summary>
@@ -20,7 +24,9 @@ internal interface ITaskLookup
     /// <summary>The followers that no predecessor knows, by the name that they follow.</summary>
     TaskIndex Unlinked { get; }
 
-    /// <summary>The latest time of a one-time task with a name that was swept, or 0.</summary>
+    /// <summary>
+    /// The latest due time of any removed one-time task with a name, or 0. See <see cref="SweptTimes"/>.
+    /// </summary>
     long SweptDueMs { get; }
 
     TaskRecord? Find(TaskId id);
@@ -30,7 +36,10 @@ internal interface ITaskLookup
 
 internal static class TaskLookups
 {
-    /// <summary>The task that keeps others from taking a name, or null.</summary>
+    /// <summary>
+    /// The task that keeps others from taking a name, or null. A task that <see cref="TaskRecord.GivesWay"/> does not
+    /// count.
+    /// </summary>
     public static TaskRecord? FindHolder(this ITaskLookup state, string name) =>
         state.FindByName(name) is { GivesWay: false } holder ? holder : null;
 }

@@ -39,16 +39,18 @@ internal interface ITaskReader : ITaskLookup
     /// <summary>The incidents, and which of them each address has received. Do not modify the result.</summary>
     AlertState Alerts { get; }
 
-    /// <summary>A key with a prefix gets those of its tasks.</summary>
+    /// <summary>
+    /// The incidents that have not ended. A reader for a key with a prefix gets only those of the key's tasks.
+    /// </summary>
     IEnumerable<Incident> OpenIncidents => Alerts.Incidents.Where(static incident => incident.Closed == 0);
 
     /// <summary>The watched tasks.</summary>
     DebtTable Debts { get; }
 
-    /// <summary>The tasks that have a backfill, by its start.</summary>
+    /// <summary>The tasks that have an active backfill, sorted by when the backfill began.</summary>
     TimeIndex Backfilling { get; }
 
-    /// <summary>The paused tasks that xcron resumes, by that time.</summary>
+    /// <summary>The paused tasks that xcron resumes by itself, sorted by when their pause ends.</summary>
     TimeIndex PauseEnds { get; }
 
     /// <summary>The latest failed runs of all tasks.</summary>
@@ -60,10 +62,10 @@ internal interface ITaskReader : ITaskLookup
 
     DroppedFailures Dropped { get; }
 
-    /// <summary>It sees all tasks, also for a key with a prefix.</summary>
+    /// <summary>Says what holds a time back. It sees all tasks, also in a reader for a key with a prefix.</summary>
     Order Order { get; }
 
-    /// <inheritdoc cref="Order"/>
+    /// <summary>Says whether a time may be sent by hand. It also sees all tasks.</summary>
     ManualRunCheck ManualRuns { get; }
 
     TargetWaits TargetWaits { get; }

@@ -3,7 +3,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State.Tables;
 
-/// <summary>The latest <see cref="Ownership"/>. Only the applier changes it. Any thread can read it.</summary>
+/// <summary>
+/// Holds the current <see cref="Ownership"/>: the live sessions, and which of them owns each shard. It applies the
+/// commands about sessions and nodes, and notifies the observers. Only the applier changes it. Any thread can read it.
+/// </summary>
 internal sealed class OwnerTable(StateObservers observers)
 {
     // Volatile: the applier replaces the whole object, so readers see a consistent state.
@@ -33,23 +36,29 @@ internal sealed class OwnerTable(StateObservers observers)
         return new ApplyResult(ResultCode.Ok);
     }
 
+    /// <summary>
+    /// Drains or resumes a node. Raft carries out the other actions, so they only get an entry in the journal.
+    /// </summary>
     public ApplyResult Apply(ChangeNode command, ChangeRecorder changes)
     {
-        var before = _current.Drained.Except(command.Gone.Select(static node => new NodeId(node)));
-        var after = command.Action switch
+        var drainedBefore = _current.Drained.Except(command.Gone.Select(static node => new NodeId(node)));
+        var drainedAfter = command.Action switch
         {
-            ChangeAction.Drain => before.Add(new NodeId(command.NodeId)),
-            ChangeAction.Resume => before.Remove(new NodeId(command.NodeId)),
-            _ => null,
+            ChangeAction.Drain => drainedBefore.Add(new NodeId(command.NodeId)),
+            ChangeAction.Resume => drainedBefore.Remove(new NodeId(command.NodeId)),
+            _ => drainedBefore,
         };
-        Set(_current.WithDrained(after ?? before));
-        if (after?.Count == before.Count)
+        Set(_current.WithDrained(drainedAfter));
+
+        // A drain or a resume that changes nothing gets no entry.
+        var isDrainOrResume = command.Action is ChangeAction.Drain or ChangeAction.Resume;
+        if (isDrainOrResume && drainedAfter.Count == drainedBefore.Count)
             return new ApplyResult(ResultCode.Ok);
 
         // A call may repeat its command, and still has only one entry.
         changes.Withdraw();
         if (!command.IsWithdrawn)
-            changes.Note(ChangeKind.Node, command.Host, command.Action, null, null);
+            changes.Note(ChangeKind.Node, command.Host, command.Action, before: null, after: null);
         return new ApplyResult(ResultCode.Ok);
     }
 

@@ -3,7 +3,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
 
-/// <summary>A queue in a snapshot. Its counts are computed again when the tasks are read.</summary>
+/// <summary>
+/// Converts a queue to and from its message, for snapshots, restores and the journal. The numbers of its tasks in each
+/// state are not stored, because they are counted again when the tasks are read.
+/// </summary>
 internal static class QueueFormat
 {
     public static QueueMessage MessageOf(TaskQueue queue) => new()

@@ -6,7 +6,9 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// A rule changes only what its command is about. This carries its result into the rest of the record.
+/// Completes the change of a task's record. A rule changes only what its command is about: for example, it ends
+/// Monday's run with a success. <see cref="Of"/> then updates the parts that depend on this: the task is no longer
+/// failing, Monday is settled, and Monday's debt is paid. <see cref="StateTables"/> stores the result.
 /// </summary>
 /// <param name="After">The record to store.</param>
 /// <param name="Ended">The runs that have ended, and the times that were skipped.</param>
@@ -15,15 +17,19 @@ namespace XCron.Daemon.State.Tables;
 internal readonly record struct RecordChange(
     TaskRecord After, ImmutableArray<FinishedRun> Ended, Ledger? Owed, FinishedRun? Corrected)
 {
-    /// <summary>Each pass says why it has its place.</summary>
+    /// <summary>
+    /// Runs six passes, whose order matters. Each Carry method compares the record before and after the rule, and
+    /// updates one part. Pass 2 can also mark runs in the log of failures.
+    /// </summary>
     public static RecordChange Of(TaskRecord before, TaskRecord after, ClusterVersion version, FailureLog failures)
     {
-        // 1. The open failure, among the runs that have ended. Pass 3 may replace it.
+        // 1. The open failure is the failed run that makes the task count as failing. This pass considers only runs
+        // that have ended, so pass 3 may replace its result. It also clears two fields that no longer apply.
         if (version.Has(Rule.OpenFailures))
             after = FailureRules.Carry(before, after);
-        if (after is { Pause: not null, Phase: not TaskPhase.Paused })
+        if (after.Pause is not null && after.Phase != TaskPhase.Paused)
             after = after with { Pause = null };
-        if (after is { KeptUntilMs: not 0 } and ({ IsUnrepairedOneTime: false } or { IsNeverSwept: true }))
+        if (after.KeptUntilMs != 0 && !IsKeptOnlyForItsFailure(after))
             after = after with { KeptUntilMs = 0 };
 
         // 2. The marks of runs and skipped times. This reads dismissals that pass 6 removes.
@@ -35,9 +41,10 @@ internal readonly record struct RecordChange(
             after = MarkRules.MarkExtra(after);
         }
 
-        // 3. In order, a run that fails stays open, so pass 1 has missed it. A pause holds such runs, and those
-        // with retry.for.
-        after = RetryWindow.Carry(before, OrderRules.Carry(before, after), version);
+        // 3. With in_order, a run that fails stays open, so pass 1 has missed its failure. This pass also lets a pause
+        // hold such runs, and the runs of tasks with retry.for.
+        after = OrderRules.Carry(before, after);
+        after = RetryWindow.Carry(before, after, version);
 
         // 4. Whether a due time had to wait for a backfill. This depends on no other pass.
         after = BackfillRules.Carry(before, after);
@@ -53,6 +60,9 @@ internal readonly record struct RecordChange(
         return new(stored, after.JustEnded, owed, after.JustCorrected);
     }
 
+    private static bool IsKeptOnlyForItsFailure(TaskRecord task) => task.IsUnrepairedOneTime && !task.IsNeverSwept;
+
+    /// <summary>Clears the fields in which a rule reports what it has just done. They are never stored.</summary>
     private static TaskRecord AsStored(TaskRecord task, ClusterVersion version) => task with
     {
         JustEnded = [],

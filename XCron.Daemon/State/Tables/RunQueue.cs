@@ -2,8 +2,13 @@ using System.Collections;
 
 namespace XCron.Daemon.State.Tables;
 
-/// <summary>Ended runs, oldest first. A run can be found and taken out by its id at once. Not thread-safe.</summary>
-/// <param name="idOf">Null for a run that nobody will look for, which then costs less.</param>
+/// <summary>
+/// A queue of ended runs, oldest first, in which a run can also be found and removed by its id in constant time.
+/// <see cref="FailureLog"/> and the list of recent runs use it. Not thread-safe.
+/// </summary>
+/// <param name="idOf">
+/// Returns the id of a run, or null if nobody will search for the run. That saves its indexing.
+/// </param>
 internal sealed class RunQueue<T>(Func<T, (TaskId Task, long Sequence)?> idOf) : IReadOnlyCollection<T>
 {
     private readonly LinkedList<T> _runs = new();
@@ -11,7 +16,7 @@ internal sealed class RunQueue<T>(Func<T, (TaskId Task, long Sequence)?> idOf) :
     // An id can end twice, for example after a restore.
     private readonly Dictionary<(TaskId, long), LinkedListNode<T>[]> _byId = [];
 
-    // A full queue drops a run for each new one, and so allocates nothing.
+    // The node of the last dequeued run. A full queue drops a run for each new run, and reuses its node.
     private LinkedListNode<T>? _spare;
 
     public int Count => _runs.Count;
@@ -32,6 +37,8 @@ internal sealed class RunQueue<T>(Func<T, (TaskId Task, long Sequence)?> idOf) :
     {
         _spare = _runs.First!;
         _runs.RemoveFirst();
+
+        // The dequeued run is the oldest entry of its id. Any later entries of the id stay in the index.
         if (idOf(_spare.Value) is { } id && _byId.Remove(id, out var same) && same.Length > 1)
             _byId[id] = same[1..];
         return _spare.Value;

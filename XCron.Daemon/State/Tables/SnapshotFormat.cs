@@ -7,8 +7,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// A snapshot contains a SnapshotHeader and then all records, sorted by shard and id. Each message follows its length.
-/// The order of hash tables does not matter, so equal states have equal bytes.
+/// The format of a snapshot: a SnapshotHeader and then all records, sorted by shard and id. Each message is preceded by
+/// its length. Nothing depends on the order of a hash table, so equal states have equal bytes.
 /// </summary>
 internal static class SnapshotFormat
 {
@@ -40,7 +40,9 @@ internal static class SnapshotFormat
         return header;
     }
 
-    /// <summary>This and the next go through <see cref="RecordCodec"/>, which alone knows the fields.</summary>
+    /// <summary>
+    /// Both conversions go through the bytes of <see cref="RecordCodec"/>, which alone knows the fields.
+    /// </summary>
     public static TaskRecordMessage MessageOf(TaskRecord record) =>
         TaskRecordMessage.Parser.ParseFrom(TaskFrame.MessageOf(TaskFrame.ToBytes(record)));
 

@@ -4,8 +4,10 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// When this cluster began, and whether the loss of an earlier one is settled. It describes this cluster and not its
-/// tasks, so it is in no backup. Only the applier changes it. Any thread can read it.
+/// Stores when this cluster began, and which losses of earlier clusters are settled. Status warns if it finds the
+/// backups of an earlier cluster, because that cluster's tasks may be lost. The loss is settled when a backup is
+/// restored, or when a person accepts the loss. The table describes this cluster and not its tasks, so it is in no
+/// backup. Only the applier changes it. Any thread can read it.
 /// </summary>
 internal sealed class StartTable
 {
@@ -27,10 +29,16 @@ internal sealed class StartTable
     public bool HasAccepted(string cluster) => _start?.AcceptedLosses.Contains(cluster) == true;
 
     /// <summary>Whether the tasks of a cluster were restored, or their loss was accepted.</summary>
-    /// <param name="cluster">The beginning of its id.</param>
-    /// <param name="livedMs">A time at which it wrote a backup. The oldest one gives the best answer.</param>
-    public bool HasSettled(string cluster, long livedMs) => IsRestored || HasAccepted(cluster)
-        || _start?.Restored.Any(backup => livedMs <= backup.TimeMs && !backup.Lost.Contains(cluster)) == true;
+    /// <param name="cluster">The beginning of the cluster's id.</param>
+    /// <param name="livedMs">A time at which the cluster wrote a backup. The oldest gives the best answer.</param>
+    public bool HasSettled(string cluster, long livedMs)
+    {
+        if (IsRestored || HasAccepted(cluster))
+            return true;
+
+        // A backup from Tuesday has the tasks of a cluster that lived on Monday, unless they were still lost then.
+        return _start?.Restored.Any(backup => livedMs <= backup.TimeMs && !backup.Lost.Contains(cluster)) == true;
+    }
 
     public void Begin(long nowMs) => _start = nowMs == 0 ? null : new ClusterStart { BeganMs = nowMs };
 
@@ -41,14 +49,18 @@ internal sealed class StartTable
     public ApplyResult Apply(SettleLoss command, ChangeRecorder changes)
     {
         var start = _start?.Clone() ?? new();
-        if (command.Backup is null)
-            start.IsRestored |= command.Cluster.Length == 0;
-        else if (!start.Restored.Contains(command.Backup))
+        var acceptsLoss = command.Cluster.Length > 0;
+
+        // Before 0.7, the command of a restore names neither a backup nor a cluster.
+        if (command.Backup is null && !acceptsLoss)
+            start.IsRestored = true;
+        if (command.Backup is not null && !start.Restored.Contains(command.Backup))
             start.Restored.Add(command.Backup);
-        if (command.Cluster.Length > 0 && !HasAccepted(command.Cluster))
+        if (acceptsLoss && !HasAccepted(command.Cluster))
         {
             start.AcceptedLosses.Add(command.Cluster);
-            changes.Note(ChangeKind.Node, $"cluster {command.Cluster}", ChangeAction.Dismiss, null, null);
+            changes.Note(
+                ChangeKind.Node, $"cluster {command.Cluster}", ChangeAction.Dismiss, before: null, after: null);
         }
 
         if (start.AcceptedLosses.Count > MaxAcceptedLosses)

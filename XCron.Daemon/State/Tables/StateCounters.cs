@@ -1,6 +1,9 @@
 namespace XCron.Daemon.State.Tables;
 
-/// <summary>Updated with each change.</summary>
+/// <summary>
+/// How many tasks are in each state, and how many creates, deletes and runs the cluster has seen.
+/// <see cref="CounterTally"/> keeps the numbers, and the overview and the metrics show them.
+/// </summary>
 internal sealed record StateCounters
 {
     public long Scheduled { get; init; }
@@ -40,7 +43,9 @@ internal sealed record StateCounters
 
     public long RunsCancelled { get; init; }
 
+    /// <summary>Further attempts of runs that waited for a retry, or of long jobs that were sent again.</summary>
     public long Retries { get; init; }
 
+    /// <summary>Attempts that were claimed again because the earlier claim had no result.</summary>
     public long Reclaims { get; init; }
 }

@@ -72,7 +72,9 @@ internal interface IStateObserver
     {
     }
 
-    /// <summary>A rewind removes an open run, which so never ends.</summary>
+    /// <summary>
+    /// A rewind of a chain has removed an open run. <see cref="RunEnded"/> is never called for that run.
+    /// </summary>
     void RunDropped(TaskRecord task, OpenRun run)
     {
     }
@@ -97,7 +99,10 @@ internal interface IStateObserver
     {
     }
 
-    /// <summary>A <see cref="Hold"/> by this task may have ended. Null for any task.</summary>
+    /// <summary>
+    /// A <see cref="Hold"/> by this task may have ended. <see cref="Hold.Missing"/> stands for the holds by tasks that
+    /// are missing. Null means that any hold may have ended.
+    /// </summary>
     void HoldChanged(TaskId? holder)
     {
     }
@@ -261,7 +266,9 @@ internal sealed class StateObservers
 
     public void WaitsChanged(TaskId[] tasks)
     {
-        foreach (var observer in tasks.Length == 0 ? [] : _observers)
+        if (tasks.Length == 0)
+            return;
+        foreach (var observer in _observers)
             observer.WaitsChanged(tasks);
     }
 

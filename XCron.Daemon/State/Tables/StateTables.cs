@@ -8,13 +8,19 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// All tables of the state. Every change of a record goes through this class, which updates tasks, names and counters
-/// together and calls the observers. Only the applier changes it. The tables are safe for readers on other threads.
+/// Holds all tables of the state. The handlers of commands create, change and remove records only through this class,
+/// which updates the tasks, the indexes and the counters together, and calls the observers. Only the applier changes
+/// the state. The tables are safe for readers on other threads.
 /// </summary>
+/// <remarks>
+/// In a pair of parameters "before" and "after", before is null for a new task, and after is null for a removed task. A
+/// failed one-time task that is kept only so that a person can repair it "gives way": it is removed as soon as
+/// something needs its name, its queue or its memory.
+/// </remarks>
 internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) : ITaskLookup
 {
     private readonly OpenSteps _openSteps = new();
-    private long _bytesToCome;
+    private long _reservedBytes;
 
     // Written by the applier, read by any thread.
     private volatile ClusterVersion _version;
@@ -89,10 +95,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// The memory of all tasks, the calendars and the journal, including the space that tasks will need when they run.
     /// For the applier.
     /// </summary>
-    public long TaskBytes => Tasks.Bytes + Calendars.Bytes + Journal.Bytes + _bytesToCome;
+    public long TaskBytes => Tasks.Bytes + Calendars.Bytes + Journal.Bytes + _reservedBytes;
 
     private HoldWatch Holds => new(Needs, observers);
 
+    /// <summary>
+    /// Raises the cluster version, and prepares the tables for each rule that begins with the new version.
+    /// </summary>
     public ApplyResult Apply(RaiseVersion command)
     {
         var former = _version;
@@ -126,8 +135,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         return id;
     }
 
-    /// <param name="record">Of a task with a new id.</param>
-    /// <param name="name">Free, or empty for none.</param>
+    /// <summary>Stores a task with a new id. The name must be free, or empty for a task without a name.</summary>
     public void Create(TaskRecord record, ReadOnlySpan<byte> name)
     {
         if (!record.IsFollower)
@@ -142,11 +150,11 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Sets.Add(record);
         ExpectBytes(TaskGrowth.Of(record));
         Counters.CountCreated(record);
-        TellDebts(null, record);
+        ReportDebts(null, record);
         Index(null, record);
         observers.TaskChanged(record.Id, record);
         Chains.Relink(null, record);
-        TellRedefined(null, record);
+        ReportNewDefinition(null, record);
     }
 
     /// <summary>Stores what a rule has made of a task, and passes the runs that have ended on to followers.</summary>
@@ -163,13 +171,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     public void ChangeFollower(TaskRecord before, TaskRecord changed) =>
         Holds.TaskChanged(before, Store(before, changed));
 
-    /// <summary>Like <see cref="Change"/>, for a new definition.</summary>
-    /// <param name="before">The record as it is.</param>
-    /// <param name="after">The record with the new definition.</param>
-    /// <param name="name">The new name, which is free or belongs to this task. Empty for no name.</param>
+    /// <summary>
+    /// Like <see cref="Change"/>, for a record with a new definition. The name must be free, belong to this task, or be
+    /// empty.
+    /// </summary>
     public void Redefine(TaskRecord before, TaskRecord after, ReadOnlySpan<byte> name)
     {
-        // If a reader finds a name while the record has the other one, the reader can see this in the record.
+        // The index of names changes before the record. A reader can notice this by comparing the name in the record.
         var oldName = before.Definition.Utf8Name;
         if (!oldName.SequenceEqual(name))
         {
@@ -184,7 +192,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         if (before.Queue != after.Queue)
             observers.TaskMoved(after.Id);
         Chains.Relink(before, after);
-        TellRedefined(before, after);
+        ReportNewDefinition(before, after);
         Changes.NoteUpdate(before, after);
     }
 
@@ -229,7 +237,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Remove(record);
     }
 
-    /// <summary>Like <see cref="Sweep"/>, for a task whose time is over or that gives way.</summary>
+    /// <summary>
+    /// Sweeps a task that has expired or gives way, and notes its due time and any unrepaired failure.
+    /// </summary>
     public void Retire(TaskRecord record, long nowMs)
     {
         SweptDueMs = SweptTimes.After(this, record, nowMs);
@@ -238,14 +248,17 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Sweep(record);
     }
 
-    /// <summary>Removes a task that <see cref="TaskRecord.GivesWay"/>. A create has a time, but no author.</summary>
+    /// <summary>
+    /// Removes the task if it <see cref="TaskRecord.GivesWay"/>. The time normally comes from the author of the
+    /// command. A create may have no author, so it passes its own time.
+    /// </summary>
     public void Displace(TaskRecord? kept, long nowMs = 0)
     {
         if (kept is { GivesWay: true })
             Retire(kept, Math.Max(Math.Max(nowMs, Changes.TimeMs), kept.ExpireAtMs));
     }
 
-    /// <summary>Null means that the task is new, or gone.</summary>
+    /// <summary>Updates the indexes that follow from the records alone.</summary>
     public void Index(TaskRecord? before, TaskRecord? after)
     {
         if (before is { GivesWay: true })
@@ -258,9 +271,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>Reserves the memory that tasks will need when they run.</summary>
-    public void ExpectBytes(long bytes) => _bytesToCome += bytes;
+    public void ExpectBytes(long bytes) => _reservedBytes += bytes;
 
-    /// <summary>The one place where a run ends. It changes no other task, and never calls itself.</summary>
+    /// <summary>
+    /// Stores a record and updates the other tables. Every run that ends passes through here. This method changes no
+    /// other task, and so never calls itself: <see cref="Chains"/> and <see cref="Backfills"/> only note what they have
+    /// to do later.
+    /// </summary>
     private TaskRecord Store(TaskRecord before, TaskRecord changed)
     {
         var change = RecordChange.Of(before, WithSettled(changed, before), Version, Failures);
@@ -274,12 +291,13 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
 
         if (!ended.IsEmpty)
-            TellEnded(before, change);
-        TellFailure(before, change);
-        TellDebts(before, after);
-        TellFailedAttempts(before, after);
+            ReportEndedRuns(before, change);
+        ReportFailureChange(before, change);
+        ReportDebts(before, after);
+        ReportFailedAttempts(before, after);
         Index(before, after);
-        if (after.Backfill is { FirstTask.Value: not 0 })
+        var isStepOfBackfill = after.Backfill is { FirstTask.Value: not 0 };
+        if (isStepOfBackfill)
             Backfills.StepChanged(before, after, ended.AsSpan());
         observers.TaskChanged(after.Id, after);
         return after;
@@ -294,7 +312,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>
     /// One change can end several runs, because a new due time ends all runs that are waiting for retries.
     /// </summary>
-    private void TellEnded(TaskRecord before, RecordChange change)
+    private void ReportEndedRuns(TaskRecord before, RecordChange change)
     {
         var (after, ended, owed, corrected) = change;
         var hadFailed = corrected is { IsFailure: true };
@@ -304,60 +322,83 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             observers.EndWithdrawn(after.Id, corrected.Sequence);
         foreach (var run in FormerRules.PassedOn(ended.AsSpan(), after, Version))
         {
-            Incidents.RunEnded(after, run, !run.HasOwnBody && before.ScheduledFailure is not null, Version);
+            var wasFailing = !run.HasOwnBody && before.ScheduledFailure is not null;
+            Incidents.RunEnded(after, run, wasFailing, Version);
             Failures.RunEnded(before, run, Version);
             observers.RunEnded(before, run);
 
             if (!after.Followers.IsEmpty && ConcernsFollowers(after, run))
             {
-                // The row of a success has lost this mark.
+                // A run loses the mark RepeatsSuccess when it succeeds, so the marks are read from its earlier state.
                 var marks = before.Runs.Find(run.Sequence)?.Marks ?? corrected?.Marks ?? RunMarks.None;
                 var deadlineMs = DebtRules.DeadlineOf(owed, run, after.NextDueMs);
                 Chains.RunEnded(new(after.Id, run, hadFailed, marks.HasFlag(RunMarks.RepeatsSuccess), deadlineMs));
             }
 
-            if (run.Status == RunStatus.Skipped
-                && after is { Ledger.SkipUntilMs: not 0, Ordering.DismissalStopsSending: false })
+            if (run.Status == RunStatus.Skipped && HasDismissalsFromInOrder(after))
                 Chains.TimesMissed(before, run);
         }
     }
 
+    /// <summary>Whether the task has switched in_order off, and still skips times that were dismissed before.</summary>
+    private static bool HasDismissalsFromInOrder(TaskRecord task) =>
+        task is { Ledger.SkipUntilMs: not 0, Ordering.DismissalStopsSending: false };
+
     /// <summary>A task can also begin or cease to fail while none of its runs ends.</summary>
-    private void TellFailure(TaskRecord before, RecordChange change)
+    private void ReportFailureChange(TaskRecord before, RecordChange change)
     {
         var after = change.After;
         var ended = change.Ended;
         if (before.HasAnyFailure && Version.Has(Rule.IncidentsIgnoreSkips))
             ended = ended.RemoveAll(static run => run.Status is RunStatus.Skipped or RunStatus.Cancelled);
         if (OrderRules.FindFailure(before, after) is { } failure)
-            Incidents.KeepsFailing(after, failure, before.ScheduledFailure is not null, Version);
-        else if (before.HasAnyFailure && (ended.IsEmpty || ended[0].IsDismissed || after.OwnBodies is not null)
-            && Version.Has(Rule.IncidentsFollowTasks))
+        {
+            Incidents.KeepsFailing(after, failure, wasFailing: before.ScheduledFailure is not null, Version);
+            return;
+        }
+
+        if (!before.HasAnyFailure || !Version.Has(Rule.IncidentsFollowTasks))
+            return;
+
+        // An ended run normally updates the incident itself. A dismissed run does not, and a task whose runs have their
+        // own bodies can have another failure left.
+        var isHandledByEndedRun = !ended.IsEmpty && !ended[0].IsDismissed && after.OwnBodies is null;
+        if (!isHandledByEndedRun)
             Incidents.FailureChanged(before, after, Changes.TimeMs, Version);
     }
 
-    /// <summary>
-    /// In order, a dismissal ends a run that would have gone on, which is no failure for followers. A run with its own
-    /// body does only a part of the work, unless the task has no other runs than manual ones.
-    /// </summary>
-    private static bool ConcernsFollowers(TaskRecord task, FinishedRun run) =>
-        !(run is { IsDismissed: true, Sequence: not 0 } && task.Ordering.DismissalStopsSending)
-        && (!run.HasOwnBody || task.Definition.IsManual);
-
-    /// <summary>Null means that the task is new, or gone. A finished task that it needed may now be removed.</summary>
-    private void TellRedefined(TaskRecord? before, TaskRecord? after)
+    private static bool ConcernsFollowers(TaskRecord task, FinishedRun run)
     {
-        if (before is null or { Ledger: null, Links: null } && after is null or { Ledger: null, Links: null })
+        // With in_order, a dismissal ends a run that would have been retried. That is no failure for the followers.
+        var isRealRun = run.Sequence != 0;
+        if (isRealRun && run.IsDismissed && task.Ordering.DismissalStopsSending)
+            return false;
+
+        // A run with its own body does only a part of the work, unless the task has only manual runs.
+        return !run.HasOwnBody || task.Definition.IsManual;
+    }
+
+    private static bool IsWatchedOrInChain(TaskRecord? task) => task?.Ledger is not null || task?.Links is not null;
+
+    /// <summary>
+    /// Updates the index of needs. The owners also check the tasks that this task has needed so far, because a finished
+    /// task can be removed once nobody needs it.
+    /// </summary>
+    private void ReportNewDefinition(TaskRecord? before, TaskRecord? after)
+    {
+        if (!IsWatchedOrInChain(before) && !IsWatchedOrInChain(after))
             return;
 
         Needs.Replace(before, after);
         var needed = (before?.Definition.Needs ?? []).Select(FindByName).OfType<TaskRecord>();
-        observers.WaitsChanged([.. needed.Select(static one => one.Id)]);
+        observers.WaitsChanged([.. needed.Select(static task => task.Id)]);
+
+        // For an update, Change has already done this.
         if (before is null || after is null)
             Holds.TaskChanged(before, after);
     }
 
-    private void TellDebts(TaskRecord? before, TaskRecord after)
+    private void ReportDebts(TaskRecord? before, TaskRecord after)
     {
         if (before?.Ledger is null && after.Ledger is null)
             return;
@@ -368,7 +409,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>An attempt fails by its result, by a report, or by the silence of its worker.</summary>
-    private void TellFailedAttempts(TaskRecord before, TaskRecord after)
+    private void ReportFailedAttempts(TaskRecord before, TaskRecord after)
     {
         foreach (var run in after.Runs)
         {
@@ -415,6 +456,6 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         ExpectBytes(-TaskGrowth.Of(record));
         observers.TaskChanged(record.Id, null);
         Chains.Relink(record, null);
-        TellRedefined(record, null);
+        ReportNewDefinition(record, null);
     }
 }

@@ -3,9 +3,12 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Tables;
 
-/// <summary>The whole state after one log entry. Any thread can read it while the state changes.</summary>
+/// <summary>
+/// The whole state after one log entry, from which snapshots and backups are written. Any thread can read the view
+/// while the state goes on changing.
+/// </summary>
 /// <param name="Header">Everything but the tasks. Do not modify it.</param>
-/// <param name="Tasks">The tasks. Those that change are kept twice until the view is disposed.</param>
+/// <param name="Tasks">The tasks. A task that changes later is kept twice until the view is disposed.</param>
 internal sealed record StateView(SnapshotHeader Header, FrozenTasks Tasks) : IDisposable
 {
     /// <summary>Returns a task as <see cref="Records"/> shows it, or null to leave it out.</summary>

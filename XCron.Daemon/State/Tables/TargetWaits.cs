@@ -4,19 +4,21 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// The latest period in which due runs were waiting for each busy target. With it, a new owner can tell such runs from
-/// missed ones. Only the applier changes it. Any thread can read it.
+/// The latest period in which due runs were waiting for each busy target (a host, with a queue or without). If the
+/// owner of these runs dies, the new owner sees here that they were waiting for their turn, and were not missed. Only
+/// the applier changes the table. Any thread can read it.
 /// </summary>
 internal sealed class TargetWaits
 {
     public const int MaxWaits = 1024;
 
     /// <summary>
-    /// Only a member with 0.7 stores this in place of a queue, while it keeps runs from an endpoint in trouble.
+    /// A member with the release 0.7 stores this in place of a queue name while it holds runs back from an endpoint in
+    /// trouble. The host of such a wait is the hash of the endpoint.
     /// </summary>
-    private const string OfEndpoint = "*";
+    private const string EndpointMarker = "*";
 
-    /// <summary>Such a wait counts for this long after it was last renewed.</summary>
+    /// <summary>The wait for an endpoint counts for this long after it was last renewed.</summary>
     private const long EndpointWaitLastsMs = 20_000;
 
     // Volatile: the applier replaces the array, and the firing loops read it.
@@ -32,10 +34,13 @@ internal sealed class TargetWaits
     public HashSet<uint> EndpointsHeldBy07(long nowMs) =>
     [
         .. from wait in _waits
-           where wait.Queue == OfEndpoint && wait.UntilMs >= nowMs - EndpointWaitLastsMs
+           where wait.Queue == EndpointMarker && wait.UntilMs >= nowMs - EndpointWaitLastsMs
            select wait.Host,
     ];
 
+    /// <summary>
+    /// Stores waits. Each replaces the earlier wait for its target. Only the latest targets are kept.
+    /// </summary>
     public void Put(IReadOnlyCollection<TargetWait> waits)
     {
         if (waits.Count == 0)

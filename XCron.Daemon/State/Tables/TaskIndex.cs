@@ -72,6 +72,7 @@ internal sealed class TaskIndex
             return _tasks.GetValueOrDefault(name)?.Contains(task) == true;
     }
 
+    /// <summary>Whether the task is listed under the first name in its definition.</summary>
     public bool Contains(TaskRecord task) =>
         !IsEmpty && _namesIn(task.Definition) is [var name, ..] && Contains(name, task.Id);
 
@@ -84,8 +85,13 @@ internal sealed class TaskIndex
             lock (_lock)
             {
                 if (!_tasks.TryGetValue(name, out var tasks))
-                    _tasks[name] = tasks = [];
-                _count += tasks.Add(task) ? 1 : 0;
+                {
+                    tasks = [];
+                    _tasks[name] = tasks;
+                }
+
+                if (tasks.Add(task))
+                    _count++;
             }
         }
     }
@@ -93,7 +99,9 @@ internal sealed class TaskIndex
     /// <summary>Does nothing for a task that is not in the index.</summary>
     public void Remove(TaskRecord task)
     {
-        foreach (var name in IsEmpty ? [] : _namesIn(task.Definition))
+        if (IsEmpty)
+            return;
+        foreach (var name in _namesIn(task.Definition))
         {
             lock (_lock)
             {
@@ -106,7 +114,10 @@ internal sealed class TaskIndex
         }
     }
 
-    /// <summary>Null means that the task is new, or gone. A reader never misses a name that the task keeps.</summary>
+    /// <summary>
+    /// Follows a change. Before is null for a new task, and after is null for a removed task. A reader never misses a
+    /// name that the task keeps.
+    /// </summary>
     public void Replace(TaskRecord? before, TaskRecord? after)
     {
         lock (_lock)

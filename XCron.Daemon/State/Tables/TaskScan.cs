@@ -4,9 +4,10 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Tables;
 
 /// <summary>
-/// Enumerates all tasks as bytes while the state changes, sorted by shard and id. Copies a piece at a time. Every task
-/// that exists during the whole scan is returned exactly once, as it was when its piece was copied. The scan can pause
-/// for any time. Not thread-safe.
+/// Enumerates all tasks while the state changes, sorted by shard and id, for lists and reports. Each task comes as a
+/// frame, the bytes in which the store keeps it. The scan copies a piece with several frames at a time. Every task that
+/// exists during the whole scan is returned exactly once, as it was when its piece was copied. The scan can pause for
+/// any time. Not thread-safe.
 /// </summary>
 /// <param name="tasks">The state. If it is replaced during the scan, the scan continues at the same position.</param>
 /// <param name="after">Return only tasks after this id.</param>
@@ -17,21 +18,21 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
     private const int MostBytes = 64 * 1024;
 
     private readonly TaskId _after = after;
-    private readonly TaskId[]? _only;
+    private readonly TaskId[]? _listed;
     private byte[] _piece = ArrayPool<byte>.Shared.Rent(MostBytes);
     private int _pieceBytes = FirstBytes;
     private TaskId _last = after;
     private int _shard;
-    private int _nextOnly;
+    private int _nextListed;
 
-    // The position of the current frame in the piece, and the end of the piece.
+    // Offsets in the piece: where the current frame starts, where the next frame starts, and where the last frame ends.
     private int _start;
     private int _next;
     private int _end;
 
     /// <summary>Enumerates only these tasks, in the given order.</summary>
     public TaskScan(ITaskReader tasks, TaskId[] only)
-        : this(tasks) => _only = only;
+        : this(tasks) => _listed = only;
 
     /// <summary>Tasks without a run until this time may be skipped. It can be lowered during the scan.</summary>
     public long DueByMs { get; set; } = long.MaxValue;
@@ -67,13 +68,14 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
         _piece = [];
     }
 
-    private bool Fill() => _only is null ? FillFromShard() : FillOne(_only);
+    private bool Fill() => _listed is null ? FillFromShard() : FillFromList(_listed);
 
-    private bool FillOne(TaskId[] only)
+    private bool FillFromList(TaskId[] only)
     {
-        while (_nextOnly < only.Length)
+        while (_nextListed < only.Length)
         {
-            var id = only[_nextOnly];
+            // The store copies the tasks after an id. So the first frame is the listed task, unless that task is gone.
+            var id = only[_nextListed];
             var copied = tasks.CopyFrames(
                 ShardId.Of(id), new TaskId(id.Value - 1), _piece.AsSpan(0, _pieceBytes));
             if (copied < 0)
@@ -82,7 +84,7 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
                 continue;
             }
 
-            _nextOnly++;
+            _nextListed++;
             if (copied == 0 || TaskFrame.IdOf(_piece) != id)
                 continue;
             _start = 0;
@@ -119,6 +121,9 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
         return false;
     }
 
+    /// <summary>
+    /// Makes room for a frame that did not fit. CopyFrames reports its size as a negative number, ~size.
+    /// </summary>
     private void Grow(int bytes)
     {
         _pieceBytes = bytes;

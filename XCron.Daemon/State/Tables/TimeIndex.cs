@@ -6,38 +6,52 @@ namespace XCron.Daemon.State.Tables;
 /// Finds tasks by a time in their records. It follows from the tasks, so it is not in snapshots. The applier changes
 /// it, and so do the threads that load a snapshot. Any thread can read it.
 /// </summary>
-/// <param name="timeOf">0 for a task that is not in the index.</param>
+/// <param name="timeOf">Returns the time of a task, or 0 for a task that does not belong in the index.</param>
 internal sealed class TimeIndex(Func<TaskRecord, long> timeOf)
 {
+    private const long NotIndexed = 0;
+    private const long EarliestMs = 1;
+
     private readonly Lock _lock = new();
     private readonly SortedSet<(long TimeMs, TaskId Task)> _tasks = [];
 
-    /// <summary>A pause must let go of a dismissed run at once, so such a task has the earliest time.</summary>
-    public static TimeIndex ByPauseEnd() =>
-        new(static task => task.Pause is not { } pause ? 0 : task.HeldAfterDismissal is null ? pause.UntilMs : 1);
+    /// <summary>The paused tasks that xcron resumes by itself, by the end of their pause.</summary>
+    public static TimeIndex ByPauseEnd() => new(PauseEndOf);
 
     public static TimeIndex ByBackfillStart() =>
-        new(static task => task.Backfill?.Active is { } backfill ? Math.Max(1, backfill.BeganMs) : 0);
+        new(static task => task.Backfill?.Active is { } backfill ? Math.Max(EarliestMs, backfill.BeganMs) : NotIndexed);
 
     /// <summary>The first tasks with a time up to this one, the earliest first.</summary>
     public TaskId[] Until(long untilMs, int maxTasks)
     {
         lock (_lock)
-            return [.. _tasks.TakeWhile(one => one.TimeMs <= untilMs).Take(maxTasks).Select(static one => one.Task)];
+        {
+            var reached = _tasks.TakeWhile(entry => entry.TimeMs <= untilMs);
+            return [.. reached.Take(maxTasks).Select(static entry => entry.Task)];
+        }
     }
 
-    /// <summary>Null means that the task is new, or gone.</summary>
+    /// <summary>Follows a change. Before is null for a new task, and after is null for a removed task.</summary>
     public void TaskChanged(TaskRecord? before, TaskRecord? after)
     {
-        var formerMs = before is null ? 0 : timeOf(before);
-        var timeMs = after is null ? 0 : timeOf(after);
+        var formerMs = before is null ? NotIndexed : timeOf(before);
+        var timeMs = after is null ? NotIndexed : timeOf(after);
         if (formerMs == timeMs)
             return;
         lock (_lock)
         {
             _tasks.Remove((formerMs, (before ?? after)!.Id));
-            if (timeMs != 0)
+            if (timeMs != NotIndexed)
                 _tasks.Add((timeMs, after!.Id));
         }
+    }
+
+    private static long PauseEndOf(TaskRecord task)
+    {
+        if (task.Pause is not { } pause)
+            return NotIndexed;
+
+        // A pause must release a dismissed run at once. A pause without an end has the time 0, and is not indexed.
+        return task.HeldAfterDismissal is null ? pause.UntilMs : EarliestMs;
     }
 }
