@@ -2,7 +2,7 @@ using XCron.Daemon.State;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>Where alerts go.</summary>
+/// <summary>An address to which alerts go, as the calls that list and test such addresses see it.</summary>
 /// <param name="Name">The address without secrets.</param>
 /// <param name="Hash">Identifies the address in the state.</param>
 /// <param name="Prefix">The names of the tasks that the address is limited to, or null.</param>

@@ -18,14 +18,18 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>POST /xcron/backfill: plans, begins, continues or cancels the backfill of a chain.</summary>
+/// <summary>
+/// POST /xcron/backfill: plans, begins, continues or cancels a backfill. A backfill sends the due times of a past range
+/// through a chain of tasks, one time after another. Each task of the chain is a step. The first step stores the
+/// backfill. <see cref="BackfillPlanner"/> decides which times and steps a new backfill has.
+/// </summary>
 internal sealed class BackfillOperation(StateAccess state, ApiSettings settings, MemoryBudget budget)
     : IBodyOperation<BackfillOperation.Request, BackfillResponse>
 {
     /// <summary>How often the backfill is planned again because its chain has changed in the meantime.</summary>
     private const int MaxAttempts = 8;
 
-    /// <summary>About the memory of the run that a step gets.</summary>
+    /// <summary>An estimate of the memory for the open run of one step.</summary>
     private const int StepBytes = 256;
 
     private static readonly ObjectReader<Request> Reader = new ObjectReader<Request>()
@@ -61,18 +65,27 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
 
     private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs);
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request) =>
-        Reader.ReadDocument(body, request = new Request { NowMs = state.NowMs })
-        ?? TaskKey.Read(request.Id, request.Name, out request.Key) ?? request switch
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
+    {
+        request = new Request { NowMs = state.NowMs };
+        var error = Reader.ReadDocument(body, request) ?? TaskKey.Read(request.Id, request.Name, out request.Key);
+        if (error is not null)
+            return error;
+        if (request.Cancels)
+            return null;
+
+        if (request.SinceMs == 0 || request.UntilMs == 0)
+            return ApiError.BadRequest(ActionRefusals.RangeMissing(request.SinceMs == 0));
+        if (request.SinceMs >= request.UntilMs)
+            return ApiError.BadRequest(ActionRefusals.RangeReversed(UnixTime.Format(request.UntilMs)));
+        if (request is { Again: true, IsDryRun: false, Plan: null })
         {
-            { Cancels: true } => null,
-            { SinceMs: 0 } or { UntilMs: 0 } => ApiError.BadRequest(ActionRefusals.RangeMissing(request.SinceMs == 0)),
-            _ when request.SinceMs >= request.UntilMs => ApiError.BadRequest(
-                ActionRefusals.RangeReversed(UnixTime.Format(request.UntilMs))),
-            { Again: true, IsDryRun: false, Plan: null } => ApiError.BadRequest(
-                "plan is missing; again does the work a second time, so first make a dry run, and send its plan"),
-            _ => null,
-        };
+            return ApiError.BadRequest(
+                "plan is missing; again does the work a second time, so first make a dry run, and send its plan");
+        }
+
+        return null;
+    }
 
     public async ValueTask<ApiResult<BackfillResponse>> RunAsync(Request request, ICaller caller)
     {
@@ -92,11 +105,22 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         if (request.Cancels)
             return await CancelAsync(request, task);
 
-        // Without a plan, only a backfill that has not ended is known to be the same.
-        var known = task.Backfill?.All.LastOrDefault(one =>
-            (one.SinceMs, one.UntilMs, one.FirstSequence != 0) == (request.SinceMs, request.UntilMs, request.Again)
-            && (request.Plan is { } plan ? plan == BackfillPlan.Of(one) : one.Times.Count > 0));
+        var known = task.Backfill?.All.LastOrDefault(stored => IsRepeatedBy(request, stored));
         return await (known is null ? StartAsync(request, task) : ContinueAsync(request, task, known));
+    }
+
+    /// <summary>Whether the request asks for a backfill that the task already has.</summary>
+    private static bool IsRepeatedBy(Request request, Backfill stored)
+    {
+        var hasSameRange = stored.SinceMs == request.SinceMs && stored.UntilMs == request.UntilMs;
+        var hasNewRunIds = stored.FirstSequence != 0;
+        if (!hasSameRange || hasNewRunIds != request.Again)
+            return false;
+        if (request.Plan is { } plan)
+            return plan == BackfillPlan.Of(stored);
+
+        // Without a plan, only a backfill that still has times to send is known to be the same.
+        return stored.Times.Count > 0;
     }
 
     private async Task<ApiResult<BackfillResponse>?> StartAsync(Request request, TaskRecord task)
@@ -120,6 +144,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         return request.IsDryRun ? response : await ProposeAsync(request, new() { Backfill = start }, response);
     }
 
+    /// <summary>Reports a known backfill, and restarts it if a pause, a 410 or a restore has stopped it.</summary>
     private async Task<ApiResult<BackfillResponse>?> ContinueAsync(Request request, TaskRecord task, Backfill known)
     {
         var response = ResponseOf(request, task, known) with
@@ -151,11 +176,13 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
 
     private async Task<ApiResult<BackfillResponse>?> CancelAsync(Request request, TaskRecord task)
     {
-        if ((task.Backfill?.Active is null ? Backfills.FirstOf(task, state.Tasks) : task) is not { } first)
+        var first = task.Backfill?.Active is null ? Backfills.FirstOf(task, state.Tasks) : task;
+        if (first is null)
         {
-            return task.Backfill is { All: [.., var last] }
-                ? ResponseOf(request, task, last) with { Existing = true, Backfill = ProgressOf(task.Id, request) }
-                : new ApiError(ApiCode.Conflict, ActionRefusals.NotInBackfill);
+            // No backfill is active. If the task has had a backfill, the call counts as a repeated cancel.
+            if (task.Backfill is not { All: [.., var last] })
+                return new ApiError(ApiCode.Conflict, ActionRefusals.NotInBackfill);
+            return ResponseOf(request, task, last) with { Existing = true, Backfill = ProgressOf(task.Id, request) };
         }
 
         var active = first.Backfill!.Active!;
@@ -182,13 +209,11 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
     {
         var step = state.Tasks.Find(new TaskId(active.Steps[active.Step].TaskId));
         var name = step is null ? RunWarnings.LaterStep : DebtWarnings.NameOf(step);
-        return
-        [
-            RunWarnings.LeavesUndone(
-                WaitingTimes.Name([.. active.Times], first, state.Tasks),
-                active.Step == 0 ? "" : RunWarnings.PassedSteps(name)),
-            .. step?.Runs.OfBackfill is { IsUnderWay: true } ? (Wording[])[RunWarnings.AttemptGoesOn(name)] : [],
-        ];
+        var leavesUndone = RunWarnings.LeavesUndone(
+            WaitingTimes.Name([.. active.Times], first, state.Tasks),
+            active.Step == 0 ? "" : RunWarnings.PassedSteps(name));
+        var hasAttemptUnderWay = step?.Runs.OfBackfill is { IsUnderWay: true };
+        return hasAttemptUnderWay ? [leavesUndone, RunWarnings.AttemptGoesOn(name)] : [leavesUndone];
     }
 
     private BackfillProgress? ProgressOf(TaskId id, Request request) =>
@@ -211,10 +236,16 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
                {
                    TaskId = step.Id.ToString(),
                    Name = ResponseValue.OrNull(step.Definition.Name),
-                   Runs = backfill.Times.Skip(one.Index < backfill.Step ? 1 : 0).Except(one.Item.LeftOut).Count(),
+                   Runs = CountRunsToCome(backfill, one.Index),
                },
         ],
     };
+
+    private static int CountRunsToCome(Backfill backfill, int stepIndex)
+    {
+        var hasPassedFirstTime = stepIndex < backfill.Step;
+        return backfill.Times.Skip(hasPassedFirstTime ? 1 : 0).Except(backfill.Steps[stepIndex].LeftOut).Count();
+    }
 
     internal sealed class Request
     {

@@ -18,29 +18,35 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>Finds the times and steps of a new backfill, and what a person should know about it. Use it once.</summary>
-/// <param name="state">The tasks.</param>
-/// <param name="task">Its first step.</param>
-/// <param name="sinceMs">The beginning of the range.</param>
-/// <param name="untilMs">The end of the range, which is not included.</param>
-/// <param name="again">Whether the runs get new ids.</param>
+/// <summary>
+/// Plans a new backfill for <see cref="BackfillOperation"/>: which past times it sends, which steps get a run for each
+/// time, and what a person should know. The steps are the task and all tasks that follow its successes. Use it once.
+/// </summary>
+/// <remarks>
+/// A task was created on Wednesday, and the range is Monday to Thursday. The backfill sends Monday and Tuesday, because
+/// the later times belong to the task's schedule. With <c>again</c>, it repeats the later times too, with new run ids.
+/// The range includes <c>sinceMs</c> and excludes <c>untilMs</c>.
+/// </remarks>
 internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long sinceMs, long untilMs, bool again)
 {
     private const int MaxNamed = 10;
 
     private readonly long _nowMs = state.NowMs;
+
+    // The tasks of the chain that come before the first step, the nearest first. They get no runs.
     private readonly List<TaskRecord> _earlier = [.. state.Tasks.Order.Up(task).Skip(1)];
     private readonly List<Step> _steps = [];
     private readonly List<Wording> _warnings = [];
 
     public IReadOnlyList<Wording> Warnings => _warnings;
 
-    /// <summary>The tasks from which it is planned.</summary>
+    /// <summary>The revisions on which the plan rests. The log refuses the backfill if a task has changed.</summary>
     public IEnumerable<ExpectedTask> Expected =>
         Tasks.Select(static one => new ExpectedTask { TaskId = one.Id.Value, Revision = one.Revision });
 
     private IEnumerable<TaskRecord> Tasks => _earlier.Concat(_steps.Select(static step => step.Task));
 
+    /// <summary>The first task of the whole chain, which has the schedule.</summary>
     private TaskRecord Head => _earlier.LastOrDefault(task);
 
     private Lazy<Zone?> ZoneOfDays => field ??= new(() => BusinessDays.ZoneOf(Head));
@@ -48,13 +54,14 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private Zone Zone => state.Tasks.ZoneOf(Head) ?? Zone.Utc;
 
     /// <summary>Returns the error, or null. The backfill has no times if all its runs are done or dismissed.</summary>
-    /// <param name="plannedSequence">The number of the first run by an earlier dry run, or null.</param>
+    /// <param name="plannedSequence">The number that an earlier dry run gave to the first run, or null.</param>
     /// <param name="backfill">The plan.</param>
     public ApiError? Plan(long? plannedSequence, out Backfill backfill)
     {
         backfill = new Backfill { SinceMs = sinceMs, UntilMs = untilMs };
         List<long> times = [];
-        if ((FindSteps() ?? RefuseChain() ?? FindTimes(times) ?? RefuseOpenRuns(times) ?? LeaveOut(times)) is { } error)
+        var error = FindSteps() ?? RefuseChain() ?? FindTimes(times) ?? RefuseOpenRuns(times) ?? LeaveOut(times);
+        if (error is not null)
             return error;
 
         backfill.Times.Add(times);
@@ -66,17 +73,25 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         if (backfill.Steps.Sum(static step => step.LeftOut.Count) > BackfillState.MaxLeftOut)
             return Limit(ActionRefusals.TooManyLeftOut(BackfillState.MaxLeftOut));
 
-        // A number that a step has reached since the dry run gives another plan.
-        var leastSequence = _steps.Max(static step => step.Task.RunSequence) + 1;
-        backfill.FirstSequence = !again ? 0 : Math.Max(
-            leastSequence, plannedSequence is > RunSequences.FirstRepetition and { } planned
-                ? planned
-                : RunSequences.FirstRepetition + _nowMs);
+        backfill.FirstSequence = again ? FirstSequenceOfRepetition(plannedSequence) : 0;
         backfill.Plan = HashOf(backfill);
         backfill.BeganMs = _nowMs;
         if (times.Count > 0)
             WarnOfChain(times);
         return null;
+    }
+
+    /// <summary>
+    /// Keeps the number of the dry run, so that the plan stays the same. If a step has reached that number since, the
+    /// number is higher, and the plan no longer matches that of the dry run.
+    /// </summary>
+    private long FirstSequenceOfRepetition(long? plannedSequence)
+    {
+        var lowestUnused = _steps.Max(static step => step.Task.RunSequence) + 1;
+        var wanted = plannedSequence > RunSequences.FirstRepetition
+            ? plannedSequence.Value
+            : RunSequences.FirstRepetition + _nowMs;
+        return Math.Max(lowestUnused, wanted);
     }
 
     private static ApiError Limit(Wording message) => new(ApiCode.Conflict, message, ApiReason.LimitReached);
@@ -92,13 +107,15 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private Step StepOf(TaskRecord step, Step? before)
     {
         var days = DaysOf(step);
-        return new(days, new NearbyRuns(state.Tasks, days.Account, _nowMs), before, (before?.Depth + 1) ?? 0);
+        var depth = before is null ? 0 : before.Depth + 1;
+        return new(days, new NearbyRuns(state.Tasks, days.Account, _nowMs), before, depth);
     }
 
-    /// <summary>Each step is followed by the steps after it.</summary>
+    /// <summary>Lists the steps depth first. Refuses a chain with tasks that the caller may not see.</summary>
     private ApiError? FindSteps()
     {
-        for (var next = new Stack<Step>([StepOf(task, before: null)]); next.TryPop(out var step);)
+        var next = new Stack<Step>([StepOf(task, before: null)]);
+        while (next.TryPop(out var step))
         {
             if (_steps.Count == BackfillState.MaxSteps)
                 return Limit(ActionRefusals.TooManySteps(BackfillState.MaxSteps));
@@ -121,20 +138,24 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     {
         var head = Head;
         var skipping = _steps.Find(static step => step.Task.Definition.Overlap == Overlap.Skip);
-        var why = head.Definition.Type != TaskType.Periodic ? ActionRefusals.IsOneTime
-            : head.Definition.After is not null ? ActionRefusals.PredecessorMissing
-            : head.Definition.IsManual || head.Definition.DelayMs != 0
-                || ScheduleParser.CountsFromStart(head.Definition.Format)
-                ? ActionRefusals.HasNoCron
-            : head.Definition.Watch.OnlyLatest ? ActionRefusals.OneRunIsEnough
-            : skipping is not null ? ActionRefusals.WouldSkip
-            : null;
-        return why is not null
-            ? ApiError.BadRequest(ActionRefusals.NoBackfill(NameOf(skipping?.Task ?? head), why))
-            : state.Tasks.Order.FindBackfill(task) is null ? null
-            : state.ErrorOf(ResultCode.InBackfill, default(Subject));
+        var why = head.Definition switch
+        {
+            { Type: not TaskType.Periodic } => ActionRefusals.IsOneTime,
+            { After: not null } => ActionRefusals.PredecessorMissing,
+            { IsManual: true } or { DelayMs: not 0 } => ActionRefusals.HasNoCron,
+            _ when ScheduleParser.CountsFromStart(head.Definition.Format) => ActionRefusals.HasNoCron,
+            { Watch.OnlyLatest: true } => ActionRefusals.OneRunIsEnough,
+            _ when skipping is not null => ActionRefusals.WouldSkip,
+            _ => null,
+        };
+        if (why is not null)
+            return ApiError.BadRequest(ActionRefusals.NoBackfill(NameOf(skipping?.Task ?? head), why));
+
+        var hasOtherBackfill = state.Tasks.Order.FindBackfill(task) is not null;
+        return hasOtherBackfill ? state.ErrorOf(ResultCode.InBackfill, default(Subject)) : null;
     }
 
+    /// <summary>Adds the due times of the range that the backfill may send, and warns of the other times.</summary>
     private ApiError? FindTimes(List<long> times)
     {
         var head = CalendarPlanner.AsReplanned(Head, state.Tasks.Calendars, _nowMs);
@@ -142,57 +163,85 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         if (new ScheduleCache().FindWithCalendar(head, state.Tasks.Calendars, _nowMs) is not { } schedule)
             return new ApiError(ApiCode.Conflict, ActionRefusals.ZoneMissing(terms.Timezone));
 
-        // After a change of the hour, today's run can be still to come at the old one.
         var due = new DueTimes(schedule, 0, 0, terms.EndAtMs, 0);
-        var comingMs = head.QueuedDueMs != 0 ? head.QueuedDueMs
-            : head.NextDueMs == 0 ? long.MaxValue
-            : due.NextAfter(head.NextDueMs - 1) == head.NextDueMs ? head.NextDueMs
-            : Zone.StartOf(Zone.DateOf(head.NextDueMs));
-        var beganMs =
+        var firstUnusedMs = FirstUnusedMs(head, due);
+        var taskBeganMs =
             _earlier.Append(task).Max(static one => Math.Max(one.CreateTimeMs, one.Definition.Terms.StartAtMs - 1));
-        var pastMs = Math.Min(untilMs - 1, _nowMs);
-        var usedMs = Math.Min(pastMs, comingMs - 1);
-        var lastMs = again ? usedMs : Math.Min(usedMs, beganMs);
-        if (CountAfter(sinceMs - 1, lastMs) is > BackfillState.MaxTimes and var count)
-            return Limit(ActionRefusals.TooManyTimes(count, BackfillState.MaxTimes));
-        for (var timeMs = due.NextAfter(sinceMs - 1); timeMs != 0 && timeMs <= lastMs; timeMs = due.NextAfter(timeMs))
-            times.Add(_steps.Select(step => step.Days.FindRun(timeMs)).FirstOrDefault(ms => ms is not null) ?? timeMs);
 
-        if (CountAfter(lastMs, usedMs) is > 0 and var later)
+        // Three ends within the range: of the past, of what the schedule has used, and of what the backfill sends.
+        var pastEndMs = Math.Min(untilMs - 1, _nowMs);
+        var usedEndMs = Math.Min(pastEndMs, firstUnusedMs - 1);
+        var sentEndMs = again ? usedEndMs : Math.Min(usedEndMs, taskBeganMs);
+
+        var count = CountInRange(due, sinceMs - 1, sentEndMs);
+        if (count > BackfillState.MaxTimes)
+            return Limit(ActionRefusals.TooManyTimes(count, BackfillState.MaxTimes));
+        for (var dueMs = due.NextAfter(sinceMs - 1); dueMs != 0 && dueMs <= sentEndMs; dueMs = due.NextAfter(dueMs))
+            times.Add(FindRunOfDay(dueMs) ?? dueMs);
+
+        var later = CountInRange(due, sentEndMs, usedEndMs);
+        if (later > 0)
         {
             _warnings.Add(RunWarnings.LeftOutLater(InWords.Count(later, "run", "runs"), later));
-            WarnOfUnowed(due, Math.Max(lastMs, sinceMs - 1), usedMs);
+            WarnOfUnowed(due, Math.Max(sentEndMs, sinceMs - 1), usedEndMs);
         }
 
-        if (CountAfter(usedMs, pastMs) is > 0 and var coming)
+        var coming = CountInRange(due, usedEndMs, pastEndMs);
+        if (coming > 0)
             _warnings.Add(RunWarnings.LeftOutComing(InWords.Count(coming, "run", "runs"), coming));
         return times.Count > 0 ? null : new ApiError(
             ApiCode.NoSuchTask,
             Wording.Sentences([ActionRefusals.NothingToBackfill, .. _warnings]),
             ApiReason.NoSuchTime);
-
-        long CountAfter(long afterMs, long upToMs) =>
-            Math.Max(afterMs, sinceMs - 1) is var fromMs && fromMs < upToMs ? due.Count(fromMs, upToMs) : 0;
     }
 
-    /// <summary>An earlier schedule did not have these times, so no list of repairs has them.</summary>
+    /// <summary>From this time on, the schedule itself will send the runs. The maximum if it sends no more.</summary>
+    private long FirstUnusedMs(TaskRecord head, DueTimes due)
+    {
+        if (head.QueuedDueMs != 0)
+            return head.QueuedDueMs;
+        if (head.NextDueMs == 0)
+            return long.MaxValue;
+
+        // After a change of the hour, today's run can still be due at the old hour. It stands for the whole day.
+        var isOnSchedule = due.NextAfter(head.NextDueMs - 1) == head.NextDueMs;
+        return isOnSchedule ? head.NextDueMs : Zone.StartOf(Zone.DateOf(head.NextDueMs));
+    }
+
+    /// <summary>The scheduled time of a run that a step has had for the day of this due time, or null.</summary>
+    private long? FindRunOfDay(long dueMs) =>
+        _steps.Select(step => step.Days.FindRun(dueMs)).FirstOrDefault(static runMs => runMs is not null);
+
+    private long CountInRange(DueTimes due, long afterMs, long upToMs)
+    {
+        var fromMs = Math.Max(afterMs, sinceMs - 1);
+        return fromMs < upToMs ? due.Count(fromMs, upToMs) : 0;
+    }
+
+    /// <summary>
+    /// Names the times after the task began for which it has no run, skip or dismissal. An earlier schedule did not
+    /// have these times, so no list of repairs shows them.
+    /// </summary>
     private void WarnOfUnowed(DueTimes due, long afterMs, long lastMs)
     {
         var days = _steps[0].Days;
         var unowed = new List<long>();
+        var timeMs = afterMs;
         for (var count = 0; count < BackfillState.MaxTimes; count++)
         {
-            if ((afterMs = due.NextAfter(afterMs)) == 0 || afterMs > lastMs)
+            timeMs = due.NextAfter(timeMs);
+            if (timeMs == 0 || timeMs > lastMs)
                 break;
-            if (days.FindRun(afterMs) is null && !days.IsForgotten(afterMs)
-                && days.Account.At(afterMs) is { Skip: null, Standing: not Standing.Dismissed })
-                unowed.Add(afterMs);
+            var mayHaveRun = days.FindRun(timeMs) is not null || days.IsForgotten(timeMs);
+            if (!mayHaveRun && days.Account.At(timeMs) is { Skip: null, Standing: not Standing.Dismissed })
+                unowed.Add(timeMs);
         }
 
         if (unowed.Count > 0)
             _warnings.Add(RunWarnings.NeverOwed(Name(unowed)));
     }
 
+    /// <summary>Refuses a range with an open run. In order, an unsettled earlier time refuses it too.</summary>
     private ApiError? RefuseOpenRuns(List<long> times)
     {
         var firstMs = Math.Min(sinceMs, times[0]);
@@ -215,7 +264,11 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             ApiReason.EarlierTimeOpen);
     }
 
-    /// <summary>Notes the steps that get no run, and removes the times for which none does.</summary>
+    /// <summary>
+    /// Notes for each step the times for which it gets no run, and removes the times that all steps leave out. If a
+    /// step has done Monday, only that step leaves Monday out. If a step has dismissed Monday, the steps after it
+    /// leave Monday out too.
+    /// </summary>
     private ApiError? LeaveOut(List<long> times)
     {
         var before = _earlier.ConvertAll(DaysOf);
@@ -231,10 +284,13 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             {
                 var time = TimeOf(step.Days, timeMs);
                 var verdict = Judge(step, time, timeMs);
-                if (verdict is not (Verdict.Send or Verdict.Done) || (endMs != 0 && timeMs > endMs)
-                    || (verdict != Verdict.Done && step.Before?.Blocked.Contains(timeMs) == true))
+                var isDone = verdict == Verdict.Done;
+                var isAfterEnd = endMs != 0 && timeMs > endMs;
+                var isBlockedBefore = step.Before is { } previous && previous.Blocked.Contains(timeMs);
+                if (verdict is not (Verdict.Send or Verdict.Done) || isAfterEnd || (isBlockedBefore && !isDone))
                     step.Blocked.Add(timeMs);
-                if (step.Blocked.Contains(timeMs) || verdict == Verdict.Done)
+
+                if (step.Blocked.Contains(timeMs) || isDone)
                     step.LeftOut.Add(timeMs);
                 else if (!again && time.IsUnsettled && Repair.IsInDoubt(step.Task, time, keepsId: true))
                     return InDoubt(step.Task, timeMs);
@@ -254,20 +310,25 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
     private Verdict Judge(Step step, TimeAccount time, long plannedMs)
     {
-        // "dismiss --until" also covers the times before the task, which nobody has meant.
+        // "dismiss --until" also covers the times before the task was created, which nobody has meant to dismiss.
         var isDismissed = time is { Standing: Standing.Dismissed, IsForgotten: false }
             && (time.Result is not null || step.Days.FindRun(plannedMs) is not null
                 || time.ScheduledMs > step.Task.CreateTimeMs);
 
         // A follower cannot have done a day that the step before it has yet to do.
-        var mayBeDone = step.Before?.LeftOut.Contains(plannedMs) != false && step.Days.IsForgotten(plannedMs);
-        var ofSameDay = again || !time.IsUnsettled ? null : step.Nearby.OfSameDay(time);
-        return isDismissed ? Verdict.Dismissed
-            : again ? Verdict.Send
-            : time.Standing == Standing.Succeeded || ofSameDay?.Standing == Standing.Succeeded ? Verdict.Done
-            : time.ScheduledMs != plannedMs || ofSameDay is not null ? Verdict.AtOtherHour
-            : !time.IsUnsettled && mayBeDone ? Verdict.Unknown
-            : Verdict.Send;
+        var waitsForStepBefore = step.Before is { } before && !before.LeftOut.Contains(plannedMs);
+        var mayBeDone = !waitsForStepBefore && step.Days.IsForgotten(plannedMs);
+        var ofSameDay = !again && time.IsUnsettled ? step.Nearby.OfSameDay(time) : null;
+
+        if (isDismissed)
+            return Verdict.Dismissed;
+        if (again)
+            return Verdict.Send;
+        if (time.Standing == Standing.Succeeded || ofSameDay?.Standing == Standing.Succeeded)
+            return Verdict.Done;
+        if (time.ScheduledMs != plannedMs || ofSameDay is not null)
+            return Verdict.AtOtherHour;
+        return !time.IsUnsettled && mayBeDone ? Verdict.Unknown : Verdict.Send;
     }
 
     private static Wording WarningOf(Verdict verdict, Wording times) => verdict switch
@@ -288,28 +349,44 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private void WarnOfChain(List<long> times)
     {
         var tasks = _steps.ConvertAll(static step => step.Task);
-        if (tasks.FindAll(one => one.Definition is { Needs: [_, ..] } or { Terms.DeadlineMs: not 0 }
-            || one.Definition.Terms.StartAtMs > times[0]) is [_, ..] limited)
+        var limited = tasks.FindAll(one => HasLimitThatBackfillIgnores(one, times[0]));
+        if (limited.Count > 0)
             _warnings.Add(RunWarnings.IgnoresLimits(Names(limited)));
-        if (tasks.FindAll(static one => one.Phase == TaskPhase.Paused) is [_, ..] paused)
+
+        var paused = tasks.FindAll(static one => one.Phase == TaskPhase.Paused);
+        if (paused.Count > 0)
             _warnings.Add(RunWarnings.SendsPaused(Names(paused)));
+
         if (again && _steps.Exists(step => times.Exists(step.Days.IsForgotten)))
             _warnings.Add(RunWarnings.RangeForgotten);
-        if (times.FindAll(timeMs => _steps.Exists(step => step.Days.HasExtraRun(timeMs))) is [_, ..] extra)
-            _warnings.Add(RunWarnings.ExtraRun(Name(extra)));
+
+        var withExtraRun = times.FindAll(timeMs => _steps.Exists(step => step.Days.HasExtraRun(timeMs)));
+        if (withExtraRun.Count > 0)
+            _warnings.Add(RunWarnings.ExtraRun(Name(withExtraRun)));
+
         if (!again && FindUnmatched(times) is [_, ..] nearby)
             _warnings.Add(RunWarnings.RunsNearby(string.Join(", ", nearby.Select(ms => DebtCauses.Format(ms, Zone)))));
-
-        if (again && task.Backfill?.All.LastOrDefault(one =>
-            one.FirstSequence != 0 && one.SinceMs <= times[^1] && times[0] <= one.DoneUntilMs) is { } former)
+        if (again && FindEarlierRepetition(times) is { } former)
             _warnings.Add(RunWarnings.RepeatedBefore(DebtCauses.Format(former.BeganMs, Zone)));
 
+        // The tasks outside the backfill that have one of its steps in their needs.
         var needers = tasks.SelectMany(one => state.Tasks.Needs.Of(one.Definition.Name)).Distinct()
             .Select(state.Tasks.Find).OfType<TaskRecord>().ExceptBy(tasks.Select(static one => one.Id), one => one.Id);
         _warnings.AddRange(needers.Select(needer => WarningOf(needer, times[0])).OfType<Wording>().Take(MaxNamed));
     }
 
-    /// <summary>The first few. The later steps have had the same times as the first.</summary>
+    private static bool HasLimitThatBackfillIgnores(TaskRecord step, long firstMs) =>
+        step.Definition is { Needs: [_, ..] } or { Terms.DeadlineMs: not 0 }
+        || step.Definition.Terms.StartAtMs > firstMs;
+
+    /// <summary>The latest backfill with again that has already repeated some of these times, or null.</summary>
+    private Backfill? FindEarlierRepetition(List<long> times) => task.Backfill?.All.LastOrDefault(former =>
+        former.FirstSequence != 0 && former.SinceMs <= times[^1] && times[0] <= former.DoneUntilMs);
+
+    /// <summary>
+    /// The first few runs of another schedule that are near these times, and may be for the same period. Only the first
+    /// step is asked, because the later steps have had the same times.
+    /// </summary>
     private List<long> FindUnmatched(List<long> times) =>
     [
         .. times.Where(timeMs => !_steps[0].LeftOut.Contains(timeMs)).Select(_steps[0].Days.Account.At)
@@ -328,7 +405,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             : RunWarnings.NeederIsDone(NameOf(needer), WaitingTimes.Name(ran, needer, state.Tasks));
     }
 
-    /// <summary>Scheduled runs outside the range do not change it. An edit of a step does.</summary>
+    /// <summary>Identifies the plan. An edit of a step changes the hash, but a run outside the range does not.
+    /// </summary>
     private ulong HashOf(Backfill backfill)
     {
         var hash = new ManagedSha256();
@@ -337,7 +415,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         return BinaryPrimitives.ReadUInt64LittleEndian(hash.Finish());
     }
 
-    /// <summary>What a step gets for a time. All but the first leave it out.</summary>
+    /// <summary>Whether a step gets a run for a time. All values but Send are reasons to leave the time out.</summary>
     private enum Verdict
     {
         Send,
@@ -351,6 +429,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     {
         public TaskRecord Task => Days.Account.Task;
 
+        /// <summary>The times for which this step gets no run.</summary>
         public HashSet<long> LeftOut { get; } = [];
 
         /// <summary>The left-out times for which the steps after it get no run either.</summary>

@@ -24,8 +24,11 @@ internal sealed class CancelRunOperation(StateAccess state, ApiSettings settings
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out CancelRun request) =>
-        Reader.ReadDocument(body, request = new CancelRun());
+    public ApiError? Read(ReadOnlyMemory<byte> body, out CancelRun request)
+    {
+        request = new CancelRun();
+        return Reader.ReadDocument(body, request);
+    }
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(CancelRun request, ICaller caller)
     {

@@ -12,7 +12,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>POST /xcron/dismissRun: settles times without a run.</summary>
+/// <summary>
+/// POST /xcron/dismissRun: a person says that one time, or all times up to a time, need no success. The call dismisses
+/// them in one task, or in each step of its chain. <see cref="DismissalPlan"/> makes the command for each task.
+/// </summary>
 internal sealed class DismissRunOperation(StateAccess state, ApiSettings settings)
     : IBodyOperation<DismissRunOperation.Request, DismissResponse>
 {
@@ -60,14 +63,17 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         var error = Reader.ReadDocument(body, request) ?? TaskKey.Read(request.Id, request.Name, out request.Key);
         if (error is not null)
             return error;
-        return (request.ScheduledMs, request.UntilMs) switch
-        {
-            (0, 0) => ApiError.BadRequest("scheduled_time and until are both missing; one of them is required"),
-            (not 0, not 0) => ApiError.BadRequest("scheduled_time and until are both given; use only one of them"),
-            var (timeMs, _) when request.Followers == Run && (timeMs == 0 || timeMs > request.NowMs) =>
-                ApiError.BadRequest(ActionRefusals.FollowersNeedPastTime),
-            _ => null,
-        };
+        var hasOneTime = request.ScheduledMs != 0;
+        var hasUntil = request.UntilMs != 0;
+        if (!hasOneTime && !hasUntil)
+            return ApiError.BadRequest("scheduled_time and until are both missing; one of them is required");
+        if (hasOneTime && hasUntil)
+            return ApiError.BadRequest("scheduled_time and until are both given; use only one of them");
+
+        var hasOnePastTime = hasOneTime && request.ScheduledMs <= request.NowMs;
+        if (request.Followers == Run && !hasOnePastTime)
+            return ApiError.BadRequest(ActionRefusals.FollowersNeedPastTime);
+        return null;
     }
 
     public async ValueTask<ApiResult<DismissResponse>> RunAsync(Request request, ICaller caller)
@@ -84,8 +90,9 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     }
 
     /// <summary>
-    /// The first step goes first. If the call ends halfway, the next step owes the time, and status says so. In the
-    /// other order, a first step that succeeds meanwhile would silently lose its followers.
+    /// Dismisses the times in the task and then in its later steps. If the call ends halfway, the next step owes the
+    /// time, and status says so. In the other order, a first step that succeeds meanwhile would silently lose its
+    /// followers.
     /// </summary>
     private async Task<ApiResult<DismissResponse>> DismissStepsAsync(Request request, CancellationToken aborted)
     {
@@ -104,7 +111,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         var warnings = new List<Wording>();
         foreach (var step in steps)
         {
-            // A later step cannot have had an attempt for a time that the one before it has not done.
+            // In order, a later step cannot have had an attempt for a time that the step before it has not done.
             var own = request with
             {
                 Key = new TaskKey(step.Id, null), Skips = request.Skips || (first.IsInOrder && step.IsFollower),
@@ -139,8 +146,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         }
 
         var dismissed = done.Sum(static step => step.Dismissed);
-        if (dismissed == 0 && request.UntilMs == 0
-            && state.AccountOf(first).At(request.ScheduledMs).Standing != Standing.Dismissed)
+        var foundNoTime = dismissed == 0 && request.UntilMs == 0;
+        if (foundNoTime && state.AccountOf(first).At(request.ScheduledMs).Standing != Standing.Dismissed)
             warnings.Add(RunWarnings.NothingDismissed);
         return new DismissResponse
         {
@@ -157,8 +164,9 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     {
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
-        if (request.ScheduledMs > state.NowMs && !task.Ordering.DismissalStopsSending
-            && !(request.Skips && task.IsFollower))
+        var isFuture = request.ScheduledMs > state.NowMs;
+        var mayDismissAhead = task.Ordering.DismissalStopsSending || (request.Skips && task.IsFollower);
+        if (isFuture && !mayDismissAhead)
         {
             return ApiError.BadRequest(
                 ActionRefusals.NotDueYet(
@@ -180,8 +188,12 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         if (plan.Error is { } refusal)
             return refusal;
 
-        var result = request.IsDryRun ? plan.Predict() : null;
-        if (result is null)
+        DismissResult result;
+        if (request.IsDryRun)
+        {
+            result = plan.Predict();
+        }
+        else
         {
             var outcome = await DismissalWriter.ProposeAsync(state, plan.Command);
             if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })

@@ -12,13 +12,21 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
-/// Judges a dismissal by the task as it is. The log applies the command only to that revision, so the answers hold.
+/// Decides for <see cref="DismissalPlan"/> whether the dismissal of one task is refused, and which warnings it gets.
+/// The log applies the command only to this revision of the task, so the answers are still true then.
 /// </summary>
+/// <remarks>
+/// The command has either one time (ScheduledMs) or all times up to UntilMs; the other field is 0. In a task with
+/// in_order, a dismissed time is never sent. In any other task, a dismissal only ends the debt. The parameter
+/// <c>skips</c> is the request's "skip", by which a person accepts that a time without any attempt is dismissed.
+/// </remarks>
 internal sealed class DismissalCheck(StateAccess state, TaskAccount account, DismissRun command)
 {
     private const int MaxNamed = 10;
 
     private readonly TaskRecord _task = account.Task;
+
+    // The latest time that the command dismisses.
     private readonly long _lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
 
     // Whether a person has done work by hand that a backfill has yet to finish.
@@ -27,128 +35,187 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
     private ApiError? InBackfill => state.ErrorOf(ResultCode.InBackfill, default(Subject));
 
-    /// <summary>Whether the schedule, or a step before the task, has yet to bring a time up to the last one.</summary>
-    private bool IsComing => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs)
-        || state.Tasks.Order.Up(_task).Skip(1).Any(step => step.IsStillDue(_lastMs)
-            || new RecordAccount(step).Debts
-                .Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs)));
+    /// <summary>Whether the task's own schedule has yet to start a dismissed time.</summary>
+    private bool IsStillDue => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs);
 
-    /// <summary>Whether the ledger must keep the dismissal of one time until that time arrives.</summary>
-    public bool IsAhead(bool skips) => command.ScheduledMs != 0 && IsComing
-        && (_task.Ordering.DismissalStopsSending
-            || (skips && _task.IsFollower && state.Tasks.Order.OwesDismissed(_task)));
+    /// <summary>Whether a dismissed time has yet to reach the task, from its schedule or an earlier step.</summary>
+    private bool IsComing => IsStillDue || state.Tasks.Order.Up(_task).Skip(1).Any(HasYetToPassOn);
 
-    public ApiError? Refuse(bool skips)
+    /// <summary>
+    /// Whether the ledger must keep the dismissal of one time until that time arrives. For example, on Monday a person
+    /// dismisses Tuesday's run of a task in order.
+    /// </summary>
+    public bool IsAhead(bool skips)
     {
-        if (command.Ahead && account.Debts.Count >= Ledger.MaxDebts - 1 && account.At(_lastMs).Debt is null)
-        {
-            return new ApiError(
-                ApiCode.Conflict, ActionRefusals.TooManyListed(Ledger.MaxDebts),
-                ApiReason.LimitReached);
-        }
-
-        if (_isDoneInBackfill && RefuseInBackfill() is { } refusal)
-            return refusal;
-        if (!_task.Ordering.DismissalStopsSending)
-        {
-            return skips && !_task.IsFollower && IsComing ? ApiError.BadRequest(ActionRefusals.SkipWithoutOrder) : null;
-        }
-
-        if (account.Runs.Find(run => Covers(run.ScheduledMs) && run.Open is { } open && IsAtWork(open)) is { } busy)
-            return InProgress(busy.Sequence);
-
-        var isUntried = command.Ahead || (command.UntilMs > account.DismissedUntilMs && IsComing)
-            || account.Unsettled.Any(time => Covers(time.ScheduledMs)
-                && (time.Latest is { } run ? run.Attempt == 0 : time.Standing is Standing.Coming or Standing.Skipped));
-        return skips || !isUntried ? null : new ApiError(
-            ApiCode.Conflict,
-            ActionRefusals.NeverAttempted,
-            ApiReason.SkipRequired);
+        if (command.ScheduledMs == 0 || !IsComing)
+            return false;
+        if (_task.Ordering.DismissalStopsSending)
+            return true;
+        return skips && _task.IsFollower && state.Tasks.Order.OwesDismissed(_task);
     }
 
+    /// <summary>Returns why the command must not be sent, or null.</summary>
+    public ApiError? Refuse(bool skips)
+    {
+        var isLedgerFull = command.Ahead && account.Debts.Count >= Ledger.MaxDebts - 1;
+        if (isLedgerFull && account.At(_lastMs).Debt is null)
+            return new(ApiCode.Conflict, ActionRefusals.TooManyListed(Ledger.MaxDebts), ApiReason.LimitReached);
+        if (_isDoneInBackfill && RefuseInBackfill() is { } refusal)
+            return refusal;
+        if (_task.Ordering.DismissalStopsSending)
+            return RefuseInOrder(skips);
+
+        // The schedule would send the time anyway, so "skip" would promise too much.
+        var skipsInVain = skips && !_task.IsFollower && IsComing;
+        return skipsInVain ? ApiError.BadRequest(ActionRefusals.SkipWithoutOrder) : null;
+    }
+
+    /// <summary>The warnings for a call that does not say what the followers do.</summary>
+    /// <param name="dismissed">How many times the command has dismissed.</param>
     public Wording[] WarningsOf(long dismissed)
     {
-        Wording?[] warnings = [OfTask(dismissed), dismissed == 0 && !_task.IsInOrder ? null : OfFollowers()];
+        var asksFollowers = dismissed != 0 || _task.IsInOrder;
+        Wording?[] warnings = [WarningOfTask(dismissed), asksFollowers ? WarningOfFollowers() : null];
         return [.. warnings.OfType<Wording>()];
     }
 
-    /// <summary>For a call that says what the followers do. One step of many can have nothing to dismiss.</summary>
-    public Wording[] WarningsOfStep(long dismissed) => OfTask(dismissed) is { } warning
-        && (warning != RunWarnings.NothingDismissed
-            || (command.RunsFollowers && account.At(_lastMs).Standing != Standing.Dismissed))
-            ? [warning]
-            : [];
+    /// <summary>The warnings for a call that says what the followers do.</summary>
+    public Wording[] WarningsOfStep(long dismissed)
+    {
+        if (WarningOfTask(dismissed) is not { } warning)
+            return [];
+        if (warning != RunWarnings.NothingDismissed)
+            return [warning];
 
+        // It is normal that one step of many has nothing to dismiss. But a call that runs the followers has only one
+        // step, so its time is wrong unless the call is a repeat.
+        var hasWrongTime = command.RunsFollowers && account.At(_lastMs).Standing != Standing.Dismissed;
+        return hasWrongTime ? [warning] : [];
+    }
+
+    /// <summary>Whether the command dismisses this time. The time 0 stands for none.</summary>
     private bool Covers(long timeMs) => timeMs != 0 && command.ScheduledMs <= timeMs && timeMs <= _lastMs;
 
-    /// <summary>Only the backfill starts the later steps. It must have reached this one, and be able to end it.
+    private bool HasYetToPassOn(TaskRecord earlierStep) =>
+        earlierStep.IsStillDue(_lastMs)
+        || new RecordAccount(earlierStep).Debts
+            .Any(debt => debt.State != DebtState.Dismissed && Covers(debt.ScheduledMs));
+
+    /// <summary>
+    /// Monday's run has failed, and Tuesday waits for it. A dismissal of Monday is allowed between two attempts. A
+    /// dismissal until Tuesday needs "skip", because Tuesday has had no attempt and would never get one.
+    /// </summary>
+    private ApiError? RefuseInOrder(bool skips)
+    {
+        if (account.Runs.Find(run => Covers(run.ScheduledMs) && IsAtWork(run)) is { } busy)
+            return InProgress(busy.Sequence);
+
+        var coversComingTime = command.Ahead || (command.UntilMs > account.DismissedUntilMs && IsComing);
+        var coversUntriedTime =
+            coversComingTime || account.Unsettled.Any(time => Covers(time.ScheduledMs) && HasHadNoAttempt(time));
+        if (coversUntriedTime && !skips)
+            return new ApiError(ApiCode.Conflict, ActionRefusals.NeverAttempted, ApiReason.SkipRequired);
+        return null;
+    }
+
+    private static bool HasHadNoAttempt(TimeAccount time) =>
+        time.Latest is { } run ? run.Attempt == 0 : time.Standing is Standing.Coming or Standing.Skipped;
+
+    /// <summary>
+    /// During a backfill, only the backfill starts the later steps. So it must have reached this task with this time,
+    /// and the dismissal must be able to end the backfill's run.
     /// </summary>
     private ApiError? RefuseInBackfill()
     {
         if (_task.Runs.OfBackfill is { } run && Covers(run.ScheduledMs))
         {
-            return run.IsUnderWay && !_task.Ordering.DismissalStopsSending ? InProgress(run.Sequence)
-                : state.Tasks.Version.Has(Rule.StepsDoneByHand) ? null
-                : InBackfill;
+            if (run.IsUnderWay && !_task.Ordering.DismissalStopsSending)
+                return InProgress(run.Sequence);
+            return state.Tasks.Version.Has(Rule.StepsDoneByHand) ? null : InBackfill;
         }
 
-        // If the turn is with a later step, the call is a repeat.
-        var isReached = Backfills.FirstOf(_task, state.Tasks)?.Backfill!.Active is { } backfill
-            && Covers(backfill.Times[0]) && state.Tasks.Find(Backfills.TurnOf(backfill)) is { } turn
-            && state.Tasks.Order.Up(turn).Any(step => step.Id == _task.Id);
-        return isReached || _task.Followers.IsEmpty ? null : InBackfill;
+        return HasBackfillReachedTask() || _task.Followers.IsEmpty ? null : InBackfill;
+    }
+
+    /// <summary>
+    /// Whether the backfill is at the dismissed time, and at this task or a later step. If it is at a later step, the
+    /// call is a repeat.
+    /// </summary>
+    private bool HasBackfillReachedTask()
+    {
+        var backfill = Backfills.FirstOf(_task, state.Tasks)?.Backfill!.Active;
+        if (backfill is null || !Covers(backfill.Times[0]))
+            return false;
+
+        var currentStep = state.Tasks.Find(Backfills.TurnOf(backfill));
+        return currentStep is not null && state.Tasks.Order.Up(currentStep).Any(step => step.Id == _task.Id);
     }
 
     private ApiError InProgress(long sequence) => new(
         ApiCode.Conflict, ActionRefusals.AttemptInProgress(RunId.Format(_task.Id, sequence)), ApiReason.RunInProgress);
 
-    private bool IsAtWork(OpenRun run) =>
-        run.CanExpire || (run.State == RunState.Claimed && state.Tasks.Ownership.IsAlive(run.ClaimedBy));
-
-    private Wording? OfFollowers()
+    /// <summary>Whether a worker has the run as a long job, or a live node has claimed it.</summary>
+    private bool IsAtWork(RunAccount run)
     {
-        var owing = _task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>()
-            .Where(task => state.Tasks.Order.OwesDismissed(task) && !task.Skips(_lastMs)
-                && (IsComing || new RecordAccount(task).FirstUnsettledMs <= _lastMs))
+        if (run.Open is not { } open)
+            return false;
+        return open.CanExpire || (open.State == RunState.Claimed && state.Tasks.Ownership.IsAlive(open.ClaimedBy));
+    }
+
+    /// <summary>Names the followers that still owe a dismissed time, or will owe it.</summary>
+    private Wording? WarningOfFollowers()
+    {
+        var owing = _task.Followers.Select(state.Tasks.Find).OfType<TaskRecord>().Where(KeepsDebt)
             .Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
         return owing.Count == 0 ? null : RunWarnings.NextStepOwes(string.Join(", ", owing));
     }
 
-    /// <summary>A repeated call is no error, but a wrong time must not look like a success.</summary>
-    private Wording? OfTask(long dismissed)
+    private bool KeepsDebt(TaskRecord follower)
     {
-        var task = _task;
-        var lastMs = _lastMs;
-        if (dismissed == 0 && account.OlderDebts.UntilMs is var olderMs && lastMs <= olderMs)
+        if (!state.Tasks.Order.OwesDismissed(follower) || follower.Skips(_lastMs))
+            return false;
+        return IsComing || new RecordAccount(follower).FirstUnsettledMs <= _lastMs;
+    }
+
+    private Wording? WarningOfTask(long dismissed)
+    {
+        // A repeated call is no error, but a wrong time must not look like a success.
+        if (dismissed == 0)
         {
-            return RunWarnings.OnlyCounted(UnixTime.Format(olderMs));
+            var onlyCountedUntilMs = account.OlderDebts.UntilMs;
+            if (_lastMs <= onlyCountedUntilMs)
+                return RunWarnings.OnlyCounted(UnixTime.Format(onlyCountedUntilMs));
+            if (command.ScheduledMs != 0)
+                return RunWarnings.NothingDismissed;
         }
 
-        if (dismissed == 0 && command.ScheduledMs != 0)
-            return RunWarnings.NothingDismissed;
+        return _task.Ordering.DismissalStopsSending ? null : WarningOfFurtherSending();
+    }
 
-        if (task.Ordering.DismissalStopsSending)
-            return null;
-        if (task.RetriesForTime)
+    /// <summary>For a task that is not in order: says what may still be sent in spite of the dismissal.</summary>
+    private Wording? WarningOfFurtherSending()
+    {
+        if (_task.RetriesForTime)
         {
-            return task.Runs.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork)
-                ? RunWarnings.MayStillWork
-                : null;
+            var mayStillWork = _task.Runs.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork);
+            return mayStillWork ? RunWarnings.MayStillWork : null;
         }
 
         var open = account.Runs.Find(run => run.Open is { State: not RunState.Stopping } && Covers(run.ScheduledMs));
-        if (open is not null && !(_isDoneInBackfill && open.Open!.IsOfBackfill))
+        if (open is not null)
         {
-            return RunWarnings.StillOpen(RunId.Format(task.Id, open.Sequence));
+            var isEndedByDismissal = _isDoneInBackfill && open.Open!.IsOfBackfill;
+            if (!isEndedByDismissal)
+                return RunWarnings.StillOpen(RunId.Format(_task.Id, open.Sequence));
         }
 
-        if (!task.IsWatched)
-            return lastMs > command.NowMs ? RunWarnings.FutureNotDismissed : null;
+        if (!_task.IsWatched)
+            return _lastMs > command.NowMs ? RunWarnings.FutureNotDismissed : null;
+        if (!IsStillDue)
+            return null;
 
-        var isPaused = task.Phase == TaskPhase.Paused;
-        return (task.IsStillDue(lastMs) || Covers(task.QueuedDueMs))
-            && !(isPaused && task.Definition.Terms.Misfire == Misfire.Skip)
-            ? RunWarnings.StillSent(isPaused)
-            : null;
+        var isPaused = _task.Phase == TaskPhase.Paused;
+        var isSkippedByResume = isPaused && _task.Definition.Terms.Misfire == Misfire.Skip;
+        return isSkippedByResume ? null : RunWarnings.StillSent(isPaused);
     }
 }

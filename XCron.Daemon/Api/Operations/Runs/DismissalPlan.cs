@@ -9,19 +9,30 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>The command that dismisses times of one task, for dismissRun, its dry run and changeTasks.</summary>
+/// <summary>
+/// Makes the command that dismisses times of one task, for dismissRun, its dry run and changeTasks. The state has no
+/// time zones, so the command carries the due times that the ledger does not list yet.
+/// </summary>
 internal sealed class DismissalPlan
 {
+    /// <summary>As NextOwedMs, a time long past makes the debt watch check the task at once.</summary>
+    private const long AtOnceMs = 1;
+
+    /// <summary>As NextOwedMs, 0 keeps the value that the ledger has.</summary>
+    private const long UnchangedMs = 0;
+
     private readonly StateAccess _state;
     private readonly TaskRecord _task;
+
+    // Null unless the task is watched and has a next due time.
     private readonly DueTimes? _due;
 
     public DismissalPlan(StateAccess state, ApiSettings settings, TaskRecord task, DismissalWish wish)
     {
-        // A time of a paused task is not named before its deadline, and can be dismissed all the same.
         var nowMs = state.NowMs;
         _state = state;
-        _task = task = CalendarPlanner.AsReplanned(task, state.Tasks.Calendars, nowMs);
+        task = CalendarPlanner.AsReplanned(task, state.Tasks.Calendars, nowMs);
+        _task = task;
         _due = task is { IsWatched: true, NextDueMs: not 0 }
             ? new ScheduleCache().FindDueTimes(task, state.Tasks.Calendars)
             : null;
@@ -38,20 +49,22 @@ internal sealed class DismissalPlan
             ScheduledMs = wish.ScheduledMs == 0 ? 0 : timeMs,
             UntilMs = wish.UntilMs == 0 ? 0 : timeMs,
             NowMs = nowMs,
+
+            // The ledger of a paused task lists a time only at its deadline, but a person can dismiss it earlier.
             Owed = DebtPlanner.Name(task, _due, nowMs),
             RunsFollowers = wish.RunsFollowers,
         };
         Check = new DismissalCheck(state, account, Command);
         if (state.Tasks.Version.Has(Rule.TimesInOrder))
         {
-            // In order, the watch must list the times for which there is room now.
-            Command.NextOwedMs = task.Ordering.ListsOldestDebts ? 1 : _due?.NextAfter(nowMs) ?? 0;
+            // In order, the dismissal makes room in the ledger, so the watch must list further times.
+            Command.NextOwedMs = task.Ordering.ListsOldestDebts ? AtOnceMs : NextDueAfter(nowMs);
             Command.ExpireAtMs = settings.ExpireAtMs(nowMs);
             Command.Ahead = foundMs is not null && Check.IsAhead(wish.Skips);
         }
 
-        if (Math.Max(Command.UntilMs, account.DismissedUntilMs) > nowMs && Command.UntilMs != 0
-            && state.Tasks.Version.Has(Rule.OwedComingTimes))
+        var changesFutureTimes = Command.UntilMs != 0 && Math.Max(Command.UntilMs, account.DismissedUntilMs) > nowMs;
+        if (changesFutureTimes && state.Tasks.Version.Has(Rule.OwedComingTimes))
             Command.Coming = DebtPlanner.NameComing(task, _due, nowMs, Command.UntilMs);
 
         var skipsUnknownTime = foundMs is null && wish is { Skips: true, UntilMs: 0 };
@@ -80,22 +93,29 @@ internal sealed class DismissalPlan
         };
     }
 
-    /// <summary>The log cannot tell which of the times that a task in order only counts come after until.</summary>
+    /// <summary>
+    /// Corrects the counts that the log returns. A task in order lists its oldest debts and only counts the later ones,
+    /// so the log does not know their times. If Monday and Tuesday are only counted and until is Monday, the log
+    /// reports both as dismissed, although Tuesday is still outstanding.
+    /// </summary>
     public DismissResult Correct(DismissResult result)
     {
-        var hasEndedCounted = Command is { UntilMs: not 0, Owed.Later: > 0 } && result.Dismissed > Command.Owed.Later
-            && result.Outstanding == 0;
+        var hasCountedDebts = Command is { UntilMs: not 0, Owed.Later: > 0 };
+        var hasEndedCounted = hasCountedDebts && result.Dismissed > Command.Owed.Later && result.Outstanding == 0;
         var lastOwedMs = Math.Max(Command.UntilMs, Command.NowMs - _task.Definition.Watch.WithinMs);
-        var left = hasEndedCounted ? _due!.Count(Command.UntilMs, lastOwedMs) : 0;
-        return new() { Dismissed = result.Dismissed - left, Outstanding = result.Outstanding + left };
+        var stillOwed = hasEndedCounted ? _due!.Count(Command.UntilMs, lastOwedMs) : 0;
+        return new() { Dismissed = result.Dismissed - stillOwed, Outstanding = result.Outstanding + stillOwed };
     }
+
+    private long NextDueAfter(long nowMs) => _due?.NextAfter(nowMs) ?? UnchangedMs;
 }
 
-/// <summary>The times that a person wants to dismiss. Only one of the two is not 0.</summary>
+/// <summary>What a person wants to dismiss: one time, or all times up to UntilMs. The other field is 0.</summary>
 internal sealed record DismissalWish(long ScheduledMs, long UntilMs)
 {
     /// <summary>Whether it includes times that have had no attempt.</summary>
     public bool Skips { get; init; }
 
+    /// <summary>Whether the work was done by hand, so that the followers of successes start.</summary>
     public bool RunsFollowers { get; init; }
 }

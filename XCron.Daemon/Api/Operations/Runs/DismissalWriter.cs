@@ -6,7 +6,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>Writes a dismissal to the log, and sees to it that its task is no longer failing.</summary>
+/// <summary>Writes a dismissal to the log, and makes sure that its task no longer counts as failing.</summary>
 /// <remarks>
 /// If a dismissal ends a run that is being retried, the log keeps the failure of that run open. That rule is released,
 /// and cannot change without a new cluster version. A second dismissal finds the run ended, and closes the failure. If
@@ -16,15 +16,22 @@ internal static class DismissalWriter
 {
     private const int MaxTries = 5;
 
-    /// <summary>Returns the outcome of the first command, which has all the effects that a client is told.</summary>
+    /// <summary>Returns the outcome of the first command, which has all the effects that the client sees.</summary>
     public static async Task<ProposeOutcome> ProposeAsync(StateAccess state, DismissRun command)
     {
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(command));
-        var mayBeOpen = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok };
-        for (var tries = 0; mayBeOpen && tries < MaxTries && PlanSecond(state, command) is { } second; tries++)
+        if (outcome is not ProposeOutcome.Applied { Result.Code: ResultCode.Ok })
+            return outcome;
+
+        for (var tries = 0; tries < MaxTries; tries++)
         {
-            mayBeOpen = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(second))
-                is ProposeOutcome.Applied { Result.Code: ResultCode.Changed };
+            if (PlanSecond(state, command) is not { } second)
+                break;
+
+            var secondOutcome = await state.Replica.ProposeAsync(TaskCommands.EncodeDismiss(second));
+            var hasTaskChanged = secondOutcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed };
+            if (!hasTaskChanged)
+                break;
         }
 
         return outcome;
@@ -33,9 +40,11 @@ internal static class DismissalWriter
     /// <summary>Null unless the task is failing because of a run that has ended and is dismissed.</summary>
     private static DismissRun? PlanSecond(StateAccess state, DismissRun first)
     {
-        if (state.Tasks.Find(new TaskId(first.TaskId)) is not { ScheduledFailure: { } failure } task
-            || state.AccountOf(task).At(failure.ScheduledMs)
-                is not { Standing: Standing.Dismissed, Latest: not { IsOpen: true } })
+        if (state.Tasks.Find(new TaskId(first.TaskId)) is not { ScheduledFailure: { } failure } task)
+            return null;
+
+        var time = state.AccountOf(task).At(failure.ScheduledMs);
+        if (time.Standing != Standing.Dismissed || time.Latest is { IsOpen: true })
             return null;
 
         return new DismissRun

@@ -6,16 +6,17 @@ using XCron.Daemon.Node.History;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.StatusMessages;
+using XCron.Daemon.Text;
 using XCron.Daemon.Text.Errors;
 using XCron.Proto.History;
 using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>GET /xcron/listHistory: what has become of runs and tasks, in the order of the log, newest first.</summary>
-/// <param name="state">Only a renamed task is looked up there.</param>
-/// <param name="history">Null if this node has none.</param>
-/// <param name="clusterView">Names the nodes.</param>
+/// <summary>
+/// GET /xcron/listHistory: what has become of runs and tasks, in the order of the log, newest first. The rows come from
+/// the files of the history, and <c>history</c> is null if this node keeps none.
+/// </summary>
 internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? history, IClusterView clusterView)
     : IQueryOperation<ListHistoryOperation.Request, HistoryResponse>
 {
@@ -76,8 +77,14 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         var status = query[Status] is TaskWords.Succeeded ? "ok" : query[Status];
         if (status is not null && !Statuses.Contains(status))
             return query.Refuse(Status, status);
-        if ((query[Cursor] is { } cursor ? ReadCursor(cursor) : Position.Last) is not { } from)
-            return query.Refuse(Cursor, query[Cursor]!);
+        var from = Position.Last;
+        if (query[Cursor] is { } cursor)
+        {
+            if (ReadCursor(cursor) is not { } position)
+                return query.Refuse(Cursor, cursor);
+            from = position;
+        }
+
         if (PageLimit.Read(query, out var limit) is { } badLimit)
             return badLimit;
         if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
@@ -89,10 +96,12 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
             Run = run,
+
+            // The values of HistoryStatus begin at 1, so no status gives 0, which matches any row.
             Status = (HistoryStatus)(Array.IndexOf(Statuses, status) + 1),
             Team = state.Guard?.Prefix.Text ?? "",
 
-            // The family of a task without a name has the query of its URL, which no row has.
+            // A task without a name has its URL as its family. Rows keep no query, so the filter must drop it too.
             Family = selector.Family?.Split('?', '#')[0],
             Match = selector.Match?.Split('?', '#')[0],
         };
@@ -105,6 +114,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
         var query = request.Query;
+
+        // The id also finds the rows from before a rename.
         if (query.Name.Length > 0 && state.Tasks.FindByName(query.Name) is { } task)
             query = query with { TaskId = task.Id.Value };
         var page = history is null
@@ -117,41 +128,57 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             CompleteSince = Moment.OrNull(page.Newest?.CompleteSinceMs ?? 0),
             NextCursor = page.Next is var (term, entry, ordinal) ? $"{term:x}-{entry:x}-{ordinal:x}" : null,
             Unfinished = page.IsOutOfTime,
-            Warnings = page.Error is not null ? [$"Rows may be missing: {page.Error}."]
-                : query.UrlPrefix.Contains('?') ? [QueryIsNotKept]
-                : null,
+            Warnings = WarningsOf(page, query),
         };
     }
 
+    private static Wording[]? WarningsOf(HistoryPage page, HistoryQuery query)
+    {
+        if (page.Error is not null)
+            return [$"Rows may be missing: {page.Error}."];
+        return query.UrlPrefix.Contains('?') ? [QueryIsNotKept] : null;
+    }
+
+    /// <summary>The key is the default if the request names no task, and the run is 0 if it names no run.</summary>
     private static ApiError? ReadTask(QueryValues query, out TaskKey key, out long run)
     {
         key = default;
         run = 0;
         var id = query[TaskKey.IdField.Name];
         var name = query[TaskKey.NameField.Name];
+        var namesTask = id is not null || name is not null;
         if (query["run_id"] is not { } runId)
-            return (id ?? name) is null ? null : TaskKey.Read(id, name, out key);
-        if (RunId.Parse(runId) is not var (task, sequence))
+            return namesTask ? TaskKey.Read(id, name, out key) : null;
+        if (RunId.Parse(runId) is not { } parsed)
             return query.Refuse("run_id", runId);
-        key = new TaskKey(task, null);
-        run = sequence;
-        return (id ?? name) is null ? null : ApiError.BadRequest("run_id is given, so leave out task_id and name");
+        key = new TaskKey(parsed.Task, null);
+        run = parsed.Sequence;
+        return namesTask ? ApiError.BadRequest("run_id is given, so leave out task_id and name") : null;
     }
 
-    private static Position? ReadCursor(string text) =>
-        Array.ConvertAll(text.Split('-'), NumberOf) is [>= 0 and var term, >= 0 and var entry, var ordinal]
-        && ordinal is >= 0 and <= int.MaxValue
-            ? new Position(term, entry, (int)ordinal)
-            : null;
+    /// <summary>A cursor is "term-entry-ordinal" in hexadecimal. Returns null for any other text.</summary>
+    private static Position? ReadCursor(string text)
+    {
+        if (Array.ConvertAll(text.Split('-'), NumberOf) is not [var term, var entry, var ordinal])
+            return null;
+        var isValid = term >= 0 && entry >= 0 && ordinal is >= 0 and <= int.MaxValue;
+        return isValid ? new Position(term, entry, (int)ordinal) : null;
+    }
 
+    /// <summary>Returns -1 if the text is no hexadecimal number.</summary>
     private static long NumberOf(string digits) =>
         long.TryParse(digits, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out var value) ? value : -1;
 
-    /// <summary>The tasks of a restored or lost cluster have lived before this log began.</summary>
-    private bool IsComplete(HistoryQuery query, HistorySpan newest) => query.BeginMs != 0
-        ? query.BeginMs > newest.CompleteSinceMs
-        : newest is { After.Term: 0, ImportedMs: 0 }
-            && clusterView.Read() is { FollowsAnother: false } cluster && !cluster.Lost.Any();
+    /// <summary>Whether the history reaches back as far as the query does.</summary>
+    private bool IsComplete(HistoryQuery query, HistorySpan newest)
+    {
+        if (query.BeginMs != 0)
+            return query.BeginMs > newest.CompleteSinceMs;
+
+        // The query asks for all time. The tasks of a restored or lost cluster have lived before this log began.
+        var beginsWithLog = newest is { After.Term: 0, ImportedMs: 0 };
+        return beginsWithLog && clusterView.Read() is { FollowsAnother: false } cluster && !cluster.Lost.Any();
+    }
 
     private PastRunResponse ResponseOf(HistoryRow row) => new()
     {

@@ -18,6 +18,10 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// GET /xcron/listRuns: the runs of one task, or the latest runs of all tasks. Runs in progress come first, followed by
 /// the others from new to old.
 /// </summary>
+/// <remarks>
+/// The rows have three sources: the account of the one task or the node's recent runs, <see cref="ComingRuns"/> for
+/// runs that have not started, and <see cref="UnsettledRuns"/> for the lists with one row for each scheduled time.
+/// </remarks>
 internal sealed class ListRunsOperation(
     StateAccess state, IRecentRuns recentRuns, ComingRuns comingRuns, IClusterView clusterView, ApiSettings settings)
     : IQueryOperation<ListRunsOperation.Request, RunListResponse>
@@ -91,19 +95,16 @@ internal sealed class ListRunsOperation(
             return ApiError.BadRequest("run_id is given, so leave out task_id, name and status");
         if (SelectorQuery.Read(query, state.NowMs, out var selector) is { } badFilter)
             return badFilter;
-        if (query[Status] is { } status and not ("ok" or TaskWords.Succeeded or "failed" or "skipped" or "cancelled"
-            or Dismissed or RunPresenter.Running or Retrying or RunPresenter.Waiting or Due or Outstanding
-            or Unsettled))
-            return query.Refuse(Status, status);
-        if (query[Status] == Unsettled && !isOfOneTask)
-            return ApiError.BadRequest("status is unsettled, so task_id or name is required");
-        if (selector.EndedSinceMs != 0
-            && query[Status] is Due or Outstanding or Unsettled or Retrying
-                or RunPresenter.Running or RunPresenter.Waiting)
-            return ApiError.BadRequest($"ended_since is given, but status is {query[Status]}; leave one of them out");
+        if (RefuseStatus(query, selector, isOfOneTask) is { } badStatus)
+            return badStatus;
         RunCursor? after = null;
-        if (query[Cursor] is { } cursor && (after = ReadCursor(cursor)) is null)
-            return query.Refuse(Cursor, cursor);
+        if (query[Cursor] is { } cursor)
+        {
+            after = ReadCursor(cursor);
+            if (after is null)
+                return query.Refuse(Cursor, cursor);
+        }
+
         if (PageLimit.Read(query, out var limit) is { } badLimit)
             return badLimit;
         if (ReadConsistency.Read(query, out var consistency) is { } badConsistency)
@@ -124,11 +125,33 @@ internal sealed class ListRunsOperation(
     {
         if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
-        if (request.Task is { } key && (request.Record = key.FindIn(state.Tasks)) is null)
-            return key.NotFound();
-        if (request.Run is var (task, _))
-            request.Record = state.Tasks.Find(task);
+        if (request.Task is { } key)
+        {
+            request.Record = key.FindIn(state.Tasks);
+            if (request.Record is null)
+                return key.NotFound();
+        }
+
+        if (request.Run is { } run)
+            request.Record = state.Tasks.Find(run.Task);
         return Find(request);
+    }
+
+    private static ApiError? RefuseStatus(QueryValues query, RunSelector selector, bool isOfOneTask)
+    {
+        if (query[Status] is not { } status)
+            return null;
+
+        var isOfEndedRuns = status is "ok" or TaskWords.Succeeded or Failed or "skipped" or "cancelled" or Dismissed;
+        var isOfOtherRuns =
+            status is RunPresenter.Running or Retrying or RunPresenter.Waiting or Due or Outstanding or Unsettled;
+        if (!isOfEndedRuns && !isOfOtherRuns)
+            return query.Refuse(Status, status);
+        if (status == Unsettled && !isOfOneTask)
+            return ApiError.BadRequest("status is unsettled, so task_id or name is required");
+        if (selector.EndedSinceMs != 0 && isOfOtherRuns)
+            return ApiError.BadRequest($"ended_since is given, but status is {status}; leave one of them out");
+        return null;
     }
 
     private static string WriteCursor(RunCursor last)
@@ -158,7 +181,7 @@ internal sealed class ListRunsOperation(
             BinaryPrimitives.ReadInt64BigEndian(cursor[24..]));
     }
 
-    /// <summary>Failed runs are also listed after the history has dropped them.</summary>
+    /// <summary>The open and ended runs of a task. Some requests add failed runs that its history dropped.</summary>
     private static IEnumerable<TaskRun> RowsOf(TaskAccount account, Request request) =>
     [
         .. from run in account.Runs where run.IsOpen select TaskRun.Of(account.Task, run.Open!),
@@ -166,9 +189,10 @@ internal sealed class ListRunsOperation(
            select TaskRun.Of(account.Task, row),
     ];
 
-    private List<TaskRun> Known(Request request, TaskAccount? account, int most)
+    /// <summary>The first matching runs that are open or have ended. Without an account, of all tasks.</summary>
+    private List<TaskRun> FindStarted(Request request, TaskAccount? account, int maxRuns)
     {
-        var found = new FirstFew<TaskRun, RunCursor>(most);
+        var found = new FirstFew<TaskRun, RunCursor>(maxRuns);
         foreach (var run in account is null ? OfAllTasks(request) : RowsOf(account, request))
         {
             if (request.Matches(run) && (request.Status != Dismissed || IsDismissed(run, account)))
@@ -178,8 +202,7 @@ internal sealed class ListRunsOperation(
         return found.Take();
     }
 
-    /// <summary>The recent runs of all tasks are as they have ended, so only the task knows of a later dismissal.
-    /// </summary>
+    /// <summary>A recent run does not change after its end, so only its task knows of a later dismissal.</summary>
     private bool IsDismissed(TaskRun run, TaskAccount? only)
     {
         if (run.Ended is { Status: RunStatus.Ok })
@@ -191,7 +214,10 @@ internal sealed class ListRunsOperation(
             : account.At(run.ScheduledMs).Standing == Standing.Dismissed;
     }
 
-    /// <summary>Failed orders can push a settlement out of the recent runs, but its task still has it.</summary>
+    /// <summary>
+    /// The node's recent runs. Many failed one-time tasks can push the failure of a periodic task out of them, so a
+    /// list of failed periodic runs also asks the tasks themselves.
+    /// </summary>
     private IEnumerable<TaskRun> OfAllTasks(Request request)
     {
         var runs = recentRuns.Read();
@@ -214,22 +240,30 @@ internal sealed class ListRunsOperation(
     private RunListResponse Find(Request request)
     {
         var account = request.Record is null ? null : state.AccountOf(request.Record);
-        if (request is { Status: Outstanding or Unsettled }
-            or { Status: RunPresenter.Waiting, Record.Ordering.WaitsForEarlierTimes: true })
-        {
-            var unsettled = new UnsettledRuns(state, _presenter);
-            var rows = unsettled.Find(request);
-            return new RunListResponse
-            {
-                Runs = rows.Take(request.Limit).Select(static one => one.Row),
-                Complete = account is not { Task.IsWatched: false } || request.Status == Outstanding
-                    || (IsComplete(request, account) && unsettled.ListsAllSkipped(request, account)),
-                NextCursor = rows.Count > request.Limit ? WriteCursor(rows[request.Limit - 1].Place) : null,
-            };
-        }
+        var hasRowForEachTime = request.Status is Outstanding or Unsettled
+            || request is { Status: RunPresenter.Waiting, Record.Ordering.WaitsForEarlierTimes: true };
+        return hasRowForEachTime ? ListTimes(request, account) : ListRuns(request, account);
+    }
 
+    private RunListResponse ListTimes(Request request, TaskAccount? account)
+    {
+        var unsettled = new UnsettledRuns(state, _presenter);
+        var rows = unsettled.Find(request);
+
+        // A ledger accounts for every owed time. A task without a ledger knows only the times in its history.
+        var isFromLedger = account is null || account.Task.IsWatched || request.Status == Outstanding;
+        return new RunListResponse
+        {
+            Runs = rows.Take(request.Limit).Select(static one => one.Row),
+            Complete = isFromLedger || (IsComplete(request, account) && unsettled.ListsAllSkipped(request, account!)),
+            NextCursor = rows.Count > request.Limit ? WriteCursor(rows[request.Limit - 1].Cursor) : null,
+        };
+    }
+
+    private RunListResponse ListRuns(Request request, TaskAccount? account)
+    {
         // Read one more than the page needs, to know whether there is another page.
-        var runs = request.Status == Due ? [] : Known(request, account, request.Limit + 1);
+        var runs = request.Status == Due ? [] : FindStarted(request, account, request.Limit + 1);
 
         // Runs that have not started are the last ones in the order.
         if (request.Status is Due or RunPresenter.Waiting)
@@ -239,17 +273,20 @@ internal sealed class ListRunsOperation(
         var repairs = new RepairPresenter(state, account);
         return new RunListResponse
         {
-            Runs = runs.Take(request.Limit).Select(run => repairs.With(
-                account is null && HasFormerUrl(run, urls)
-                    ? _presenter.Of(run) with { UrlChanged = true }
-                    : _presenter.Of(run, account, attempts?[run.Place.Sequence]),
-                run)),
+            Runs = runs.Take(request.Limit).Select(run => repairs.With(RowOf(run), run)),
             Complete = IsComplete(request, account),
             NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,
         };
+
+        TaskRunResponse RowOf(TaskRun run) => account is null && HasFormerUrl(run, urls)
+            ? _presenter.Of(run) with { UrlChanged = true }
+            : _presenter.Of(run, account, attempts?[run.Place.Sequence]);
     }
 
-    /// <summary>The recent runs of all tasks keep the beginning of the URL that they had when they ended.</summary>
+    /// <summary>
+    /// Whether the task's URL has changed since the run ended. A recent run keeps only the beginning of a long URL.
+    /// <paramref name="urls"/> caches the present URL of each task, or null if the task is gone.
+    /// </summary>
     private bool HasFormerUrl(TaskRun run, Dictionary<TaskId, string?> urls)
     {
         if (run.Ended is null)
@@ -260,10 +297,13 @@ internal sealed class ListRunsOperation(
             urls[run.Task] = url;
         }
 
-        return url is not null && url != run.Url
-            && (run.Url.Length < TaskRun.ShortestCut || !url.StartsWith(run.Url, StringComparison.Ordinal));
+        if (url is null || url == run.Url)
+            return false;
+        var isOnlyCut = run.Url.Length >= TaskRun.ShortestCut && url.StartsWith(run.Url, StringComparison.Ordinal);
+        return !isOnlyCut;
     }
 
+    /// <summary>False if xcron has forgotten runs that may match the request.</summary>
     private bool IsComplete(Request request, TaskAccount? account)
     {
         if (request.Status is Due or RunPresenter.Waiting or RunPresenter.Running or Retrying)
@@ -297,15 +337,11 @@ internal sealed class ListRunsOperation(
         public bool WantsOlderFailures => Status is Failed or Dismissed || Run is not null;
 
         public bool Matches(TaskRun run) =>
-            run.IsIn(this) && IsAfterCursor(run.Place)
-            && (Run is null || Run == (run.Task, run.Place.Sequence))
-            && (Status is null or Dismissed || Status == StatusOf(run)
-                || (Status == Failed && run.Ended is { IsFailure: true })
-                || (Status == Retrying && run.Open is { IsRetrying: true }));
+            run.IsIn(this) && IsAfterCursor(run.Place) && HasAskedId(run) && HasAskedStatus(run);
 
         /// <summary>Whether a row for these scheduled times is within since and until, and after the cursor.</summary>
-        public bool Covers(long firstMs, long lastMs, RunCursor place) =>
-            Covers(firstMs, lastMs) && IsAfterCursor(place);
+        public bool Covers(long firstMs, long lastMs, RunCursor position) =>
+            Covers(firstMs, lastMs) && IsAfterCursor(position);
 
         public DueQuery ToDueQuery(long nowMs) => new()
         {
@@ -319,7 +355,19 @@ internal sealed class ListRunsOperation(
             Most = Limit + 1,
         };
 
-        private bool IsAfterCursor(RunCursor place) => After is not { } after || after.CompareTo(place) < 0;
+        private bool IsAfterCursor(RunCursor position) => After is not { } after || after.CompareTo(position) < 0;
+
+        private bool HasAskedId(TaskRun run) => Run is null || Run == (run.Task, run.Place.Sequence);
+
+        /// <summary>Any run can be dismissed. The operation checks that, because it needs the task.</summary>
+        private bool HasAskedStatus(TaskRun run) => Status switch
+        {
+            null or Dismissed => true,
+            _ when Status == StatusOf(run) => true,
+            Failed => run.Ended is { IsFailure: true },
+            Retrying => run.Open is { IsRetrying: true },
+            _ => false,
+        };
 
         private static string StatusOf(TaskRun run) =>
             run.Ended is { } ended ? RunPresenter.StatusName(ended.Status) : RunPresenter.StatusName(run.Open!);

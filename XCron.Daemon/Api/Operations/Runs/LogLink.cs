@@ -3,7 +3,7 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>Fills in the setting log_url for a run. A pure function.</summary>
+/// <summary>Makes the link from a run to the service's own logs, by filling in the setting log_url.</summary>
 internal static class LogLink
 {
     /// <summary>The clocks of workers differ from xcron's, and they log a little after their last report.</summary>

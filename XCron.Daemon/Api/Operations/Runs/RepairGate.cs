@@ -9,7 +9,10 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>Adds to the verdict of <see cref="RepairCheck"/> what the state does not know: role and memory.</summary>
+/// <summary>
+/// Decides whether a caller may retry a time. <see cref="RepairCheck"/> judges by the state, and this adds the caller's
+/// role and the free memory. The parameter <c>opening</c> counts the runs of the task that the caller opens first.
+/// </summary>
 internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole role)
 {
     /// <inheritdoc cref="RepairCheck.Of"/>
@@ -28,7 +31,7 @@ internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole
         return RefuseMemory(task, opening) is { } full ? new(RepairOutcome.NoMemory) { Error = full } : verdict;
     }
 
-    /// <summary>The memory that is counted for a task includes only its first open run.</summary>
+    /// <summary>A task's first open run is already in the memory budget, so only a further run is refused.</summary>
     public ApiError? RefuseMemory(TaskRecord task, int opening = 0) =>
         task.Runs.Count + opening > 0 ? budget.RefuseGrowth(0) : null;
 }

@@ -13,20 +13,21 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// Repairs many times: for changeTasks, runFailed, and retryRun with all. Each time is judged just before its command
 /// is written, and the log checks that command again. So a call that ends halfway can be repeated. Use it once.
 /// </summary>
-/// <param name="state">The tasks.</param>
-/// <param name="judge">Gives the verdict on a time, after so many runs of its task that are being opened.</param>
-/// <param name="count">Hears once of each time what has become of it.</param>
+/// <param name="state">Finds the tasks, and proposes the commands.</param>
+/// <param name="judge">Gives the verdict on a time. The number counts the task's runs that are being opened.</param>
+/// <param name="count">Gets the final verdict on each time, once.</param>
 internal sealed class RepairLoop(
     StateAccess state, Func<RepairCheck, RepairItem, int, RepairVerdict> judge, Action<RepairItem, RepairVerdict> count)
 {
     /// <summary>The number of concurrent commands, which share a few log entries.</summary>
-    private const int AtOnce = 256;
+    private const int MaxAtOnce = 256;
 
-    // A task has room for only so many open runs. The loop waits with the others until none has got room for 10 s.
+    // A task has room for only a few open runs. Its other times wait, and the loop polls for room. The loop gives up
+    // when no time has got room for 10 s.
     private const int MaxWaiting = 100_000;
-    private const int MaxIdleLooks = 100;
+    private const int MaxIdlePolls = 100;
 
-    private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly List<(RepairItem Item, RepairVerdict Why)> _waiting = [];
     private bool _hasWaited;
@@ -39,19 +40,21 @@ internal sealed class RepairLoop(
     public int Repaired { get; private set; }
 
     /// <summary>Returns the error at which it stopped, or null.</summary>
-    /// <param name="items">Those of one task are together, the oldest first.</param>
+    /// <param name="items">The times of one task must be together, the oldest first.</param>
     /// <param name="cancellationToken">Ends the loop between two writes.</param>
     public async Task<ApiError?> RunAsync(IEnumerable<RepairItem> items, CancellationToken cancellationToken)
     {
         var error = await WriteAsync(items, cancellationToken);
-        for (var idleLooks = 0; error is null && _waiting.Count > 0 && idleLooks < MaxIdleLooks;)
+        var idlePolls = 0;
+        while (error is null && _waiting.Count > 0 && idlePolls < MaxIdlePolls)
         {
-            await Task.Delay(LookAgain, state.Time, cancellationToken);
+            await Task.Delay(PollInterval, state.Time, cancellationToken);
             RepairItem[] again = [.. from one in _waiting orderby one.Item.Task.Value, one.Item.TimeMs select one.Item];
             _waiting.Clear();
             _hasWaited = true;
             error = await WriteAsync(again, cancellationToken);
-            idleLooks = _waiting.Count < again.Length ? 0 : idleLooks + 1;
+            var hasProgressed = _waiting.Count < again.Length;
+            idlePolls = hasProgressed ? 0 : idlePolls + 1;
         }
 
         _waiting.ForEach(one => count(one.Item, one.Why));
@@ -60,7 +63,7 @@ internal sealed class RepairLoop(
 
     private async Task<ApiError?> WriteAsync(IEnumerable<RepairItem> items, CancellationToken cancellationToken)
     {
-        foreach (var some in Judge(items).Chunk(AtOnce))
+        foreach (var some in Judge(items).Chunk(MaxAtOnce))
         {
             cancellationToken.ThrowIfCancellationRequested();
             if (IsDryRun)
@@ -70,6 +73,8 @@ internal sealed class RepairLoop(
             }
 
             var outcomes = await Task.WhenAll(some.Select(one => ProposeAsync(one.Verdict.Command!)));
+
+            // An unknown outcome wins over a rejection, because its command may have been applied.
             ProposeOutcome? failed = null;
             foreach (var ((item, verdict), outcome) in some.Zip(outcomes))
             {
@@ -103,11 +108,7 @@ internal sealed class RepairLoop(
                 opening = 0;
             }
 
-            // A run that waits is judged again only when it has room.
-            var verdict = check is null ? Refusal(item, ResultCode.UnknownTask)
-                : _hasWaited && item.NeedsRoom && !check.HasRoom(item.TimeMs, opening)
-                    ? Refusal(item, ResultCode.TooManyRuns)
-                : judge(check, item, opening);
+            var verdict = VerdictOn(item, check, opening);
             if (verdict.Command is null)
             {
                 End(item, verdict);
@@ -117,6 +118,18 @@ internal sealed class RepairLoop(
             opening += verdict.Outcome == RepairOutcome.Opens ? 1 : 0;
             yield return (item, verdict);
         }
+    }
+
+    /// <summary>The check is null if the task is gone.</summary>
+    private RepairVerdict VerdictOn(RepairItem item, RepairCheck? check, int opening)
+    {
+        if (check is null)
+            return Refusal(item, ResultCode.UnknownTask);
+
+        // A time that has waited is judged again only when its task has room.
+        if (_hasWaited && item.NeedsRoom && !check.HasRoom(item.TimeMs, opening))
+            return Refusal(item, ResultCode.TooManyRuns);
+        return judge(check, item, opening);
     }
 
     private RepairVerdict AsApplied(RepairItem item, RepairVerdict verdict, ApplyResult result)
@@ -133,6 +146,7 @@ internal sealed class RepairLoop(
     private RepairVerdict Refusal(RepairItem item, long code) =>
         RepairCheck.RefusedByLog(code) with { Error = state.ErrorOf(code, new TaskKey(item.Task, null)) };
 
+    /// <summary>Counts the verdict as final, or lets the time wait for the next poll.</summary>
     private void End(RepairItem item, RepairVerdict verdict)
     {
         var lacksRoom = verdict.Outcome is RepairOutcome.NoRoom or RepairOutcome.NoMemory;
@@ -143,22 +157,28 @@ internal sealed class RepairLoop(
             return;
         }
 
-        // The real call would wait for room.
-        verdict = canWait ? new(RepairOutcome.Opens) : verdict;
-        Repaired += verdict.Outcome < RepairOutcome.Known ? 1 : 0;
+        // A dry run assumes that the real call would get room by waiting.
+        if (canWait)
+            verdict = new(RepairOutcome.Opens);
+        if (verdict.Outcome is RepairOutcome.Opens or RepairOutcome.Hastens or RepairOutcome.Dismisses)
+            Repaired++;
         count(item, verdict);
     }
 }
 
-/// <summary>A time that a call wants to repair, as the call has seen it.</summary>
-/// <param name="Task">The task.</param>
-/// <param name="TimeMs">The scheduled time.</param>
-/// <param name="Seen">Its latest run, or null if it has none.</param>
+/// <summary>
+/// A scheduled time that a call wants to repair. Seen is its latest run when the call found it, or null if it had none.
+/// </summary>
 internal sealed record RepairItem(TaskId Task, long TimeMs, RunAccount? Seen)
 {
+    /// <summary>Whether the repair opens a further run in the task.</summary>
     public bool NeedsRoom { get; init; } = Seen is not { IsOpen: true };
 
-    /// <summary>False if somebody else has retried the time since.</summary>
-    public bool Means(RunAccount latest) =>
-        latest.Sequence == Seen?.Sequence && (Seen.IsOpen || (!latest.IsOpen && latest.Attempt == Seen.Attempt));
+    /// <summary>Whether this is still the run that the call has seen. False if somebody has retried it since.</summary>
+    public bool Means(RunAccount latest)
+    {
+        if (Seen is null || latest.Sequence != Seen.Sequence)
+            return false;
+        return Seen.IsOpen || (!latest.IsOpen && latest.Attempt == Seen.Attempt);
+    }
 }

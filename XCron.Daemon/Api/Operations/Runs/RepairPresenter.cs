@@ -12,9 +12,10 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>Adds to the rows of one response what the accounts of their tasks say about them.</summary>
-/// <param name="state">Has the tasks.</param>
-/// <param name="only">The account, if all rows are of one task.</param>
+/// <summary>
+/// Adds to the rows of one response how each run can be repaired, and what it waits for. <c>only</c> is the account of
+/// the task if all rows are of one task, and otherwise null.
+/// </summary>
 internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 {
     /// <summary>An account holds a whole history, so only a few are kept.</summary>
@@ -22,12 +23,10 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 
     private readonly Dictionary<TaskId, TaskAccount?> _accounts = [];
 
-    // That of the latest row.
+    // The check for the task of the previous row. The next row is often of the same task.
     private RepairCheck? _check;
 
-    /// <param name="account">The task.</param>
-    /// <param name="language">That of the message.</param>
-    /// <param name="defaultZone">For a task that has no zone.</param>
+    /// <summary>The time of the task that a person should repair next, or null.</summary>
     public TaskTime? NextRepairOf(TaskAccount account, Language language, Zone defaultZone)
     {
         var task = account.Task;
@@ -35,20 +34,25 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         if (Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog)
             return reports.Of(backlog, task).WithWords(language);
 
-        // Clients take a cause for the sign that the run blocks others.
-        return account.NextRepair is { } time ? reports.Of(task, time).WithWords(language) with { Cause = null } : null;
+        if (account.NextRepair is not { } time)
+            return null;
+
+        // To clients, a cause means that the run blocks other runs. This run blocks none.
+        return reports.Of(task, time).WithWords(language) with { Cause = null };
     }
 
-    /// <summary>Null unless the time has come, and another one holds it back.</summary>
-    public TaskTime? WaitOf(TaskRecord task, long timeMs) =>
-        timeMs != 0 && timeMs <= state.NowMs && !task.IsAboutToSkip(timeMs)
-        && state.Tasks.Order.HoldOf(task, timeMs) is { } hold
-            ? Of(hold)
-            : null;
+    /// <summary>The unsettled time for which a due time waits. Null if the time is 0, not due yet or free.</summary>
+    public TaskTime? WaitOf(TaskRecord task, long timeMs)
+    {
+        if (timeMs == 0 || timeMs > state.NowMs || task.IsAboutToSkip(timeMs))
+            return null;
+        return state.Tasks.Order.HoldOf(task, timeMs) is { } hold ? Of(hold) : null;
+    }
 
     public TaskRunResponse With(TaskRunResponse row, TaskAccount account, TimeAccount time)
     {
-        _check = _check?.Account == account ? _check : new RepairCheck(state.Tasks, account, state.NowMs);
+        if (_check is null || _check.Account != account)
+            _check = new RepairCheck(state.Tasks, account, state.NowMs);
         var outcome = RunReports.Judge(_check, time);
         return row with
         {
@@ -61,7 +65,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         };
     }
 
-    /// <summary>Of several rows of one time, only that of its latest run has the repair.</summary>
+    /// <summary>If a time has several rows, only the row of its latest run shows the repair.</summary>
     public TaskRunResponse With(TaskRunResponse row, TaskRun run)
     {
         if (run.Ended?.Status == RunStatus.Ok || AccountOf(run.Task) is not { } account)
@@ -83,6 +87,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
             : row with { Repair = RepairWords.None, Dismissed = time.Standing == Standing.Dismissed };
     }
 
+    /// <summary>If the hold is in a task that the caller may not see, only its time is shown.</summary>
     private TaskTime Of(Hold hold) => state.Guard?.Prefix.Covers(hold.Name) == false
         ? new() { ScheduledTime = new Moment(hold.ScheduledMs) }
         : new()
@@ -92,6 +97,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
             ScheduledTime = new Moment(hold.ScheduledMs),
         };
 
+    /// <summary>A row for several skipped times shows the repair of its first unsettled time.</summary>
     private TaskRunResponse WithSkipped(TaskRunResponse row, TaskAccount account, FinishedRun skips)
     {
         var times = new ScheduledTimes(state, account).Within(skips).Select(account.At)
@@ -109,6 +115,8 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
             return account;
         if (_accounts.Count == MaxAccounts)
             _accounts.Clear();
-        return _accounts[id] = state.Tasks.Find(id) is { } task ? state.AccountOf(task) : null;
+        account = state.Tasks.Find(id) is { } task ? state.AccountOf(task) : null;
+        _accounts[id] = account;
+        return account;
     }
 }

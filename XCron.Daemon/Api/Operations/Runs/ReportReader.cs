@@ -80,11 +80,17 @@ internal static class ReportReader
         var error = Reader.ReadGivenFields(body, report, out var seen);
         if (error is null && Fields.FirstMissing(seen) is { } missing)
             return missing;
-        if (error is not null && !TrySalvage(body.Span, report = new ReportRun(), faults))
-            return error;
+        if (error is not null)
+        {
+            report = new ReportRun();
+            if (!TrySalvage(body.Span, report, faults))
+                return error;
+        }
 
         FitTexts(report, maxMessageBytes, faults);
-        warnings = faults.Count == 0 && error is not null ? [error.Message] : [.. faults.Distinct().Take(MaxWarnings)];
+        if (faults.Count == 0 && error is not null)
+            faults.Add(error.Message);
+        warnings = [.. faults.Distinct().Take(MaxWarnings)];
         return null;
     }
 
@@ -101,10 +107,13 @@ internal static class ReportReader
 
     private static bool TrySetStatus(ReportRun report, string status)
     {
-        report.Status = Ascii.EqualsIgnoreCase(status, "running") ? ReportStatus.Running
-            : Ascii.EqualsIgnoreCase(status, "ok") ? ReportStatus.Ok
-            : Ascii.EqualsIgnoreCase(status, "failed") ? ReportStatus.Failed
-            : ReportStatus.Unspecified;
+        report.Status = status switch
+        {
+            _ when Ascii.EqualsIgnoreCase(status, "running") => ReportStatus.Running,
+            _ when Ascii.EqualsIgnoreCase(status, "ok") => ReportStatus.Ok,
+            _ when Ascii.EqualsIgnoreCase(status, "failed") => ReportStatus.Failed,
+            _ => ReportStatus.Unspecified,
+        };
         return report.Status != ReportStatus.Unspecified;
     }
 
@@ -159,7 +168,8 @@ internal static class ReportReader
         return null;
     }
 
-    /// <summary>While memory is short, a worker is cut like a message, and a log is dropped.</summary>
+    /// <summary>Cuts the texts. While memory is short, the worker's name is cut further and the log is dropped.
+    /// </summary>
     private static void FitTexts(ReportRun report, int maxMessageBytes, List<string> faults)
     {
         var isScarce = maxMessageBytes < ReportRules.MaxMessageBytes;
@@ -176,7 +186,8 @@ internal static class ReportReader
             // The state masks only whole tokens, and the cut can go through one.
             text = ReportToken.Mask(text, report.Secret.Span);
             var fitting = cut(text, maxBytes);
-            if (Encoding.UTF8.GetByteCount(text) is var bytes && bytes > maxBytes)
+            var bytes = Encoding.UTF8.GetByteCount(text);
+            if (bytes > maxBytes)
             {
                 var why = isScarce ? " while the memory for tasks is short" : "";
                 faults.Insert(0, $"cut: {name} has {bytes} bytes; must have at most {maxBytes}{why}");

@@ -54,6 +54,8 @@ internal sealed class ReportRunOperation(
         };
     }
 
+    /// <summary>Returns the <see cref="ResultCode"/> of the report, or an error. With an error, the code is 0.
+    /// </summary>
     private async ValueTask<(int Code, ApiError? Error)> ReportAsync(
         ReportRun report, CancellationToken cancellationToken)
     {
@@ -70,8 +72,8 @@ internal sealed class ReportRunOperation(
 
         // This node may be behind, so only the current state can show that a report changes nothing.
         var (code, after) = Judge(report);
-        var isCurrent = after is null;
-        if (isCurrent)
+        var hasPassedBarrier = after is null;
+        if (after is null)
         {
             if (!await state.Replica.ReadBarrierAsync(cancellationToken))
                 return (0, WriteOutcome.OfBarrier);
@@ -83,9 +85,8 @@ internal sealed class ReportRunOperation(
         if (report.Status == ReportStatus.Running && !throttle.TryPass(report))
         {
             // The throttle has kept the report, and writes it later.
-            return isCurrent || await state.Replica.ReadBarrierAsync(cancellationToken)
-                ? (Judge(report).Code, null)
-                : (0, WriteOutcome.Of(new ProposeOutcome.Unknown()));
+            var isCurrent = hasPassedBarrier || await state.Replica.ReadBarrierAsync(cancellationToken);
+            return isCurrent ? (Judge(report).Code, null) : (0, WriteOutcome.Of(new ProposeOutcome.Unknown()));
         }
 
         var outcome = await state.Replica.ProposeAsync(TaskCommands.EncodeReport(report));
@@ -105,10 +106,15 @@ internal sealed class ReportRunOperation(
     {
         var latestMs = state.NowMs;
         foreach (var live in state.Tasks.Ownership.Live)
-            latestMs = live.LastRenewal.Unfit ? latestMs : Math.Max(latestMs, live.LastRenewal.NowMs);
+        {
+            if (!live.LastRenewal.Unfit)
+                latestMs = Math.Max(latestMs, live.LastRenewal.NowMs);
+        }
+
         return latestMs;
     }
 
+    /// <summary>After is the task as the report would leave it, or null if the report changes nothing.</summary>
     private (int Code, TaskRecord? After) Judge(ReportRun report) =>
         ReportRules.Judge(state.Tasks.Find(new TaskId(report.TaskId)), report, state.Tasks.Version);
 }

@@ -45,7 +45,7 @@ internal sealed class ReportThrottle(IReplica replica, TimeProvider time)
         }
     }
 
-    /// <summary>Gives a report the worker and the log of one that waits, because it may overtake that one.</summary>
+    /// <summary>Copies the worker and the log from a waiting report, which this report may overtake.</summary>
     public void AddWaitingDetails(ReportRun report)
     {
         lock (_gate)

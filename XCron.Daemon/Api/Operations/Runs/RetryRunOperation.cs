@@ -16,7 +16,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>POST /xcron/retryRun: repairs one run or one scheduled time, with its own id.</summary>
+/// <summary>
+/// POST /xcron/retryRun: sends a run again under its own id, or makes up for a time that had no run. The request names
+/// a run, a scheduled time, or all unsettled times of one task. <see cref="RepairGate"/> decides what is allowed.
+/// </summary>
 internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
     : IBodyOperation<RetryRunOperation.Request, ChangeResponse>
 {
@@ -51,7 +54,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
     {
-        if (Reader.ReadDocument(body, request = new Request { NowMs = state.NowMs }) is { } error)
+        request = new Request { NowMs = state.NowMs };
+        if (Reader.ReadDocument(body, request) is { } error)
             return error;
         if (request.Run is { } run)
         {
@@ -86,7 +90,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
 
         if (request.Run is { } run)
         {
-            if (account.FindRun(run.Sequence) is { HasOwnBody: true } own && !account.At(own.ScheduledMs).HasOwnBody)
+            var runWithBody = account.FindRun(run.Sequence) is { HasOwnBody: true } found ? found : null;
+            if (runWithBody is not null && !account.At(runWithBody.ScheduledMs).HasOwnBody)
                 return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
             return account.OfRun(run.Sequence) is { } ofRun
                 ? await RepairAsync(request, gate, check, ofRun)
@@ -109,8 +114,10 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
             return plan.Error;
 
         var repair = Repair.ForNamed(time);
-        var isDone = time.Standing == Standing.Succeeded;
-        var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? (isDone ? time.ScheduledMs : 0))
+
+        // A task can know of a success whose run it has forgotten. The number of a first run is its scheduled time.
+        var sequenceWithoutRun = time.Standing == Standing.Succeeded ? time.ScheduledMs : 0;
+        var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? sequenceWithoutRun)
         {
             Running = repair is Repair.Wait,
             Existing = plan.Outcome == RepairOutcome.Known,
@@ -127,9 +134,13 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         return ChangePresenter.ResponseOf(result, hasWarnings ? [.. plan.Warnings] : null) with
         {
             ScheduledTime = new Moment(time.ScheduledMs),
-            Repair = !result.Existing ? (repair is Repair.MakeUp ? RepairWords.MakeUp : RepairWords.Retry)
-                : result.Running ? RepairWords.Wait
-                : RepairWords.None,
+            Repair = result switch
+            {
+                { Existing: true, Running: true } => RepairWords.Wait,
+                { Existing: true } => RepairWords.None,
+                _ when repair is Repair.MakeUp => RepairWords.MakeUp,
+                _ => RepairWords.Retry,
+            },
             Owed = time.IsUnsettled,
             Settled = time.IsSettled || time.IsForgotten,
             Forgotten = time.IsForgotten,
@@ -137,7 +148,9 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         };
     }
 
-    /// <summary>Opens as many runs as the task has room for. A further call begins at the first that had none.
+    /// <summary>
+    /// Opens as many runs as the task has room for. The response has the first time that got no room, at which the
+    /// client's next call begins.
     /// </summary>
     private async Task<ApiResult<ChangeResponse>> RepairAllAsync(Request request, RepairGate gate, TaskAccount account)
     {

@@ -22,10 +22,13 @@ namespace XCron.Daemon.Api.Operations.Runs;
 internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget, IRecentRuns recentRuns)
     : IBodyOperation<RunFilter, RunFailedResponse>
 {
-    private const int MostErrors = 10;
+    private const int MaxErrors = 10;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request) =>
-        (request = new RunFilter { NowMs = state.NowMs }).Read(body);
+    public ApiError? Read(ReadOnlyMemory<byte> body, out RunFilter request)
+    {
+        request = new RunFilter { NowMs = state.NowMs };
+        return request.Read(body);
+    }
 
     public async ValueTask<ApiResult<RunFailedResponse>> RunAsync(RunFilter request, ICaller caller)
     {
@@ -77,8 +80,8 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
     }
 
     /// <summary>
-    /// The known runs of each task that has failed, however many tasks these are. The recent runs of the cluster add
-    /// those that a task has forgotten, and the URL that a run had before an update.
+    /// Returns the known runs of each task that has failed, however many tasks these are. The recent runs of the
+    /// cluster add the runs that a task has forgotten, and the URL that a run had before an update.
     /// </summary>
     private IEnumerable<TaskRun[]> RunsByTask(RunFilter filter, Tally tally)
     {
@@ -94,9 +97,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             TaskRun[] known = recent.Remove(task.Id, out var runs)
                 ? [.. runs.UnionBy(own, static run => run.Place.Sequence)]
                 : [.. own];
-            if (mayHaveForgotten && task.FailCount > known.Count(static run => run.Ended is { IsFailure: true })
-                && known.Any(run => run.IsOfTaskIn(filter.Selector))
-                && known.Min(static run => run.Place.EndMs) > filter.Selector.BeginMs)
+            if (mayHaveForgotten && MayLackMatchingFailures(task, known, filter.Selector))
                 tally.IsComplete = false;
             yield return known;
         }
@@ -106,6 +107,18 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             if (filter.Set is null || (state.Tasks.Find(task) is { } record && filter.MatchesSet(record.Definition)))
                 yield return [.. runs];
         }
+    }
+
+    /// <summary>
+    /// For example, the filter begins on Monday, but the task's oldest known run ended on Tuesday, and the task has
+    /// counted more failures than it knows.
+    /// </summary>
+    private static bool MayLackMatchingFailures(TaskRecord task, TaskRun[] known, RunSelector selector)
+    {
+        var knownFailures = known.Count(static run => run.Ended is { IsFailure: true });
+        if (task.FailCount <= knownFailures || !known.Any(run => run.IsOfTaskIn(selector)))
+            return false;
+        return known.Min(static run => run.Place.EndMs) > selector.BeginMs;
     }
 
     /// <summary>Only a failed run that is still the latest of its time is repeated.</summary>
@@ -127,7 +140,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
 
     private sealed class Tally
     {
-        /// <summary>The run was already repeated, whatever the result was.</summary>
+        /// <summary>How many runs were already repeated, whatever the result was.</summary>
         public int Existing { get; private set; }
 
         public int Settled { get; private set; }
@@ -137,7 +150,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         /// <summary>False if xcron has forgotten failed runs that may match too.</summary>
         public bool IsComplete { get; set; } = true;
 
-        /// <summary>The first few.</summary>
+        /// <summary>The first few refused runs.</summary>
         public List<RefusedRun> Errors { get; } = [];
 
         public WarningList Warnings { get; } = new();
@@ -147,11 +160,19 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             var id = RunId.Format(item.Task, item.Seen!.Sequence);
             Warnings.Add(id, verdict.Warnings);
             if (verdict.Outcome == RepairOutcome.Known)
+            {
                 Existing++;
+            }
             else if (verdict.Outcome is RepairOutcome.Settled or RepairOutcome.DayIsDone)
+            {
                 Settled++;
-            else if (verdict.Error is { } why && ++Refused <= MostErrors)
-                Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Text });
+            }
+            else if (verdict.Error is { } why)
+            {
+                Refused++;
+                if (Refused <= MaxErrors)
+                    Errors.Add(new RefusedRun { RunId = id, Reason = why.Reason, Message = why.Text });
+            }
         }
     }
 }

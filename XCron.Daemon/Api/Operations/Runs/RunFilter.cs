@@ -9,7 +9,7 @@ using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>The request of runFailed.</summary>
+/// <summary>The request of runFailed, which selects the failed runs to repeat. A null field matches any run.</summary>
 internal sealed class RunFilter
 {
     public const string SameId = "same_id";
@@ -92,13 +92,21 @@ internal sealed class RunFilter
 
     public static FieldTable Fields => Reader.Fields;
 
-    /// <summary>The last field is the only one that is no filter.</summary>
-    public ApiError? Read(ReadOnlyMemory<byte> body) => Reader.ReadGivenFields(body, this, out var seen)
-        ?? (seen == 0 || seen == 1U << (Fields.Names.Length - 1) ? NoFilter : null);
+    public ApiError? Read(ReadOnlyMemory<byte> body)
+    {
+        if (Reader.ReadGivenFields(body, this, out var seen) is { } error)
+            return error;
+
+        // Each given field has a bit in seen. The last field is same_id, which is no filter.
+        var onlySameId = 1U << (Fields.Names.Length - 1);
+        return seen == 0 || seen == onlySameId ? NoFilter : null;
+    }
 
     public bool Matches(TaskRun run) =>
-        run.Ended is { IsFailure: true } && run.IsIn(Selector) && (Error is null || run.Ended.Error == Error)
-        && Runs?.Contains((run.Task, run.Ended.Sequence)) != false;
+        run.Ended is { IsFailure: true }
+        && run.IsIn(Selector)
+        && (Error is null || run.Ended.Error == Error)
+        && (Runs is null || Runs.Contains((run.Task, run.Ended.Sequence)));
 
     public bool MatchesSet(EncodedDefinition definition) =>
         Set is null || definition.Set.SequenceEqual(Set);

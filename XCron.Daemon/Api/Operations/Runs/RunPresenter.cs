@@ -11,7 +11,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>Shows a run.</summary>
+/// <summary>
+/// Turns a run that is open, has ended or is still to come into its form in the API. The parameter <c>only</c> is the
+/// task's account if the call is about one task, and otherwise null. Only such calls show the logs of workers.
+/// </summary>
 internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, ApiSettings settings)
 {
     public const string Running = "running";
@@ -19,16 +22,16 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
     public const string Due = "due";
 
     /// <summary>A run with the fields of its task, and with those of the attempts that came before its last.</summary>
-    /// <param name="run">The run.</param>
-    /// <param name="only">The account of its task if the call is about one task. Only such calls show logs.</param>
-    /// <param name="attempts">Those that this node remembers.</param>
     public TaskRunResponse Of(TaskRun run, TaskAccount? only = null, IEnumerable<FinishedRun>? attempts = null)
     {
-        var shown = run.Open is { } open ? Of(run.Task, run.Name, open, only)
-            : run.Ended is { } ended ? Of(run.Task, run.Name, ended, only)
-            : OfDue(run);
+        var shown = run switch
+        {
+            { Open: { } open } => Of(run.Task, run.Name, open, only),
+            { Ended: { } ended } => Of(run.Task, run.Name, ended, only),
+            _ => OfDue(run),
+        };
 
-        // This node may have forgotten attempts, but the state has the one that decides the work.
+        // This node may have forgotten attempts, but the state keeps the attempt that decides the run's work.
         FinishedRun[] earlier =
         [
             .. (attempts ?? []).Append(run.Open?.DecidingAttempt ?? run.Ended?.DecidingAttempt).OfType<FinishedRun>()
@@ -94,8 +97,12 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
     };
 
     /// <inheritdoc cref="StatusName(RunStatus)"/>
-    public static string StatusName(OpenRun run) =>
-        run.State == RunState.Stopping ? StatusName(RunStatus.Cancelled) : run.IsWaiting ? Waiting : Running;
+    public static string StatusName(OpenRun run) => run switch
+    {
+        { State: RunState.Stopping } => StatusName(RunStatus.Cancelled),
+        { IsWaiting: true } => Waiting,
+        _ => Running,
+    };
 
     /// <summary>A run in progress, with the result of its last failed attempt if there is one.</summary>
     public RunResponse Of(TaskId task, string name, OpenRun run, TaskAccount? only)

@@ -23,7 +23,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>POST /xcron/runTask: starts one extra run.</summary>
+/// <summary>
+/// POST /xcron/runTask: starts one run by hand. The run is for now, for a past time (scheduled_time), a repetition of
+/// an ended run (again), or a run with its own body.
+/// </summary>
 internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
     : IBodyOperation<RunTaskOperation.Request, ChangeResponse>
 {
@@ -60,17 +63,23 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request) =>
-        Reader.ReadDocument(body, request = new Request { NowMs = state.NowMs }) ?? request switch
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
+    {
+        request = new Request { NowMs = state.NowMs };
+        if (Reader.ReadDocument(body, request) is { } error)
+            return error;
+        if (request.HasTime && request.Repeats)
+            return ApiError.BadRequest("scheduled_time and again are both given; use only one of them");
+        if (!request.Body.IsEmpty && (request.HasTime || request.Repeats))
         {
-            { ScheduledMs: not 0, Again: not "" } =>
-                ApiError.BadRequest("scheduled_time and again are both given; use only one of them"),
-            { Body.IsEmpty: false } and not { ScheduledMs: 0, Again: "" } => ApiError.BadRequest(
-                "body or text is given, so scheduled_time and again must be left out; such a run is always a new one"),
-            { Again: not "" and var again } when !RunId.IsOne(again) =>
-                ApiError.BadRequest($"again is {Shown.Text(again)}; must be {ExpectedRun}"),
-            _ => TaskKey.Read(request.Id, request.Name, out request.Key) ?? RefuseFuture(request),
-        };
+            return ApiError.BadRequest(
+                "body or text is given, so scheduled_time and again must be left out; such a run is always a new one");
+        }
+
+        if (request.Repeats && !RunId.IsOne(request.Again))
+            return ApiError.BadRequest($"again is {Shown.Text(request.Again)}; must be {ExpectedRun}");
+        return TaskKey.Read(request.Id, request.Name, out request.Key) ?? RefuseFuture(request);
+    }
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(Request request, ICaller caller)
     {
@@ -81,18 +90,20 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
                 is { } tooOld)
             return tooOld;
 
-        // The verdict on a time needs all that has become of it, and of its day.
-        if (request is not { ScheduledMs: 0, Again: "" } && !await state.Replica.ReadBarrierAsync(caller.Aborted))
+        // The verdict on a past time needs the current state of that time and of its day.
+        if ((request.HasTime || request.Repeats) && !await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
         var task = key.FindIn(state.Tasks);
         var gate = new RepairGate(state, budget, caller.Role);
         var isExtra = false;
-        if (task is not null && request.ScheduledMs != 0 && SettledRules.AreKeptBy(task))
+        if (task is not null && request.HasTime && SettledRules.AreKeptBy(task))
         {
             var times = new ScheduledTimes(state, state.AccountOf(task));
-            isExtra = state.Tasks.Version.Has(Rule.SettledTimes)
-                && times.Find(request.ScheduledMs) != request.ScheduledMs && !times.IsOfSchedule(request.ScheduledMs);
-            if ((request.ScheduledMs = times.OfSameDay(request.ScheduledMs)) > request.NowMs)
+            isExtra = state.Tasks.Version.Has(Rule.SettledTimes) && IsUnknownTime(times, request.ScheduledMs);
+
+            // If Monday has its run at another hour, the request is about that run.
+            request.ScheduledMs = times.OfSameDay(request.ScheduledMs);
+            if (request.ScheduledMs > request.NowMs)
                 return state.ErrorOf(ResultCode.StillDue, key)!;
         }
 
@@ -106,14 +117,15 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             return noRoom;
         caller.Audit?.AddTask(key, state.Tasks);
 
-        // A run with its own body leaves each due time to the schedule, also one that a pause holds back.
-        var isDue = !body.IsEmpty && task is { NextDueMs: not 0 } && request.NowMs > task.NextDueMs
+        // A run with its own body must not take a due time from the schedule, even one that a pause holds back. So if
+        // now is exactly such a time, the run is for the millisecond before it.
+        var isNowDueTime = !body.IsEmpty && task is { NextDueMs: not 0 } && request.NowMs > task.NextDueMs
             && !IsOffSchedule(task, request.NowMs);
         var command = new RunTask
         {
             TaskId = key.Id.Value,
             Name = key.Name ?? "",
-            NowMs = isDue ? request.NowMs - 1 : request.NowMs,
+            NowMs = isNowDueTime ? request.NowMs - 1 : request.NowMs,
             ScheduledMs = request.ScheduledMs,
             Again = request.Again,
             OffSchedule = task is not null && IsOffSchedule(task, request.ScheduledMs),
@@ -131,11 +143,17 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         return state.ResultOf(key, outcome, warnings.Length == 0 ? null : warnings);
     }
 
-    /// <summary>Null for an extra run, which is about no time that the task has had.</summary>
-    private RepairVerdict? Judge(TaskRecord task, Request request, RunTask command) =>
-        RepeatedIn(task, request) is { } repeated ? state.CheckOf(task).OfRepetition(command, repeated)
-        : command.ScheduledMs != 0 ? state.CheckOf(task).OfFirstRun(command)
-        : null;
+    /// <summary>Whether neither the task's runs nor its schedule have this time.</summary>
+    private static bool IsUnknownTime(ScheduledTimes times, long timeMs) =>
+        times.Find(timeMs) != timeMs && !times.IsOfSchedule(timeMs);
+
+    /// <summary>Null if the request names neither a run that the task knows nor a time.</summary>
+    private RepairVerdict? Judge(TaskRecord task, Request request, RunTask command)
+    {
+        if (RepeatedIn(task, request) is { } repeated)
+            return state.CheckOf(task).OfRepetition(command, repeated);
+        return command.ScheduledMs != 0 ? state.CheckOf(task).OfFirstRun(command) : null;
+    }
 
     private static RunAccount? RepeatedIn(TaskRecord task, Request request) =>
         RunId.Parse(request.Again) is { } run && run.Task == task.Id
@@ -205,10 +223,18 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
         public string? Id;
         public string? Name;
         public TaskKey Key;
+
+        /// <summary>0 for a run for now.</summary>
         public long ScheduledMs;
+
+        /// <summary>The id of the run to repeat, or empty.</summary>
         public string Again = "";
 
-        /// <summary>As a definition stores it. Empty if the run sends the task's body.</summary>
+        /// <summary>In the form in which a definition stores a body. Empty if the run sends the task's body.</summary>
         public ByteString Body = ByteString.Empty;
+
+        public bool HasTime => ScheduledMs != 0;
+
+        public bool Repeats => Again.Length > 0;
     }
 }

@@ -19,49 +19,58 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
 {
     private const int SecondMs = 1000;
 
-    /// <summary>The tasks before it in its chain, the nearest first.</summary>
+    /// <summary>The tasks before this task in its chain that the caller may see, the nearest first.</summary>
     private IEnumerable<TaskRecord> Predecessors =>
         state.Tasks.Order.Up(account.Task).Skip(1).TakeWhile(task => state.Shows(task.Id));
+
+    /// <summary>The first task of the chain, which has the schedule.</summary>
+    private TaskRecord FirstOfChain => Predecessors.LastOrDefault() ?? account.Task;
 
     private IEnumerable<long> TimesOfChain => Predecessors.SelectMany(task => state.AccountOf(task).Times);
 
     /// <summary>
     /// Returns the time that a person means, or null if there is none or several. Lists for people show whole seconds,
-    /// so such a time also finds the one within that second.
+    /// so 06:00:00 also finds a run at 06:00:00.250.
     /// </summary>
     public long? Find(long givenMs)
     {
         var lastMs = givenMs % SecondMs == 0 ? givenMs + SecondMs - 1 : givenMs;
         var stored = account.Task.Settled?.Between(givenMs, lastMs) ?? [];
-        foreach (var times in (IEnumerable<long>[])[account.Times.Concat(stored), Around(givenMs), TimesOfChain])
+        IEnumerable<long>[] sources = [account.Times.Concat(stored), Around(givenMs), TimesOfChain];
+        foreach (var times in sources)
         {
             var found = times.Where(timeMs => givenMs <= timeMs && timeMs <= lastMs).Distinct().ToList();
+            if (found.Contains(givenMs))
+                return givenMs;
             if (found.Count > 0)
-                return found.Contains(givenMs) ? givenMs : found is [var only] ? only : null;
+                return found.Count == 1 ? found[0] : null;
         }
 
         return null;
     }
 
-    /// <summary>For a due time whose day has a run at another hour: the time of that run. Otherwise the same time.
+    /// <summary>
+    /// Returns the time of the run that stands for the day of a due time, or else the due time itself. If Monday ran
+    /// at 06:00 and the schedule now says 07:00, then Monday 07:00 gives Monday 06:00.
     /// </summary>
     public long OfSameDay(long timeMs)
     {
         var task = account.Task;
-        var first = Predecessors.LastOrDefault() ?? account.Task;
-        return SettledRules.AreKeptBy(task) && IsOfSchedule(timeMs) && BusinessDays.ZoneOf(first) is { } zone
-            ? BusinessDays.Of(task, Predecessors.Prepend(task), state.Tasks.Failures, zone).FindRun(timeMs) ?? timeMs
-            : timeMs;
+        var first = FirstOfChain;
+        if (!SettledRules.AreKeptBy(task) || !IsOfSchedule(timeMs) || BusinessDays.ZoneOf(first) is not { } zone)
+            return timeMs;
+        return BusinessDays.Of(task, Predecessors.Prepend(task), state.Tasks.Failures, zone).FindRun(timeMs) ?? timeMs;
     }
 
-    /// <summary>As for a backfill, this includes the times before start_at, and those that a restore has taken out.
+    /// <summary>
+    /// Whether the chain's schedule has this time. As in a backfill, that includes the times before start_at, and the
+    /// times that a restore has taken out.
     /// </summary>
     public bool IsOfSchedule(long timeMs)
     {
-        var first = Predecessors.LastOrDefault() ?? account.Task;
-        var schedule = FindSchedule() is null || ScheduleParser.CountsFromStart(first.Definition.Terms.Format)
-            ? null
-            : new ScheduleCache().FindWithCalendar(first, state.Tasks.Calendars, state.NowMs);
+        var first = FirstOfChain;
+        var hasCron = FindSchedule() is not null && !ScheduleParser.CountsFromStart(first.Definition.Terms.Format);
+        var schedule = hasCron ? new ScheduleCache().FindWithCalendar(first, state.Tasks.Calendars, state.NowMs) : null;
         return schedule?.NextAfter(timeMs - 1) == timeMs || Around(timeMs).Contains(timeMs);
     }
 
@@ -83,8 +92,8 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     }
 
     /// <summary>
-    /// The times of a row of skipped times, as far as they can be told: the named ones, and the latest 1,000 by the
-    /// schedule if that still fits the row.
+    /// Lists the times within a row of skipped times, which stores only the first, the last and their number. The list
+    /// has the times that the account knows, and the latest 1,000 of the schedule if that still fits the row.
     /// </summary>
     public IEnumerable<long> Within(FinishedRun row)
     {
@@ -93,8 +102,10 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
         yield return firstMs;
         foreach (var timeMs in account.Times.Where(timeMs => firstMs < timeMs && timeMs <= lastMs))
             yield return timeMs;
-        if (account.Task is not { IsWatched: false, IsFollower: false } || FindSchedule() is not { } due
-            || due.NextAfter(firstMs - 1) != firstMs || due.Count(firstMs, lastMs) != row.Missed - 1)
+        if (account.Task.IsWatched || account.Task.IsFollower || FindSchedule() is not { } due)
+            yield break;
+        var fitsRow = due.NextAfter(firstMs - 1) == firstMs && due.Count(firstMs, lastMs) == row.Missed - 1;
+        if (!fitsRow)
             yield break;
 
         var nextMs = due.OldestKept(firstMs, lastMs, Ledger.MaxDebts);
@@ -102,7 +113,7 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
             yield return nextMs;
     }
 
-    /// <summary>The due times from the next one on that have come, and have not been sent.</summary>
+    /// <summary>The due times from the task's next due time up to now. None of them has been sent.</summary>
     public IEnumerable<long> Waiting()
     {
         var due = FindSchedule();
@@ -111,25 +122,29 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
             yield return timeMs;
     }
 
-    /// <summary>The due times just before a time, and from it on.</summary>
+    /// <summary>The last due time before a time, the first due time from it on, and the next due time.</summary>
     private IEnumerable<long> Around(long timeMs)
     {
         if (FindSchedule() is not { } due)
             return account.Task.NextDueMs == 0 ? [] : [account.Task.NextDueMs];
 
-        // After a change of the hour, the next due time can be none of the schedule's.
-        var nextMs = (Predecessors.LastOrDefault() ?? account.Task).NextDueMs;
-        return ((long[])[due.Latest(1, timeMs - 1), due.NextAfter(timeMs - 1), nextMs]).Where(static ms => ms > 1);
+        // After a change of the hour, the schedule may not have the next due time.
+        var nextMs = FirstOfChain.NextDueMs;
+
+        // 0 means no time. Latest returns its lower limit, 1, if the schedule has no earlier time.
+        long[] times = [due.Latest(1, timeMs - 1), due.NextAfter(timeMs - 1), nextMs];
+        return times.Where(static ms => ms > 1);
     }
 
     /// <summary>Null if the first task of the chain has no fixed times, or an interval whose phase is lost.</summary>
     private DueTimes? FindSchedule()
     {
-        var first = Predecessors.LastOrDefault() ?? account.Task;
+        var first = FirstOfChain;
         var terms = first.Definition.Terms;
-        return terms.Type != TaskType.Periodic || first.IsFollower || first.Definition.DelayMs != 0
-            || (first.NextDueMs == 0 && ScheduleParser.CountsFromStart(terms.Format))
-            ? null
-            : new ScheduleCache().FindDueTimes(first, state.Tasks.Calendars);
+        if (terms.Type != TaskType.Periodic || first.IsFollower || first.Definition.DelayMs != 0)
+            return null;
+
+        var hasLostPhase = first.NextDueMs == 0 && ScheduleParser.CountsFromStart(terms.Format);
+        return hasLostPhase ? null : new ScheduleCache().FindDueTimes(first, state.Tasks.Calendars);
     }
 }

@@ -15,8 +15,8 @@ namespace XCron.Daemon.Api.Operations.Runs;
 internal sealed class TestCallbackOperation(TestSender sender, TaskValidator validator, PrefixGuard? guard)
     : IBodyOperation<TestCallbackOperation.Request, ClusterTestResponse>
 {
-    private const int MostAtOnce = 8;
-    private const long LongestMs = 30_000;
+    private const int MaxAtOnce = 8;
+    private const long MaxTimeoutMs = 30_000;
     private const string NameDoc = "The callback is sent as if a task had this name, and so with its credentials.";
 
     private static readonly ObjectReader<Request> Reader =
@@ -25,7 +25,7 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
             .Add(TaskFields.Name.Describe(FieldUse.Create) with { Doc = NameDoc }, ReadName)
             .Flag("all_nodes", "Every node sends it once.", static (request, value) => request.IsForAll = value);
 
-    private static readonly ApiError TooMany = new(ApiCode.Overloaded, ActionRefusals.TooManyTests(MostAtOnce));
+    private static readonly ApiError TooMany = new(ApiCode.Overloaded, ActionRefusals.TooManyTests(MaxAtOnce));
 
     // The number of tests in progress for each API key.
     private readonly ConcurrentDictionary<string, int> _underWay = new();
@@ -42,7 +42,7 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
         if (guard is not null && !task.IsSet(TaskFields.Name))
             task.Set(TaskFields.Name, Encoding.UTF8.GetBytes(guard.Prefix.Text));
         error ??= guard?.RefuseName(TaskFields.Name.Name, task.Text(TaskFields.Name));
-        task.Set(TaskFields.Timeout, Math.Min(task.Number(TaskFields.Timeout), LongestMs));
+        task.Set(TaskFields.Timeout, Math.Min(task.Number(TaskFields.Timeout), MaxTimeoutMs));
         request.Definition = error is null ? EncodedDefinition.Decode(task.Encode()) : null;
         return error;
     }
@@ -52,9 +52,8 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
         var key = caller.KeyId ?? "";
         try
         {
-            return _underWay.AddOrUpdate(key, 1, static (_, count) => count + 1) > MostAtOnce
-                ? TooMany
-                : await SendAsync(request, caller.Aborted);
+            var underWay = _underWay.AddOrUpdate(key, 1, static (_, count) => count + 1);
+            return underWay > MaxAtOnce ? TooMany : await SendAsync(request, caller.Aborted);
         }
         finally
         {
@@ -68,7 +67,9 @@ internal sealed class TestCallbackOperation(TestSender sender, TaskValidator val
         if (all.Length == 0)
             return new ClusterTestResponse((await sender.TestCallback(request.Definition!, aborted)).ToResponse());
 
-        return new ClusterTestResponse(all.MinBy(static node => node.Test.IsOk).Test.ToResponse())
+        // The response as a whole shows a failure if any node has one.
+        var worst = all.MinBy(static node => node.Test.IsOk);
+        return new ClusterTestResponse(worst.Test.ToResponse())
         {
             Nodes = [.. all.Select(static node => new NodeTest(node.Test.ToResponse(), node.Host))],
         };

@@ -6,7 +6,10 @@ using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.Api.Operations.Runs;
 
-/// <summary>The lists of listRuns that have one row for each scheduled time, oldest first.</summary>
+/// <summary>
+/// Makes the lists of listRuns that have one row for each scheduled time, oldest first: the outstanding times, the
+/// unsettled times of one task, and the waiting times of a task in order.
+/// </summary>
 internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
 {
     public const string Outstanding = "outstanding";
@@ -18,7 +21,7 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     private readonly RepairPresenter _repairs = new(state, null);
 
     /// <summary>Returns one row more than the page needs, if there is one.</summary>
-    public List<(RunCursor Place, TaskRunResponse Row)> Find(ListRunsOperation.Request request)
+    public List<(RunCursor Cursor, TaskRunResponse Row)> Find(ListRunsOperation.Request request)
     {
         var found = new FirstFew<(TaskAccount Account, long TimeMs), RunCursor>(request.Limit + 1);
         var isOutstanding = request.Status == Outstanding;
@@ -26,18 +29,22 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         var tasks = request.Record is { } only ? [(0, only.Id)] : state.Tasks.Debts.FindOutstanding();
         foreach (var (oldestMs, id) in tasks)
         {
+            // The tasks come by their oldest debt, so a full page can end the search. A cursor has its time negated.
             if (found.Last is { } last && oldestMs > -last.EndMs)
                 break;
-            if ((request.Record ?? state.Tasks.Find(id)) is not { } task || !TaskRun.Due(task, 0).IsOfTaskIn(request))
+            var task = request.Record ?? state.Tasks.Find(id);
+            if (task is null || !TaskRun.Due(task, 0).IsOfTaskIn(request))
                 continue;
 
             var account = state.AccountOf(task);
             var times = isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(state, account, isWaiting);
             foreach (var timeMs in times)
             {
-                var place = RunCursor.OfDue(timeMs, id);
-                if (request.Covers(timeMs, Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0), place))
-                    found.Add((account, timeMs), place);
+                // The first row of outstanding times also stands for the oldest debts, which the ledger only counts.
+                var lastMs = Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0);
+                var cursor = RunCursor.OfDue(timeMs, id);
+                if (request.Covers(timeMs, lastMs, cursor))
+                    found.Add((account, timeMs), cursor);
             }
         }
 
@@ -52,20 +59,23 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     }
 
     /// <summary>
-    /// For a task without a ledger. False if a row of skipped times has some that the list lacks, because they are too
-    /// many or the schedule no longer tells them.
+    /// For a task without a ledger. False if the list lacks some times of a row of skipped times, because they are too
+    /// many or the schedule has changed.
     /// </summary>
     public bool ListsAllSkipped(ListRunsOperation.Request request, TaskAccount account)
     {
         var times = new ScheduledTimes(state, account);
         var room = MaxUnnamed;
-        foreach (var row in account.Skips.Where(static row => row.Missed > 2))
+        foreach (var row in account.Skips.Where(HasUnnamedTimes))
         {
             var listed = times.Within(row).Take(room).ToList();
             room -= listed.Count;
-            if (!row.IsDismissed && !account.Task.IsFollower && listed.Distinct().Count() < row.Missed
-                && request.Covers(
-                    row.ScheduledMs, row.LastScheduledMs, RunCursor.OfDue(row.LastScheduledMs, account.Task.Id)))
+            if (row.IsDismissed || account.Task.IsFollower)
+                continue;
+
+            var lacksTimes = listed.Distinct().Count() < row.Missed;
+            var cursor = RunCursor.OfDue(row.LastScheduledMs, account.Task.Id);
+            if (lacksTimes && request.Covers(row.ScheduledMs, row.LastScheduledMs, cursor))
                 return false;
         }
 
@@ -76,12 +86,16 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     public static IEnumerable<long> UnsettledOf(StateAccess state, TaskAccount account, bool onlyWaiting = false)
     {
         var times = new ScheduledTimes(state, account);
-        return (account.Task.Ordering.WaitsForEarlierTimes ? times.Waiting() : [])
-            .Concat(account.Skips.Where(static row => row.Missed > 2).SelectMany(times.Within))
-            .Take(MaxUnnamed).Select(account.At).Where(static time => time.IsUnsettled).Concat(account.Unsettled)
+        var backlog = account.Task.Ordering.WaitsForEarlierTimes ? times.Waiting() : [];
+        var skipped = account.Skips.Where(HasUnnamedTimes).SelectMany(times.Within);
+        var computed = backlog.Concat(skipped).Take(MaxUnnamed).Select(account.At);
+        return computed.Where(static time => time.IsUnsettled).Concat(account.Unsettled)
             .Where(time => !onlyWaiting || time is { Standing: Standing.Coming } or { Latest.Open.IsWaiting: true })
             .Select(static time => time.ScheduledMs).Distinct();
     }
+
+    /// <summary>A row of skipped times stores only its first and its last time.</summary>
+    private static bool HasUnnamedTimes(FinishedRun skips) => skips.Missed > 2;
 
     private TaskRunResponse RowOf(TaskAccount account, TimeAccount time, bool isOnlyTask)
     {
