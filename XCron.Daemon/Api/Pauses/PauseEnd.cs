@@ -14,12 +14,13 @@ namespace XCron.Daemon.Api.Pauses;
 /// in memory, and the log refuses the resume of a task that was paused anew. So any node can take over at any time.
 /// </summary>
 /// <remarks>
-/// A dismissal does not end a run whose attempt is in progress, and during a pause the log does not let its owner end
-/// it. That rule is released. So this also dismisses such a run again when its attempt has ended.
+/// A dismissal does not end a run whose attempt is in progress, and during a pause the log does not let the owner end
+/// it. Released versions have that rule, so it cannot change. So this loop also dismisses such a run again when its
+/// attempt has ended.
 /// </remarks>
-/// <param name="state">Of a key without a prefix.</param>
-/// <param name="settings">For the resume.</param>
-/// <param name="hasTurn">Whether this node does it.</param>
+/// <param name="state">Must see all tasks, so it has no prefix.</param>
+/// <param name="settings">Has the misfire threshold, and says how long finished tasks are kept.</param>
+/// <param name="hasTurn">Whether this node is the one that ends pauses.</param>
 internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<bool> hasTurn)
 {
     /// <summary>One small command follows another, so that claims and results pass between them.</summary>
@@ -32,8 +33,12 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
         var nowMs = state.NowMs;
         var author =
             new Author { TimeMs = nowMs, By = "xcron", Note = "end of the pause", Call = nowMs, IsBulk = true };
+        if (!hasTurn())
+            return;
+
+        // A task that cannot be planned must not keep the others paused, so its exception is thrown at the end.
         InvalidDataException? failure = null;
-        foreach (var ids in (hasTurn() ? state.Tasks.PauseEnds.Until(nowMs, int.MaxValue) : []).Chunk(MaxTasks))
+        foreach (var ids in state.Tasks.PauseEnds.Until(nowMs, int.MaxValue).Chunk(MaxTasks))
         {
             var batch = new Batch();
             foreach (var task in ids.Select(state.Tasks.Find).OfType<TaskRecord>())
@@ -42,7 +47,7 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
                 {
                     if (task.HeldAfterDismissal is { } run)
                         await DismissalWriter.ProposeAsync(state, DismissalOf(task, run, nowMs));
-                    else if (task.Pause?.UntilMs is > 0 and var untilMs && untilMs <= nowMs)
+                    else if (task.Pause is { UntilMs: > 0 } pause && pause.UntilMs <= nowMs)
                         batch.Steps.Add(new TaskCommand { Resume = TaskResume.Make(task, state, settings).Command });
                 }
                 catch (InvalidDataException unplannable)

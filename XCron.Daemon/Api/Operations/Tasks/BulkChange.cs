@@ -14,23 +14,31 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// A pause, a resume or a delete of changeTasks. It writes one small log entry after another, so claims and results
-/// pass between them. It is not atomic, but can be repeated.
+/// Pauses, resumes or deletes the matching tasks for changeTasks, and counts the results. It writes one small log entry
+/// after another, so claims and results pass between them. It is not atomic, but can be repeated. Use it once.
 /// </summary>
+/// <remarks>
+/// The dependents of a task are its followers and the tasks that need it. A task can be deleted only after all its
+/// dependents. So a delete has two passes: first the tasks without dependents, and then the others.
+/// </remarks>
 internal sealed class BulkChange(StateAccess state, ApiSettings settings, MemoryBudget budget, BulkRequest request)
 {
     private const int MaxSteps = 500;
 
+    // The commands for the next log entry.
     private readonly List<BulkStep> _steps = [];
     private readonly List<ListedTask> _listed = [];
     private readonly List<MatchedTask> _changedTasks = [];
     private readonly List<MatchedTask> _refusedTasks = [];
 
-    // Tasks with followers are deleted last, and only if all their followers were. Needing counts as following.
-    private readonly HashSet<TaskId> _predecessors = [];
-    private readonly HashSet<TaskId> _deletedFollowers = [];
+    // The tasks that wait for the second pass of a delete, and the dependents that this call deletes.
+    private readonly HashSet<TaskId> _postponed = [];
+    private readonly HashSet<TaskId> _deletedDependents = [];
+
+    // What the command for a task will cause. The response counts it when the log has applied that command.
     private readonly Dictionary<TaskId, TaskResume> _resumes = [];
     private readonly Dictionary<TaskId, long> _debts = [];
+
     private readonly WarningList _warnings = new();
     private AuditNotes? _audit;
     private long _endedDebts;
@@ -50,13 +58,14 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     public async Task<ApiError?> RunAsync(AuditNotes? audit)
     {
         _audit = IsDryRun ? null : audit;
-        var error = await ChangeAsync(Matches()) ?? await ChangeAsync(Predecessors());
+        var error = await ChangeAsync(FirstPass()) ?? await ChangeAsync(SecondPass());
         if (Action == BulkAction.Delete && !IsDryRun && (error is null || _changed > 0))
             await state.AwaitRecalls(CancellationToken.None);
-        return error is null || IsDryRun || _changed == 0 ? error : error.AfterEarlierWrites() with
-        {
-            Text = ActionRefusals.SomeChanged(_changed, error.Text),
-        };
+
+        var hasWritten = !IsDryRun && _changed > 0;
+        if (error is null || !hasWritten)
+            return error;
+        return error.AfterEarlierWrites() with { Text = ActionRefusals.SomeChanged(_changed, error.Text) };
     }
 
     public ChangeTasksResponse ToResponse() => new()
@@ -74,14 +83,14 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         TaskIds = request.ListsIds && _listed.Count == _changed ? _listed.Select(static task => $"{task}") : null,
     };
 
-    private IEnumerable<TaskRecord> Matches()
+    private IEnumerable<TaskRecord> FirstPass()
     {
         _unchanged += request.CountGone(state.Tasks);
         using var scan = request.Scan(state.Tasks);
         while (NextMatch(scan) is { } task)
         {
             if (Action == BulkAction.Delete && DependentsOf(task).Any())
-                _predecessors.Add(task.Id);
+                _postponed.Add(task.Id);
             else
                 yield return task;
         }
@@ -99,25 +108,28 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         return null;
     }
 
-    /// <summary>Each comes after its followers. Those that keep a follower come last.</summary>
-    private IEnumerable<TaskRecord> Predecessors()
+    /// <summary>Returns each postponed task after its dependents. The tasks that keep a dependent come last.</summary>
+    private IEnumerable<TaskRecord> SecondPass()
     {
-        for (var next = new Stack<TaskId>(_predecessors.OrderDescending()); next.TryPop(out var id);)
+        var next = new Stack<TaskId>(_postponed.OrderDescending());
+        while (next.TryPop(out var id))
         {
-            if (!_predecessors.Contains(id) || state.Tasks.Find(id) is not { } task || !IsFree(task))
+            if (!_postponed.Contains(id) || state.Tasks.Find(id) is not { } task || !LosesAllDependents(task))
                 continue;
-            _predecessors.Remove(id);
+            _postponed.Remove(id);
             yield return task;
+
+            // This task may have been the last dependent of the tasks that it needs or follows.
             foreach (var name in task.Definition.Needs)
                 next.Push(state.Tasks.FindByName(name)?.Id ?? default);
             next.Push(task.Predecessor);
         }
 
-        foreach (var task in _predecessors.Order().Select(state.Tasks.Find).OfType<TaskRecord>())
+        foreach (var task in _postponed.Order().Select(state.Tasks.Find).OfType<TaskRecord>())
             yield return task;
     }
 
-    private bool IsFree(TaskRecord task) => DependentsOf(task).All(_deletedFollowers.Contains);
+    private bool LosesAllDependents(TaskRecord task) => DependentsOf(task).All(_deletedDependents.Contains);
 
     private IEnumerable<TaskId> DependentsOf(TaskRecord task) => task.IsWatched
         ? task.Followers.Concat(state.Tasks.Needs.Of(task.Definition.Name))
@@ -139,9 +151,9 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
     private void Add(TaskRecord task)
     {
-        var code = Predict(task, IsFree(task));
+        var code = Predict(task, hasDependents: !LosesAllDependents(task));
         if (code == ResultCode.Ok && Action == BulkAction.Delete && (task.IsFollower || task.IsInOrder))
-            _deletedFollowers.Add(task.Id);
+            _deletedDependents.Add(task.Id);
         if (code == ResultCode.Ok && request.ListsIds && _listed.Count < BulkRequest.MaxListed)
             _listed.Add(ListedTask.Of(task));
 
@@ -154,24 +166,27 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         if (Action == BulkAction.Delete && task.IsWatched)
             _debts[task.Id] = new RecordAccount(task).DebtCount;
 
-        // The log knows expectations only by name. A task without a name has no followers, so it may go first.
         var name = task.Definition.Name;
         if (code != ResultCode.Ok || IsDryRun)
+        {
             Count(task.Id, name, code);
-        else
-            _steps.Add(new(task.Id, name, CommandFor(task), IsGuarded(name) ? Expectations.OfTask(name, task) : null));
+            return;
+        }
+
+        // The log checks that a listed task is unedited, but it finds such a task only by name. The step for a task
+        // without a name is written first. That is safe, because such a task has no followers.
+        var isChecked = request.Only is not null && name.Length > 0;
+        _steps.Add(new(task.Id, name, CommandFor(task), isChecked ? Expectations.OfTask(name, task) : null));
     }
 
-    private bool IsGuarded(string name) => request.Only is not null && name.Length > 0;
-
     /// <summary>The <see cref="ResultCode"/> that the step for this task would have.</summary>
-    private int Predict(TaskRecord task, bool isFree) => Action switch
+    private int Predict(TaskRecord task, bool hasDependents) => Action switch
     {
         BulkAction.Pause when (task.IsPausedWithoutEnd || !task.CanPause)
             && !PauseHandler.StopsBackfill(task, state.Tasks) => ResultCode.Unchanged,
         BulkAction.Resume when task.Phase != TaskPhase.Paused => ResultCode.Unchanged,
         _ when request.IsEdited(task) => ResultCode.Changed,
-        BulkAction.Delete when !isFree =>
+        BulkAction.Delete when hasDependents =>
             task.Followers.IsEmpty ? ResultCode.BreaksOrder : ResultCode.HasFollowers,
         BulkAction.Delete when task.FindJobAtWork(state.Tasks.Version) is not null => ResultCode.JobAtWork,
         BulkAction.Delete when Backfills.FirstOf(task, state.Tasks) is not null => ResultCode.InBackfill,
@@ -196,10 +211,15 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         return error;
     }
 
-    /// <summary>The log does not say why it has refused an atomic batch, but the task does.</summary>
-    private int Explain(TaskId id) => state.Tasks.Find(id) is not { } task ? ResultCode.UnknownTask
-        : Predict(task, !DependentsOf(task).Any()) is not ResultCode.Ok and var code ? code
-        : ResultCode.Changed;
+    /// <summary>The log does not say why it has refused an atomic batch, so this finds the reason in the task.
+    /// </summary>
+    private int Explain(TaskId id)
+    {
+        if (state.Tasks.Find(id) is not { } task)
+            return ResultCode.UnknownTask;
+        var code = Predict(task, hasDependents: DependentsOf(task).Any());
+        return code == ResultCode.Ok ? ResultCode.Changed : code;
+    }
 
     private void Count(TaskId id, string name, int code)
     {
@@ -211,18 +231,20 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
             _endedDebts += debts;
             _warnings.Add(resume?.Warnings ?? []);
             var runsNow = Moment.OrNull(resume?.RunsNowMs ?? 0);
-            _runsNow += runsNow is null ? 0 : 1;
-            if (++_changed <= BulkRequest.MaxShown)
+            if (runsNow is not null)
+                _runsNow++;
+            _changed++;
+            if (_changed <= BulkRequest.MaxShown)
                 _changedTasks.Add(Shown() with { Missed = resume?.Missed ?? 0, RunsNow = runsNow });
         }
         else if (code is ResultCode.HasFollowers or ResultCode.BreaksOrder or ResultCode.JobAtWork
             or ResultCode.InBackfill or ResultCode.Changed)
         {
-            if (++_refused > BulkRequest.MaxShown)
+            _refused++;
+            if (_refused > BulkRequest.MaxShown)
                 return;
-            var why = code == ResultCode.Changed && state.Tasks.Find(id) is { } task && request.IsEdited(task)
-                ? BulkRequest.Edited
-                : state.ErrorOf(code, new TaskKey(id, null))!;
+            var isEdited = code == ResultCode.Changed && state.Tasks.Find(id) is { } task && request.IsEdited(task);
+            var why = isEdited ? BulkRequest.Edited : state.ErrorOf(code, new TaskKey(id, null))!;
             _refusedTasks.Add(Shown() with { Reason = why.Reason, Message = why.Text });
         }
         else

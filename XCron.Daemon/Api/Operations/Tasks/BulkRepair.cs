@@ -12,9 +12,14 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// A retry or a dismissal of changeTasks. It finds the times of the matching tasks for <see cref="RepairLoop"/>, and
-/// counts what it leaves out. Use it once.
+/// Retries or dismisses the runs of the matching tasks for changeTasks. It finds their times for
+/// <see cref="RepairLoop"/>, and counts what it leaves out. Use it once.
 /// </summary>
+/// <remarks>
+/// A call can confirm a dry run, by sending back its task_ids. These say which runs the person was shown
+/// (<see cref="ShownRuns"/>). If the dry run showed Monday's failure and Tuesday has failed since, a retry sends only
+/// Monday.
+/// </remarks>
 internal sealed class BulkRepair(StateAccess state, ApiSettings settings, RepairGate gate, BulkRequest request)
 {
     private readonly RepairTally _tally = new(state);
@@ -22,7 +27,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     /// <summary>A dismissal in bulk plans no pause, so it ends at the present.</summary>
     private readonly long _untilMs = Math.Min(request.UntilMs, state.NowMs);
 
-    // The tasks of a dry run that lists them, until the loop has judged one of their times.
+    // For list_ids. A task moves from _found to _listed when the loop finds a time of it that can be repaired.
     private readonly Dictionary<TaskId, ListedTask> _found = [];
     private readonly List<ListedTask> _listed = [];
     private long _matched;
@@ -48,10 +53,9 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         {
             TaskIds = request.ListsIds ? _listed.Select(static task => task.ToString()) : null,
         };
-        return new(response, error is null || response.Changed == 0 ? error : error.AfterEarlierWrites() with
-        {
-            Text = ActionRefusals.SomeChanged(response.Changed, error.Text),
-        });
+        if (error is not null && response.Changed > 0)
+            error = error.AfterEarlierWrites() with { Text = ActionRefusals.SomeChanged(response.Changed, error.Text) };
+        return new(response, error);
     }
 
     private static bool NeedsRepair(TaskAccount account) => account.Task.HasFailed || account.OutstandingCount > 0;
@@ -65,13 +69,14 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
             yield return task;
     }
 
-    /// <summary>Most tasks are orders that have had no failure, and need not be decoded.</summary>
+    /// <summary>Skips the one-time tasks that have had no failure, so that most tasks need not be decoded.</summary>
     private TaskRecord? NextMatch(TaskScan scan)
     {
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (!(AsksForRetrying ? IsRetryingMatch(frame) : request.Filter.Matches(frame)))
+            var matches = AsksForRetrying ? IsRetryingMatch(frame) : request.Filter.Matches(frame);
+            if (!matches)
                 continue;
 
             _matched++;
@@ -84,15 +89,22 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     }
 
     /// <summary>
-    /// Unlike a list, this must not miss the runs whose next attempt is in flight or held just now. A run of a plan
-    /// stays meant if it has failed since.
+    /// Unlike the filter of a list, this also finds a run whose next attempt is in flight or held just now. A run that
+    /// the dry run showed as retrying still matches if it has failed since.
     /// </summary>
-    private bool IsRetryingMatch(in TaskFrame frame) => request.Filter.MatchesInAnyState(frame)
-        && (ShownOf(frame.Id) is { OpenSequence: not 0 }
-            || (frame.IsRunning && frame.ToRecord(queue: null).Runs.Any(static run => run.LastAttempt is not null)));
+    private bool IsRetryingMatch(in TaskFrame frame)
+    {
+        if (!request.Filter.MatchesInAnyState(frame))
+            return false;
+        if (WasShownRetrying(frame.Id))
+            return true;
+        return frame.IsRunning && frame.ToRecord(queue: null).Runs.Any(static run => run.LastAttempt is not null);
+    }
 
-    /// <summary>Null unless the call confirms a plan.</summary>
+    /// <summary>Null unless the call confirms a dry run.</summary>
     private ShownRuns? ShownOf(TaskId task) => request.Only?[task].Runs;
+
+    private bool WasShownRetrying(TaskId task) => ShownOf(task) is { OpenSequence: not 0 };
 
     private IEnumerable<RepairItem> ItemsOf(TaskRecord task)
     {
@@ -107,9 +119,9 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
             return [];
         }
 
-        // One command dismisses all times of a task, so it must wait if any of them is new.
+        // One command dismisses all times of a task, so the task is left out if the person has not seen one of them.
         var shown = ShownOf(task.Id);
-        var unseen = times.RemoveAll(time => shown?.Include(time) == false);
+        var unseen = times.RemoveAll(time => shown is { } runs && !runs.Include(time));
         _tally.LeaveOut(LeftOutRuns.NotShown, unseen);
         if (times.Count == 0 || (unseen > 0 && !Retries))
             return [];
@@ -123,15 +135,18 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
             : [new(task.Id, times[0].ScheduledMs, times[0].Latest) { NeedsRoom = false }];
     }
 
-    /// <summary>A periodic task that is not failing can have old failures. Only its id reaches those.</summary>
+    /// <summary>
+    /// A periodic task can have failed on Monday and succeeded on Tuesday, so that it is not failing. A call reaches
+    /// such an old failure only if task_ids names the task.
+    /// </summary>
     private List<TimeAccount> FindRetries(TaskAccount account)
     {
         if (account.IsOneTime && account.Task.LastRun is { IsDismissed: true } && account.Task.Runs.IsEmpty)
             _tally.LeaveOut(LeftOutRuns.Dismissed, 1);
 
         var shown = ShownOf(account.Task.Id);
-        var isNamed =
-            request.Only is not null && account.Task.Phase != TaskPhase.Expired && shown is not { UntilMs: 0 };
+        var showedNoEndedRun = shown is { UntilMs: 0 };
+        var isNamed = request.Only is not null && account.Task.Phase != TaskPhase.Expired && !showedNoEndedRun;
         var reachesAll = !AsksForRetrying && (NeedsRepair(account) || isNamed);
         if (!reachesAll && shown is null && account.Task.Runs.IsEmpty)
             return [];
@@ -142,26 +157,33 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         return times;
     }
 
-    /// <summary>A dismissal cannot be undone. So it needs until for periodic tasks, and a filter for orders that are
-    /// retrying or have expired.</summary>
-    private List<TimeAccount> FindDismissals(TaskAccount account)
+    private List<TimeAccount> FindDismissals(TaskAccount account) =>
+        account.IsOneTime ? FindOneTimeDismissal(account) : FindPeriodicDismissals(account);
+
+    /// <summary>A dismissal cannot be undone, so the request must say with until which times it means.</summary>
+    private List<TimeAccount> FindPeriodicDismissals(TaskAccount account)
+    {
+        var isMeant = NeedsRepair(account) || AsksForRetrying || ShownOf(account.Task.Id) is not null;
+        if (!isMeant)
+            return [];
+        if (_untilMs == 0)
+            _tally.LeaveOut(LeftOutRuns.Periodic, 1);
+        return [.. account.Unsettled.Where(time => time.ScheduledMs <= _untilMs)];
+    }
+
+    /// <summary>A dismissal cannot be undone, so a retrying or expired task needs a request for that state.</summary>
+    private List<TimeAccount> FindOneTimeDismissal(TaskAccount account)
     {
         var task = account.Task;
-        if (!account.IsOneTime)
-        {
-            var isMeant = NeedsRepair(account) || AsksForRetrying || ShownOf(task.Id) is not null;
-            _tally.LeaveOut(LeftOutRuns.Periodic, isMeant && _untilMs == 0 ? 1 : 0);
-            return isMeant ? [.. account.Unsettled.Where(time => time.ScheduledMs <= _untilMs)] : [];
-        }
-
         var isMeantExpiry = task.Phase == TaskPhase.Expired && (AsksForExpired || request.Only is not null);
-        var order = account.Unsettled.FirstOrDefault(time => task.HasFailed || IsRetrying(time) || isMeantExpiry);
-        if (order is null || (_untilMs != 0 && order.ScheduledMs > _untilMs))
+        var found = account.Unsettled.FirstOrDefault(time => task.HasFailed || IsRetrying(time) || isMeantExpiry);
+        if (found is null || (_untilMs != 0 && found.ScheduledMs > _untilMs))
             return [];
 
-        var wasShownRetrying = ShownOf(task.Id) is { OpenSequence: not 0 };
-        if (order.Latest is not { IsOpen: true } || AsksForRetrying || wasShownRetrying)
-            return [order];
+        var wasShownRetrying = WasShownRetrying(task.Id);
+        var isOpen = found.Latest is { IsOpen: true };
+        if (!isOpen || AsksForRetrying || wasShownRetrying)
+            return [found];
 
         _tally.LeaveOut(LeftOutRuns.Retrying, 1);
         return [];
@@ -178,7 +200,9 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         if (account.IsOneTime && !isAsSeen)
             return new(RepairOutcome.Known);
 
-        DismissalWish wish = account.IsOneTime ? new(item.TimeMs, 0) : new(0, _untilMs);
+        var wish = account.IsOneTime
+            ? new DismissalWish(ScheduledMs: item.TimeMs, UntilMs: 0)
+            : new DismissalWish(ScheduledMs: 0, UntilMs: _untilMs);
         var plan = new DismissalPlan(state, settings, account.Task, wish);
         if (plan.Error is { } error)
             return new(RepairOutcome.Refused) { Error = error };
@@ -194,7 +218,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
     {
         var lacksRoom = verdict.Outcome == RepairOutcome.NoRoom;
         var caution = lacksRoom ? LeftOutRuns.NoRoom : RunReports.CautionOf(verdict.Outcome);
-        if (verdict.Outcome < RepairOutcome.Known)
+        if (verdict.Outcome is RepairOutcome.Opens or RepairOutcome.Hastens or RepairOutcome.Dismisses)
         {
             _tally.Repair(item, verdict);
             if (_found.Remove(item.Task, out var listed))
@@ -214,7 +238,7 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         }
     }
 
-    /// <summary>The retries of a periodic task keep their times, unless it is in order.</summary>
+    /// <summary>A retry does not bring the next attempt of a periodic task forward, unless it is in order.</summary>
     private bool IsStillWaiting(RepairItem item) =>
         state.Tasks.Find(item.Task)?.Runs.Find(item.Seen!.Sequence) is { IsRetrying: true } run
         && run.Attempt == item.Seen.Attempt;

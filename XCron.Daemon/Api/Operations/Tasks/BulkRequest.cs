@@ -13,7 +13,7 @@ internal sealed record BulkRequest(BulkAction Action, TaskFilter Filter)
     /// <summary>How many tasks a response names.</summary>
     public const int MaxShown = 20;
 
-    /// <summary>What a task of the list needs, here and in the response.</summary>
+    /// <summary>The memory that one task of list_ids needs, here and in the response.</summary>
     private const int ListedBytes = 64;
 
     public static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.Most / ListedBytes);
@@ -28,7 +28,7 @@ internal sealed record BulkRequest(BulkAction Action, TaskFilter Filter)
     /// <summary>The only tasks that may change, or null for all that match.</summary>
     public Dictionary<TaskId, ListedTask>? Only { get; init; }
 
-    /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can.</summary>
+    /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can change.</summary>
     public bool ListsIds { get; init; }
 
     /// <summary>When the pauses end, or the last time to dismiss. 0 for none.</summary>
@@ -39,6 +39,7 @@ internal sealed record BulkRequest(BulkAction Action, TaskFilter Filter)
     /// <summary>A listed task that is gone needs no change.</summary>
     public int CountGone(ITaskReader tasks) => Only?.Keys.Count(id => tasks.Find(id) is null) ?? 0;
 
+    /// <summary>Whether somebody has edited the task since the dry run that listed it.</summary>
     public bool IsEdited(TaskRecord task) => Only is not null && !Only[task.Id].Describes(task);
 }
 

@@ -7,18 +7,21 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>Writes steps of changeTasks to the log.</summary>
-/// <param name="replica">The log.</param>
+/// <summary>Writes the deletes, pauses and resumes of a <see cref="BulkChange"/> to the log, in batches.</summary>
+/// <param name="replica">Proposes the batches.</param>
 /// <param name="count">Gets each step that the log has decided, with its <see cref="ResultCode"/>.</param>
 internal sealed class BulkWriter(IReplica replica, Action<BulkStep, int> count)
 {
     /// <summary>Returns the error at which it stopped, or null.</summary>
-    /// <param name="steps">Followers before their predecessors. Those without an expectation are written first.</param>
+    /// <param name="steps">Followers before their predecessors. Steps without an expectation are written first.</param>
     public async Task<ApiError?> WriteAsync(List<BulkStep> steps) =>
         await WriteAsync([.. steps.Where(static step => step.Expected is null)], isAtomic: false)
         ?? await WriteAsync([.. steps.Where(static step => step.Expected is not null)], isAtomic: true);
 
-    /// <summary>Only an atomic batch has expectations. It is halved until the steps that fail stand alone.</summary>
+    /// <summary>
+    /// Only an atomic batch can have expectations, and the log refuses it as a whole. So a refused batch is halved
+    /// until each failing step stands alone.
+    /// </summary>
     private async Task<ApiError?> WriteAsync(BulkStep[] steps, bool isAtomic)
     {
         if (steps.Length == 0)
@@ -48,8 +51,8 @@ internal sealed class BulkWriter(IReplica replica, Action<BulkStep, int> count)
     }
 }
 
-/// <param name="Id">The task.</param>
-/// <param name="Name">Its name, or empty.</param>
-/// <param name="Command">A delete, a pause or a resume.</param>
-/// <param name="Expected">What the task must still be when the log gets to the step, or null.</param>
+/// <summary>
+/// The delete, pause or resume of one task. Name is empty for a task without a name. Expected says what the task must
+/// still be when the log applies the step, and is null if the log need not check that.
+/// </summary>
 internal sealed record BulkStep(TaskId Id, string Name, TaskCommand Command, Expectation? Expected);

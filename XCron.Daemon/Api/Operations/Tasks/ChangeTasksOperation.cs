@@ -9,7 +9,10 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>POST /xcron/changeTasks: changes or repairs all tasks that match a filter.</summary>
+/// <summary>
+/// POST /xcron/changeTasks: changes or repairs all tasks that match a filter. It reads the request, and hands it to
+/// <see cref="BulkChange"/> (pause, resume, delete) or <see cref="BulkRepair"/> (retry, dismiss).
+/// </summary>
 internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settings, MemoryBudget budget)
     : IBodyOperation<BulkRequest, ChangeTasksResponse>
 {
@@ -68,10 +71,9 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
     {
         var read = new Body { NowMs = state.NowMs };
         TaskFilter? filter = null;
-        var error = Reader.ReadDocument(body, read) ?? TaskFilter.Read(read.Filters, state.Time, out filter)
-            ?? (read.Only is null && TaskFilter.Fields.All(each => read.Filters[each.Name] is null) ? NoFilter : null)
-            ?? (read is { ListsIds: true, IsDryRun: false } ? NoDryRun : null)
-            ?? RefuseUntil(read);
+        var error = Reader.ReadDocument(body, read)
+            ?? TaskFilter.Read(read.Filters, state.Time, out filter)
+            ?? RefuseCombination(read);
         request = error is not null ? null : new BulkRequest(read.Action, filter!)
         {
             IsDryRun = read.IsDryRun,
@@ -100,10 +102,11 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
 
-        // It goes on if the client leaves, so that a timeout of the client does not leave half of the tasks changed.
         caller.Audit?.Purpose = $"action {request.Action.ToString().ToLowerInvariant()}";
         var family = request.Only is null ? request.Filter.InFamily : null;
         var missed = FamilyReach.WarningsOf(state.Tasks, family, (request.Filter with { InFamily = null }).Matches);
+
+        // The change goes on if the client leaves, so that its timeout does not leave half of the tasks changed.
         var (response, error) = await ChangeAsync(request, caller);
         if (response is not null && missed.Length > 0)
             response = response with { Warnings = [.. missed, .. response.Warnings ?? []] };
@@ -121,6 +124,14 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         var change = new BulkChange(state, settings, budget, request);
         var error = await change.RunAsync(caller.Audit);
         return new(change.ToResponse(), error);
+    }
+
+    private static ApiError? RefuseCombination(Body body)
+    {
+        var hasFilter = body.Only is not null || TaskFilter.Fields.Any(each => body.Filters[each.Name] is not null);
+        if (!hasFilter)
+            return NoFilter;
+        return body is { ListsIds: true, IsDryRun: false } ? NoDryRun : RefuseUntil(body);
     }
 
     private static ApiError? RefuseUntil(Body body) => body switch
@@ -158,6 +169,7 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         return json.Error is null;
     }
 
+    /// <summary>If a task is listed twice, an element with a fingerprint wins over a bare id.</summary>
     private static bool ReadTaskIds(ref StrictJson json, FieldTable table, int field, Body body)
     {
         body.Only = [];

@@ -6,14 +6,17 @@ using XCron.Daemon.State.Commands;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>The tasks of a createTask or createTasks, after they were read.</summary>
+/// <summary>
+/// The tasks of a createTask or createTasks, after they were read. The valid tasks are encoded in one command, and the
+/// refused tasks are kept beside it. So a task has an index in the request, and may have a lower one in the command.
+/// </summary>
 internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
 {
     // Null while they are empty, because most calls need neither.
     private List<RefusedCreate>? _refused;
     private List<ReplacingCreate>? _replacing;
 
-    // The positions in the command of the named tasks that have given retry, in ascending order.
+    // The indexes in the command of the named tasks whose request has the field retry, in ascending order.
     private List<int>? _withRetry;
 
     public int Count { get; private set; }
@@ -37,45 +40,58 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     public bool NeedsAuthor =>
         _replacing is not null || (Command.Count > 0 && new CreateCommand(Command).NeedsAuthor());
 
-    /// <summary>Whether a later step may have to read the task again. It would find the task by its name.</summary>
+    /// <summary>
+    /// Whether a later step may have to read the task's JSON again, to compare it with the task that has its name. That
+    /// is so for a refusal that may be of a repeated create, and for a valid task with if_exists.
+    /// </summary>
     public static bool NeedsJson(in TaskDraft task, ApiError? error) =>
-        task.IsSet(TaskFields.Name) && (error?.MayBeRepeatedCreate ?? Replaces(in task));
+        task.IsSet(TaskFields.Name) && (error is null ? Replaces(in task) : error.MayBeRepeatedCreate);
 
     /// <param name="task">The next task of the request.</param>
     /// <param name="error">Null if the task is in the command.</param>
     /// <param name="json">The task as it was sent. It is copied, and read only if <see cref="NeedsJson"/>.</param>
     public void Add(in TaskDraft task, ApiError? error, ReadOnlySpan<byte> json)
     {
-        var place = Count++;
+        var index = Count;
+        Count++;
         var copy = NeedsJson(in task, error) ? json.ToArray() : null;
         if (copy is not null && Replaces(in task))
         {
-            (_replacing ??= []).Add(new(place, task.Text(TaskFields.Name), copy));
+            _replacing ??= [];
+            _replacing.Add(new(index, task.Text(TaskFields.Name), copy));
             copy = null;
         }
 
         if (error is not null)
-            (_refused ??= []).Add(new(place, error, copy));
+        {
+            _refused ??= [];
+            _refused.Add(new(index, error, copy));
+        }
         else if (task.IsSet(TaskFields.Name) && RetryOptions.AreGiven(in task))
-            (_withRetry ??= []).Add(place - Refused.Count);
+        {
+            _withRetry ??= [];
+            _withRetry.Add(index - Refused.Count);
+        }
     }
 
-    /// <summary>For a named task, by its position in the command: whether the request has given its retry.</summary>
-    public bool HasRetry(int position) => _withRetry?.BinarySearch(position) >= 0;
+    /// <summary>Whether the request of a named task has the field retry.</summary>
+    public bool HasRetry(int indexInCommand) => _withRetry?.BinarySearch(indexInCommand) >= 0;
 
     /// <summary>Returns the outcomes of all tasks, in the order of the request.</summary>
-    /// <param name="written">Those of the tasks in the command.</param>
-    /// <param name="refused">Those of <see cref="Refused"/>.</param>
+    /// <param name="written">The outcomes of the tasks in the command.</param>
+    /// <param name="refused">The outcomes of <see cref="Refused"/>.</param>
     public CreateOutcome[] Merge(CreateOutcome[] written, CreateOutcome[] refused)
     {
         if (_refused is null)
             return written;
         var outcomes = new CreateOutcome[Count];
-        var next = 0;
-        for (var place = 0; place < Count; place++)
+        var nextRefused = 0;
+        for (var index = 0; index < Count; index++)
         {
-            var isRefused = next < _refused.Count && _refused[next].Place == place;
-            outcomes[place] = isRefused ? refused[next++] : written[place - next];
+            var isRefused = nextRefused < _refused.Count && _refused[nextRefused].Index == index;
+            outcomes[index] = isRefused ? refused[nextRefused] : written[index - nextRefused];
+            if (isRefused)
+                nextRefused++;
         }
 
         return outcomes;
@@ -92,10 +108,10 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     private static bool Replaces(in TaskDraft task) => task.IsSet(TaskFields.IfExists) && task.IsSet(TaskFields.Name);
 }
 
-/// <param name="Place">Its position in the request.</param>
-/// <param name="Error">The error, unless the task exists already.</param>
-/// <param name="Json">Null unless an earlier call may have created it, when it was not too late or had memory.</param>
-internal sealed record RefusedCreate(int Place, ApiError Error, byte[]? Json);
+/// <param name="Index">The task's index in the request.</param>
+/// <param name="Error">What the client gets, unless the same task exists already.</param>
+/// <param name="Json">The task as it was sent, if an earlier call may have created it. Otherwise null.</param>
+internal sealed record RefusedCreate(int Index, ApiError Error, byte[]? Json);
 
-/// <summary>A task with if_exists = replace, and its position in the request.</summary>
-internal sealed record ReplacingCreate(int Place, string Name, byte[] Json);
+/// <summary>A task with if_exists = replace, and its index in the request.</summary>
+internal sealed record ReplacingCreate(int Index, string Name, byte[] Json);

@@ -13,8 +13,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// The steps of a create, for createTask, its dry run and createTasks. A dry run has one task. It takes the same steps,
-/// and asks the log's checks in place of the log.
+/// Takes a <see cref="CreateBatch"/> through the three steps of a create, for createTask and createTasks. A dry run has
+/// only one task. It takes the same steps, but calls the checks of the log directly and proposes nothing.
 /// </summary>
 internal sealed class CreateFlow(
     StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
@@ -23,7 +23,10 @@ internal sealed class CreateFlow(
     private readonly RepeatedCreate _repeated = new(state, warningLog, validator);
     private readonly TaskReplacement _replacement = new(state, settings, budget, warningLog, validator, isDryRun);
 
-    /// <summary>Reads the only task of a batch. Returns false if it has dry_run and this flow would write.</summary>
+    /// <summary>
+    /// Reads the only task of a batch. Returns false if the request has dry_run but this flow would write. The caller
+    /// must then use a flow for dry runs.
+    /// </summary>
     public bool TryRead(ReadOnlyMemory<byte> json, CreateBatch batch)
     {
         var nowMs = state.NowMs;
@@ -64,21 +67,27 @@ internal sealed class CreateFlow(
             batch.Memory.ReleaseAll();
             if (error is not null)
                 return error;
-            _repeated.Complete(batch, written = outcomes!);
+            written = outcomes!;
+            _repeated.Complete(batch, written);
         }
 
-        // 3. A task with if_exists that has found its name taken replaces the holder.
+        // 3. A task with if_exists that has found its name taken replaces the task with that name.
         var all = batch.Merge(written, refused);
         if (batch.Replacing.Count > 0)
             await _replacement.ReplaceAsync(batch.Replacing, all, audit);
         return all;
     }
 
-    private static ApiResult<CreateOutcome[]> OutcomesOf(ProposeOutcome outcome, CreateBatch batch) =>
-        outcome is not ProposeOutcome.Applied { Result.Data: var results } ? WriteOutcome.Of(outcome)!
-        : batch.Count == 1 ? new[] { CreateOutcome.Of(StepResults.DecodeSingle(results.Span)) }
-        : Array.ConvertAll(StepResults.Decode(results.Span), CreateOutcome.Of);
+    private static ApiResult<CreateOutcome[]> OutcomesOf(ProposeOutcome outcome, CreateBatch batch)
+    {
+        if (outcome is not ProposeOutcome.Applied { Result.Data: var results })
+            return WriteOutcome.Of(outcome)!;
+        if (batch.Count == 1)
+            return new[] { CreateOutcome.Of(StepResults.DecodeSingle(results.Span)) };
+        return Array.ConvertAll(StepResults.Decode(results.Span), CreateOutcome.Of);
+    }
 
+    /// <summary>For a dry run: the outcome that the log would give.</summary>
     private async Task<ApiResult<CreateOutcome[]>> JudgeAsync(byte[] command) =>
         await state.RefuseUnknownAsync(command) is { } tooOld
             ? tooOld
@@ -92,7 +101,8 @@ internal sealed class CreateFlow(
         };
 
         // RepeatedCreate finds out whether a task with this name is the same one.
-        var holder = entry.Definition.Name is not "" and var name ? state.Tasks.FindHolder(name) : null;
+        var name = entry.Definition.Name;
+        var holder = name == "" ? null : state.Tasks.FindHolder(name);
         var code = holder is not null
             ? ResultCode.NameTaken
             : CreateTasksHandler.Refuse(state.Tasks, entry, state.Tasks.Order, out _);

@@ -11,7 +11,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>The outcome of one task of a create.</summary>
+/// <summary>What a create has done with one task: created it, found it, replaced it or refused it.</summary>
 /// <param name="Task">The id of the new task, or of the existing one with this name.</param>
 /// <param name="IsExisting">Whether the same task already existed under this name.</param>
 /// <param name="Error">The reason why it was not created, or null.</param>
@@ -20,7 +20,7 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     /// <summary>Whether the task was created, and its id is all that there is to say.</summary>
     public bool IsPlain => this is { Error: null, Warnings: null or [], IsExisting: false, IsReplaced: false };
 
-    /// <summary>Those of the task, or null if there is no task.</summary>
+    /// <summary>The warnings for the client. Null if the task was refused, or until they are added.</summary>
     public Wording[]? Warnings { get; init; }
 
     /// <summary>The state of the existing task.</summary>
@@ -29,13 +29,16 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
     /// <summary>Whether if_exists has changed or replaced a task.</summary>
     public bool IsReplaced { get; init; }
 
-    /// <summary>Of a dry run: what the call would change.</summary>
+    /// <summary>What a dry run would change. Null for a real call.</summary>
     public ApplyChange[]? Changes { get; init; }
 
     /// <summary>Whether a task with a different definition has this name.</summary>
     public bool IsNameTaken => Error is { Reason: ApiReason.NameTaken };
 
-    /// <summary>The code of a refusal whose error needs the definition of the task, or 0.</summary>
+    /// <summary>
+    /// The <see cref="ResultCode"/> of a refusal that has no <see cref="Error"/> yet, or 0. The message needs the
+    /// task's definition, so <see cref="RepeatedCreate.Complete"/> makes it later.
+    /// </summary>
     public int Unexplained { get; private init; }
 
     public CreateResponse ToResponse() => new()
@@ -47,23 +50,24 @@ internal readonly record struct CreateOutcome(TaskId Task, bool IsExisting, ApiE
         Warnings = Warnings,
     };
 
-    public static CreateOutcome Of(ApiError error) => new(default, false, error);
+    public static CreateOutcome Of(ApiError error) => new(Task: default, IsExisting: false, error);
 
-    public static CreateOutcome OfExisting(TaskId task) => new(task, true, null);
+    public static CreateOutcome OfExisting(TaskId task) => new(task, IsExisting: true, Error: null);
 
     /// <exception cref="InvalidDataException">The code is not possible for a valid task.</exception>
     public static CreateOutcome Of(StepResult answer) => answer.Code switch
     {
-        ResultCode.Ok => new CreateOutcome(answer.Id, answer.Existing, null),
-        ResultCode.NameTaken => new CreateOutcome(answer.Id, false, NameTaken(answer.Id)),
+        ResultCode.Ok => new CreateOutcome(answer.Id, answer.Existing, Error: null),
+        ResultCode.NameTaken => new CreateOutcome(answer.Id, IsExisting: false, NameTaken(answer.Id)),
         ResultCode.NoSuchQueue or ResultCode.NoSuchCalendar or ResultCode.NoPredecessor
             or ResultCode.TooManyFollowers or ResultCode.Cycle or ResultCode.BreaksOrder or ResultCode.MayHaveRun =>
-            new CreateOutcome(default, false, null) { Unexplained = answer.Code },
+            new CreateOutcome(Task: default, IsExisting: false, Error: null) { Unexplained = answer.Code },
         _ => throw new InvalidDataException($"The state machine answered a create with code {answer.Code}."),
     };
 
     /// <summary>
-    /// Adds the warnings of the task's definition, and logs them if the task is new. Adds the state of an existing one.
+    /// Adds the warnings about the task's definition. For a new task, it also logs them. For an existing task, it also
+    /// adds the task's state.
     /// </summary>
     public CreateOutcome WithWarnings(StateAccess state, WarningLog warningLog, EncodedDefinition definition)
     {

@@ -48,7 +48,7 @@ internal sealed class CreateTasksOperation(
         if (request.LargeBody is not { } body)
             return await CreateAsync(request.Batch, caller);
 
-        // Another node may just have accepted as much.
+        // Another node may just have accepted a large request too. So check the memory again, by the current state.
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
             return WriteOutcome.OfBarrier;
         request.Batch.Memory.ReleaseAll();
@@ -86,6 +86,7 @@ internal sealed class CreateTasksOperation(
         }
     }
 
+    /// <summary>Reads the elements of the array, and appends each valid task to the command's buffer.</summary>
     private bool EncodeEach(ref StrictJson json, ArrayBufferWriter<byte> tasks, CreateBatch batch)
     {
         var nowMs = state.NowMs;
@@ -98,9 +99,7 @@ internal sealed class CreateTasksOperation(
             var atStart = json;
             var task = new TaskDraft();
             var isRead = json.Object(Elements, 0) && TaskJson.Read(ref json, ref task);
-            var error = !isRead ? json.Error
-                : task.IsSet(TaskFields.DryRun) ? TaskJson.DryRunOfItem
-                : validator.CompleteNew(ref task, nowMs) ?? batch.Memory.Refusal();
+            var error = isRead ? Validate(ref task, batch, nowMs) : json.Error;
             if (error is null)
                 batch.Memory.Hold(growth.Add(null, CreateCommandEncoder.Append(tasks, in task, nowMs)));
 
@@ -113,6 +112,10 @@ internal sealed class CreateTasksOperation(
 
         return json.Error is null;
     }
+
+    private ApiError? Validate(ref TaskDraft task, CreateBatch batch, long nowMs) => task.IsSet(TaskFields.DryRun)
+        ? TaskJson.DryRunOfItem
+        : validator.CompleteNew(ref task, nowMs) ?? batch.Memory.Refusal();
 
     /// <summary>
     /// A <see cref="CreateManyResponse"/> with only ids, or null if there is more to say. Written without the
@@ -147,7 +150,8 @@ internal sealed class CreateTasksOperation(
     private static CreateManyResponse ResponseOf(CreateOutcome[] outcomes)
     {
         var warnings = new WarningList();
-        if (Array.FindIndex(outcomes, static outcome => outcome.Error is not null) is >= 0 and var first)
+        var first = Array.FindIndex(outcomes, static outcome => outcome.Error is not null);
+        if (first >= 0)
         {
             var refused = outcomes.Count(static outcome => outcome.Error is not null);
             warnings.Add([ChangeWarnings.SomeRefused(refused, outcomes.Length, first, outcomes[first].Error!.Text)]);
@@ -179,8 +183,7 @@ internal sealed class CreateTasksOperation(
     /// <summary>Tasks are encoded while they are read, so the reader needs more than the batch.</summary>
     private sealed record BatchTarget(CreateTasksOperation Operation, ArrayBufferWriter<byte> Tasks, CreateBatch Batch);
 
-    /// <param name="Batch">The tasks.</param>
-    /// <param name="LargeBody">The request, if its tasks take a large part of the memory.</param>
+    /// <summary>LargeBody is a copy of the request if its tasks take a large part of the memory, or null.</summary>
     internal sealed record Request(CreateBatch Batch, byte[]? LargeBody) : IDisposable
     {
         public void Dispose() => Batch.Dispose();

@@ -13,11 +13,15 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>The times that wait for a task in order. An edit keeps them or is refused.</summary>
-/// <param name="state">All tasks.</param>
-/// <param name="record">The task as it is.</param>
-/// <param name="times">Not empty, oldest first. For a follower, they include those that have yet to reach it.</param>
-/// <param name="nowMs">The time of the edit.</param>
+/// <summary>
+/// The backlog of a task in order: its due times that have come and still wait. An update must keep them all, so this
+/// refuses an edit that would drop one. If Monday and Tuesday wait, a new format is refused, and so is an end_at before
+/// Tuesday's time.
+/// </summary>
+/// <remarks>
+/// <c>times</c> is not empty, and has the oldest time first. For a follower, it includes the times that have yet to
+/// reach the follower. <c>record</c> is the task before the edit.
+/// </remarks>
 internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<long> times, long nowMs)
 {
     private static readonly TaskField[] Schedule =
@@ -53,21 +57,21 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
                 return ErrorOf(field);
         }
 
+        // A long backlog is not listed to its end. It then reaches up to now, and its times must be counted.
         var isCut = times.Count >= WaitingTimes.MaxListed;
         var unbegun = isCut
             ? Backlog.CountDue(state.Order.FirstOf(record), state, nowMs) + (record.IsFollower ? 1 : 0)
             : times.Count(timeMs => record.Runs.FindAt(timeMs) is null);
-        if (NewLimit(TaskFields.MaxRuns, in task, in before) < record.CountedRuns + unbegun)
+        var lastMs = isCut ? nowMs : times[^1];
+        if (NewLimit(TaskFields.MaxRuns, in task, in before) is { } maxRuns && maxRuns < record.CountedRuns + unbegun)
             return ErrorOf(TaskFields.MaxRuns);
-        if (NewLimit(TaskFields.EndAt, in task, in before) < (isCut ? nowMs : times[^1]))
+        if (NewLimit(TaskFields.EndAt, in task, in before) is { } endMs && endMs < lastMs)
             return ErrorOf(TaskFields.EndAt);
+        if (NewLimit(TaskFields.StartAt, in task, in before) is not { } startMs)
+            return null;
 
-        // The times of an interval count from its start.
-        return NewLimit(TaskFields.StartAt, in task, in before) is { } startMs
-            && (startMs > times[0] || ScheduleParser.Parse(task.Text(TaskFields.Format), "UTC", nowMs)
-                is ScheduleParse.Parsed { Schedule: IntervalSchedule })
-                ? ErrorOf(TaskFields.StartAt)
-                : null;
+        // The times of an interval count from its start, so any new start moves them.
+        return startMs > times[0] || IsInterval(in task) ? ErrorOf(TaskFields.StartAt) : null;
     }
 
     public ApiError ErrorOf(TaskField field) => new(
@@ -88,6 +92,10 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
             plan.StartMs = Math.Max(plan.StartMs, before.Number(TaskFields.StartAt) - 1);
     }
 
+    private bool IsInterval(in TaskDraft task) => ScheduleParser.Parse(task.Text(TaskFields.Format), "UTC", nowMs)
+        is ScheduleParse.Parsed { Schedule: IntervalSchedule };
+
+    /// <summary>The value of a field if the edit sets or changes it. Otherwise null.</summary>
     private static long? NewLimit(TaskField field, in TaskDraft task, in TaskDraft before) =>
         task.IsSet(field) && !task.IsSame(field, in before) ? task.Number(field) : null;
 }

@@ -11,8 +11,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// GET /xcron/listFamilies: counts the matching one-time tasks by family. It reads the tasks for each call, so that
-/// families cost nothing while nobody asks.
+/// GET /xcron/listFamilies: counts the matching one-time tasks by family. A family is a name or a URL with * in place
+/// of each id, such as order/*/cancel. Each call reads the tasks, so that families cost nothing while nobody asks.
 /// </summary>
 internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recentRuns)
     : IQueryOperation<ListFamiliesOperation.Query, FamilyListResponse>
@@ -50,8 +50,9 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
             ?? KindFilter.ReadMerge(query, out merges)
             ?? ReadConsistency.Read(query, out consistency);
 
-        // A task without a next run has the time 0.
-        sinceMs = untilMs == long.MaxValue ? sinceMs : Math.Max(1, sinceMs);
+        // A task without a next run has the time 0, and must not match an until.
+        if (untilMs != long.MaxValue)
+            sinceMs = Math.Max(1, sinceMs);
         request = error is null ? new Query(filter!, sinceMs, untilMs, merges, consistency) : null;
         return error;
     }
@@ -82,8 +83,8 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
             aborted.ThrowIfCancellationRequested();
             var task = new TaskFrame(scan.Frame);
             var nextMs = TaskStates.NextRunMs(task);
-            if (nextMs < query.SinceMs || nextMs >= query.UntilMs || task.Definition.Type != TaskType.OneShot
-                || !query.Filter.Matches(task))
+            var isInRange = query.SinceMs <= nextMs && nextMs < query.UntilMs;
+            if (!isInRange || task.Definition.Type != TaskType.OneShot || !query.Filter.Matches(task))
                 continue;
 
             tasks++;
@@ -96,6 +97,7 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
     internal sealed record Query(
         TaskFilter Filter, long SinceMs, long UntilMs, bool Merges, ReadConsistency Consistency);
 
+    /// <summary>The counts of one family.</summary>
     private sealed class Tally : IFamilyGroup<Tally>
     {
         private const int MaxErrors = 20;
@@ -110,8 +112,9 @@ internal sealed class ListFamiliesOperation(StateAccess state, IRecentRuns recen
 
         public void Add(in TaskFrame task, string state, long nextMs)
         {
-            if (_tasks++ == 0)
+            if (_tasks == 0)
                 _first = (task.Id, task.Definition.Name);
+            _tasks++;
             CollectionsMarshal.GetValueRefOrAddDefault(_states, state, out _)++;
             NoteNext(nextMs);
             if (!task.MayHaveFailed)

@@ -15,7 +15,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>GET /xcron/listTasks: returns matching tasks, page by page.</summary>
+/// <summary>
+/// GET /xcron/listTasks: returns matching tasks, page by page. <see cref="TaskSearch"/> finds the tasks of a page, and
+/// a <see cref="TaskCursor"/> says where the next page begins.
+/// </summary>
 internal sealed class ListTasksOperation(
     StateAccess state, IRecentRuns recentRuns, IClusterView clusterView, ApiSettings settings)
     : IQueryOperation<ListTasksRequest, TaskListResponse>
@@ -68,7 +71,7 @@ internal sealed class ListTasksOperation(
         var limit = 0;
         var consistency = default(ReadConsistency);
         var error = TaskFilter.Read(query, state.Time, out var filter)
-            ?? ReadPlace(query, out order, out after)
+            ?? ReadOrderAndCursor(query, out order, out after)
             ?? PageLimit.Read(query, out limit)
             ?? RequireOnly("true", Partial, query)
             ?? RequireOnly("missing", Predecessor, query)
@@ -113,12 +116,14 @@ internal sealed class ListTasksOperation(
         bool HasTime() => state.Time.GetElapsedTime(started) < LongestSearch;
     }
 
-    /// <summary>Null for all tasks.</summary>
+    /// <summary>The tasks that the parameters predecessor and needs select. Null if the request has neither.</summary>
     private TaskId[]? CandidatesOf(ListTasksRequest request)
     {
         var unlinked = request.IsPredecessorMissing ? state.Tasks.Unlinked.All() : null;
         var blocked = request.HasBrokenNeeds ? state.Tasks.Order.NewCheck().FindBlocked() : null;
-        return unlinked is null || blocked is null ? unlinked ?? blocked : [.. unlinked.Intersect(blocked)];
+        if (unlinked is not null && blocked is not null)
+            return [.. unlinked.Intersect(blocked)];
+        return unlinked ?? blocked;
     }
 
     private TaskPage FindAmong(TaskSearch search, TaskId[] ids)
@@ -128,11 +133,9 @@ internal sealed class ListTasksOperation(
     }
 
     private static ApiError? RequireOnly(string allowed, string parameter, QueryValues values) =>
-        (values[parameter] ?? allowed) == allowed
-            ? null
-            : values.Refuse(parameter, values[parameter]!);
+        values[parameter] is { } given && given != allowed ? values.Refuse(parameter, given) : null;
 
-    private static ApiError? ReadPlace(QueryValues values, out TaskOrder order, out TaskCursor? after)
+    private static ApiError? ReadOrderAndCursor(QueryValues values, out TaskOrder order, out TaskCursor? after)
     {
         after = null;
         order = values[Order] switch
@@ -148,9 +151,9 @@ internal sealed class ListTasksOperation(
             return values.Refuse(Order, values[Order]!);
         if (values[Cursor] is not { } cursor)
             return null;
-        if (!TaskCursor.TryRead(cursor, order, out var place))
+        if (!TaskCursor.TryRead(cursor, order, out var position))
             return values.Refuse(Cursor, cursor);
-        after = place;
+        after = position;
         return null;
     }
 }
@@ -186,46 +189,28 @@ internal enum TaskOrder : byte
 
 /// <summary>
 /// The position of a task in an order. As a text, it is the cursor after that task. Clients must not interpret it.
+/// Tasks are compared by Key (see <see cref="KeyOf"/>), then by Name if the order is by name, and then by Id.
 /// </summary>
-/// <param name="Order">The order.</param>
-/// <param name="Key">The first criterion: a time, or whether there is a name.</param>
-/// <param name="Name">The name, if the order is by name.</param>
-/// <param name="Id">Decides between equals.</param>
 internal readonly record struct TaskCursor(TaskOrder Order, long Key, ReadOnlyMemory<byte> Name, TaskId Id)
     : IComparable<TaskCursor>
 {
-    // Contains the order and the id. For all orders except by id, the key and the name follow.
+    // A cursor begins with the order and the id. In all orders except by id, the key and the name follow.
     private const int ShortBytes = 1 + sizeof(long);
     private const int HeadBytes = ShortBytes + sizeof(long);
 
     /// <summary>The longest name of a task.</summary>
-    public const int MostNameBytes = 128;
+    public const int MaxNameBytes = 128;
 
-    /// <param name="task">The task.</param>
-    /// <param name="order">The order.</param>
-    /// <param name="name">A buffer for the name, if it is needed. The result is valid until the next use of the
-    /// buffer.</param>
-    public static TaskCursor Of(in TaskFrame task, TaskOrder order, byte[] name)
+    /// <summary>The result can point into <paramref name="nameBuffer"/>, and is valid until its next use.</summary>
+    public static TaskCursor Of(in TaskFrame task, TaskOrder order, byte[] nameBuffer)
     {
         if (order == TaskOrder.Name && task.Definition.Utf8Name is { Length: > 0 } given)
         {
-            given.CopyTo(name);
-            return new TaskCursor(order, 0, name.AsMemory(0, given.Length), task.Id);
+            given.CopyTo(nameBuffer);
+            return new TaskCursor(order, Key: 0, nameBuffer.AsMemory(0, given.Length), task.Id);
         }
 
-        var key = order switch
-        {
-            TaskOrder.NextRun => TaskStates.NextRunMs(task) is var nextMs and not 0 ? nextMs : long.MaxValue,
-            TaskOrder.Name => 1,
-            TaskOrder.LastFailure =>
-                task.MayHaveFailed ? -new RecordAccount(task.ToRecord(queue: null)).LastFailureMs : 0,
-            TaskOrder.Slowdown when !task.IsNew && task.Definition.Type == TaskType.Periodic =>
-                -Slowdown.Of(
-                    new RecordAccount(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns))
-                    ?.Percent ?? 0,
-            _ => 0,
-        };
-        return new TaskCursor(order, key, default, task.Id);
+        return new TaskCursor(order, KeyOf(task, order), Name: default, task.Id);
     }
 
     public int CompareTo(TaskCursor other)
@@ -238,7 +223,7 @@ internal readonly record struct TaskCursor(TaskOrder Order, long Key, ReadOnlyMe
 
     public string ToCursor()
     {
-        Span<byte> cursor = stackalloc byte[HeadBytes + MostNameBytes];
+        Span<byte> cursor = stackalloc byte[HeadBytes + MaxNameBytes];
         cursor[0] = (byte)Order;
         BinaryPrimitives.WriteInt64BigEndian(cursor[1..], Id.Value);
         if (Order == TaskOrder.Id)
@@ -249,29 +234,52 @@ internal readonly record struct TaskCursor(TaskOrder Order, long Key, ReadOnlyMe
     }
 
     /// <summary>False if the text is not a cursor of this order.</summary>
-    public static bool TryRead(string text, TaskOrder order, out TaskCursor place)
+    public static bool TryRead(string text, TaskOrder order, out TaskCursor position)
     {
-        Span<byte> cursor = stackalloc byte[HeadBytes + MostNameBytes];
-        place = default;
-        if (text.Length > Base64Url.GetEncodedLength(cursor.Length) ||
-            Base64Url.DecodeFromChars(text, cursor, out _, out var written) != OperationStatus.Done ||
-            written < ShortBytes || cursor[0] != (byte)order || !(order switch
-            {
-                TaskOrder.Id => written == ShortBytes,
-                TaskOrder.Name => written >= HeadBytes,
-                _ => written == HeadBytes,
-            }))
-        {
+        Span<byte> cursor = stackalloc byte[HeadBytes + MaxNameBytes];
+        position = default;
+        if (text.Length > Base64Url.GetEncodedLength(cursor.Length))
             return false;
-        }
+        if (Base64Url.DecodeFromChars(text, cursor, out _, out var written) != OperationStatus.Done)
+            return false;
+
+        var hasRightLength = order switch
+        {
+            TaskOrder.Id => written == ShortBytes,
+            TaskOrder.Name => written >= HeadBytes,
+            _ => written == HeadBytes,
+        };
+        if (!hasRightLength || cursor[0] != (byte)order)
+            return false;
 
         var isShort = order == TaskOrder.Id;
-        place = new TaskCursor(
+        position = new TaskCursor(
             order,
             isShort ? 0 : BinaryPrimitives.ReadInt64BigEndian(cursor[ShortBytes..]),
             isShort ? default : cursor[HeadBytes..written].ToArray(),
             new TaskId(BinaryPrimitives.ReadInt64BigEndian(cursor[1..])));
-        return place.Id.Value >= 0;
+        return position.Id.Value >= 0;
+    }
+
+    /// <summary>The lowest key comes first, so the orders that begin with the highest value negate it.</summary>
+    private static long KeyOf(in TaskFrame task, TaskOrder order)
+    {
+        switch (order)
+        {
+            case TaskOrder.NextRun:
+                var nextMs = TaskStates.NextRunMs(task);
+                return nextMs == 0 ? long.MaxValue : nextMs;
+            case TaskOrder.Name:
+                // This task has no name, so it comes after the named tasks, whose key is 0.
+                return 1;
+            case TaskOrder.LastFailure when task.MayHaveFailed:
+                return -new RecordAccount(task.ToRecord(queue: null)).LastFailureMs;
+            case TaskOrder.Slowdown when !task.IsNew && task.Definition.Type == TaskType.Periodic:
+                var rows = new RecordAccount(task.ToRecord(queue: null)).NewestRows(EncodedDefinition.DefaultKeptRuns);
+                return Slowdown.Of(rows) is { } slowdown ? -slowdown.Percent : 0;
+            default:
+                return 0;
+        }
     }
 }
 
@@ -293,15 +301,15 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     public const int RangeInShard = 256;
 
     /// <summary>With a time limit, check the clock after this many tasks.</summary>
-    private const int BetweenLooksAtTheClock = 1024;
+    private const int TasksPerClockCheck = 1024;
 
     /// <summary>The highest size of all definitions on a page: 2 MiB, or less on a node with little memory.</summary>
     private static readonly int MaxBytes = 32 * ClientMemory.UncountedBytes;
 
-    // One more than is shown tells whether there is another page. Large tasks are null here and read again for the
-    // page, because copies of all candidates could need more memory than the node has.
-    private readonly FirstFew<(TaskRecord? Task, TaskCursor Place), TaskCursor> _first = new(limit + 1);
-    private readonly byte[] _name = new byte[TaskCursor.MostNameBytes];
+    // This keeps one extra task, to know whether there is another page. Large tasks are null here and read again for
+    // the page, because copies of all candidates could need more memory than the node has.
+    private readonly FirstFew<(TaskRecord? Task, TaskCursor Position), TaskCursor> _first = new(limit + 1);
+    private readonly byte[] _name = new byte[TaskCursor.MaxNameBytes];
 
     public TaskFilter Filter => filter;
 
@@ -313,14 +321,14 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     /// <param name="isSorted">Whether the scan has the requested order, so that a full page ends it.</param>
     public TaskPage Read(TaskScan scan, Func<bool>? hasTime, bool isSorted = false)
     {
-        for (var looks = 1; scan.MoveNext(); looks++)
+        for (var count = 1; scan.MoveNext(); count++)
         {
             var task = new TaskFrame(scan.Frame);
             if (!Offer(task) && isSorted)
                 break;
             if (order == TaskOrder.NextRun && _first.Last is { } last)
                 scan.DueByMs = last.Key;
-            if (looks % BetweenLooksAtTheClock == 0 && hasTime?.Invoke() == false)
+            if (count % TasksPerClockCheck == 0 && hasTime is not null && !hasTime())
             {
                 return isSorted && order == TaskOrder.Id
                     ? Take(searchedTo: new TaskCursor(order, 0, default, task.Id))
@@ -337,14 +345,14 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     /// </summary>
     public TaskPage ReadFailing(FailingTask[] failing, Func<bool>? hasTime)
     {
-        failing = Array.FindAll(failing, one => (filter.Type ?? one.Type) == one.Type);
+        failing = Array.FindAll(failing, one => filter.Type is null || filter.Type == one.Type);
         var isSorted = order is TaskOrder.Id or TaskOrder.LastFailure;
-        var places = Array.ConvertAll(failing, one => (Key: order == TaskOrder.Id ? 0 : -one.LastMs, one.Task.Value));
+        var keys = Array.ConvertAll(failing, one => (Key: order == TaskOrder.Id ? 0 : -one.LastMs, Id: one.Task.Value));
         if (isSorted && after is { } cursor)
-            places = Array.FindAll(places, place => place.CompareTo((cursor.Key, cursor.Id.Value)) > 0);
+            keys = Array.FindAll(keys, key => key.CompareTo((cursor.Key, cursor.Id.Value)) > 0);
         if (isSorted)
-            Array.Sort(places);
-        using var scan = new TaskScan(tasks, Array.ConvertAll(places, static place => new TaskId(place.Value)));
+            Array.Sort(keys);
+        using var scan = new TaskScan(tasks, Array.ConvertAll(keys, static key => new TaskId(key.Id)));
         return Read(scan, hasTime, isSorted);
     }
 
@@ -354,7 +362,8 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     /// </summary>
     public TaskPage ReadById(Func<bool>? hasTime)
     {
-        for (var start = after?.Id ?? default; ;)
+        var start = after?.Id ?? default;
+        while (true)
         {
             var end = EndOfRange(start);
             using var scan = new TaskScan(tasks, start);
@@ -369,7 +378,7 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
             if (end is null || _first.IsFull)
                 return Take();
             start = end.Value;
-            if (hasTime?.Invoke() == false)
+            if (hasTime is not null && !hasTime())
                 return Take(searchedTo: new TaskCursor(order, 0, default, start));
         }
     }
@@ -390,14 +399,14 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
     /// <summary>Keeps the task if it belongs on the page. False if the page is full of earlier tasks.</summary>
     private bool Offer(in TaskFrame task)
     {
-        var place = TaskCursor.Of(task, order, _name);
-        if (!_first.Wants(place))
+        var position = TaskCursor.Of(task, order, _name);
+        if (!_first.Wants(position))
             return false;
-        if ((after is null || place.CompareTo(after.Value) > 0) && filter.Matches(task))
+        if ((after is null || position.CompareTo(after.Value) > 0) && filter.Matches(task))
         {
-            place = place with { Name = place.Name.ToArray() };
+            position = position with { Name = position.Name.ToArray() };
             var record = task.MessageBytes <= MaxBytes / limit ? task.ToRecord(tasks.Queues.Of(task.Definition)) : null;
-            _first.Add((record, place), place);
+            _first.Add((record, position), position);
         }
 
         return true;
@@ -411,10 +420,10 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
         var bytes = 0;
         for (var i = 0; i < found.Count; i++)
         {
-            var task = found[i].Task ?? tasks.Find(found[i].Place.Id);
+            var task = found[i].Task ?? tasks.Find(found[i].Position.Id);
             bytes += task?.DefinitionBytes.Length ?? 0;
             if (i == limit || (page.Count > 0 && bytes > MaxBytes))
-                return new TaskPage(page, found[i - 1].Place);
+                return new TaskPage(page, found[i - 1].Position);
             if (task is not null)
                 page.Add(task);
         }

@@ -16,8 +16,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// GET /xcron/listUpcoming: one row for each periodic task and each family, with its runs in each step of time. Runs
-/// are counted and not listed, so a task that runs each second costs no more than one that runs once in each step.
+/// GET /xcron/listUpcoming: one row for each periodic task and each family of one-time tasks. The requested span is cut
+/// into steps, such as hours, and a row has the number of runs in each step. Runs are counted and not listed, so a task
+/// that runs each second costs no more than a task that runs once in each step.
 /// </summary>
 internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings settings)
     : IQueryOperation<ListUpcomingOperation.Query, UpcomingResponse>
@@ -86,6 +87,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
 
     internal sealed record Query(TaskFilter Filter, TimeSteps Steps, int Limit, bool Merges);
 
+    /// <summary>Collects the first periodic tasks: rare tasks before frequent ones, and then by the next run.</summary>
     private sealed class PeriodicRows(StateAccess state, Query query, long sinceMs)
     {
         private const int MaxRareRunsADay = 4;
@@ -101,18 +103,28 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
 
         public void Add(in TaskFrame task)
         {
-            if (!_first.Wants((false, task.NextDueMs, task.Id))
-                || ScheduleKey.Of(task, _terms, state.Tasks.Calendars) is not { } key)
+            // Before the schedule is computed, ask whether the task could get a row even in the best case.
+            if (!_first.Wants((IsFrequent: false, task.NextDueMs, task.Id)))
+                return;
+            if (ScheduleKey.Of(task, _terms, state.Tasks.Calendars) is not { } key)
                 return;
             if (_totals.Count == MaxSchedules)
                 _totals.Clear();
             if (!_totals.TryGetValue(key, out var total))
-                _totals[key.ToKept()] = total = StepsOf(key, task.NextDueMs, _whole).FirstOrDefault();
-            if (total is not null && (IsFrequent(total.Runs), total.Time.UnixMs, task.Id) is var place
-                && _first.Wants(place))
-                _first.Add((task.Id, key.ToKept(), task.NextDueMs), place);
+            {
+                var keptKey = key.ToKept();
+                total = StepsOf(key, task.NextDueMs, _whole).FirstOrDefault();
+                _totals[keptKey] = total;
+            }
+
+            if (total is null)
+                return;
+            var rank = (IsFrequent(total.Runs), total.Time.UnixMs, task.Id);
+            if (_first.Wants(rank))
+                _first.Add((task.Id, key.ToKept(), task.NextDueMs), rank);
         }
 
+        /// <summary>After each task come its followers, which share its times, its pause and its wait.</summary>
         public IEnumerable<UpcomingRow> ToRows(Language language, Zone defaultZone)
         {
             var reports = new RunReports(state.Tasks, state.Guard?.Prefix, defaultZone, state.NowMs);
@@ -122,7 +134,8 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
                 var chain = new Stack<(TaskId Id, UpcomingRow? Before)>([(head, null)]);
                 while (steps.Count > 0 && chain.TryPop(out var next))
                 {
-                    if (state.Tasks.Find(next.Id) is not { Definition.After: not { When: AfterWhen.Fails } } task)
+                    var task = state.Tasks.Find(next.Id);
+                    if (task is null || task.Definition.After is { When: AfterWhen.Fails })
                         continue;
                     var isPaused = task.Phase == TaskPhase.Paused;
                     var blocker = Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog
@@ -165,6 +178,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         }
     }
 
+    /// <summary>Collects the one-time tasks by family. The family with the most runs comes first.</summary>
     private sealed class FamilyRows(Query query, long sinceMs)
     {
         /// <summary>More than are listed, so that many small families do not take the place of a large one.</summary>
@@ -203,7 +217,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
     {
         public UpcomingRow? First { get; set; }
 
-        /// <summary>By their end.</summary>
+        /// <summary>The steps that have runs. The key is the end of the step.</summary>
         public Dictionary<long, (long FirstMs, long Runs)> Steps { get; } = [];
 
         public void Add(long endMs, long firstMs, long runs)

@@ -7,12 +7,15 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>An element of task_ids: an id, or "id:fingerprint" for a task as a dry run has seen it.</summary>
-/// <param name="Id">The task.</param>
-/// <param name="Fingerprint">Changes with an edit, a pause and a resume, but not with a run. Null for any.</param>
+/// <summary>
+/// An element of task_ids in changeTasks. A person can give a bare id. A dry run returns "id:fingerprint", so that the
+/// real call can refuse a task that was edited since. The dry run of a repair appends its <see cref="ShownRuns"/>.
+/// </summary>
+/// <remarks>The fingerprint changes with an edit, a pause and a resume, but not with a run. Null matches any.</remarks>
 internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
 {
-    // The lowest bits stand for the time of a one-time task. An update can move it and leave the definition as it is.
+    // The lowest bits of a fingerprint stand for the due time of a one-time task, and are 0 if there is none. An update
+    // can move that time and leave the definition as it is.
     private const int TimeBits = 20;
     private const long TimeMask = (1L << TimeBits) - 1;
 
@@ -21,13 +24,15 @@ internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
 
     public static ListedTask Of(TaskRecord task)
     {
-        var content = StoredCalendar.HashOf(task.Definition.Bytes) ^ (task.Phase == TaskPhase.Paused ? 1 : 0)
-            ^ ((task.Pause?.TimeMs ?? 0) << 1);
+        var pausedBit = task.Phase == TaskPhase.Paused ? 1 : 0;
+        var pauseMs = task.Pause?.TimeMs ?? 0;
+        var content = StoredCalendar.HashOf(task.Definition.Bytes) ^ pausedBit ^ (pauseMs << 1);
         var isWaitingOnce = task.NextDueMs != 0 && task.Definition.Type == TaskType.OneShot;
-        return new(task.Id, (content << TimeBits) | (isWaitingOnce ? 1 + (task.NextDueMs % TimeMask) : 0));
+        var time = isWaitingOnce ? 1 + (task.NextDueMs % TimeMask) : 0;
+        return new(task.Id, (content << TimeBits) | time);
     }
 
-    /// <summary>Returns null if the text has neither form.</summary>
+    /// <summary>Returns null if the text has none of the three forms.</summary>
     public static ListedTask? Parse(string text)
     {
         var parts = text.Split(':');
@@ -49,27 +54,43 @@ internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
     }
 
     /// <summary>Whether nobody has edited the task. A one-time task that has fired has no time to compare.</summary>
-    public bool Describes(TaskRecord task) => Fingerprint is not { } listed
-        || (Of(task).Fingerprint is var now && (now == listed || now == (listed & ~TimeMask)));
+    public bool Describes(TaskRecord task)
+    {
+        if (Fingerprint is not { } listed)
+            return true;
+        var current = Of(task).Fingerprint;
+        return current == listed || current == (listed & ~TimeMask);
+    }
 
-    public override string ToString() => Fingerprint is not { } fingerprint ? Id.ToString()
-        : Runs is var (untilMs, open) ? $"{Id}:{fingerprint:x}:{untilMs:x}:{open:x}"
-        : $"{Id}:{fingerprint:x}";
+    public override string ToString()
+    {
+        if (Fingerprint is not { } fingerprint)
+            return Id.ToString();
+        return Runs is { } runs
+            ? $"{Id}:{fingerprint:x}:{runs.UntilMs:x}:{runs.OpenSequence:x}"
+            : $"{Id}:{fingerprint:x}";
+    }
 }
 
-/// <summary>Which runs of a task a person has seen. A run that fails later, or fails again, is not among them.
+/// <summary>
+/// Which runs of a task a dry run has shown to a person. A run that fails later, or fails again, is not among them.
 /// </summary>
-/// <param name="UntilMs">The latest scheduled time or end of those that were not open.</param>
-/// <param name="OpenSequence">The highest number of those that were open, or 0.</param>
+/// <param name="UntilMs">The latest scheduled time or end of the shown runs that were not open, or 0.</param>
+/// <param name="OpenSequence">The highest number of the shown runs that were open, or 0.</param>
 internal readonly record struct ShownRuns(long UntilMs, long OpenSequence)
 {
     public static ShownRuns Of(List<TimeAccount> times) => new(
         times.Where(static time => time.Latest is not { IsOpen: true }).Select(LastChangeMs).DefaultIfEmpty().Max(),
         times.Max(static time => time.Latest?.Open?.Sequence) ?? 0);
 
-    public bool Include(TimeAccount time) => time.Latest?.Open is { } open
-        ? open.Sequence <= OpenSequence
-        : time.Latest?.Sequence == OpenSequence || LastChangeMs(time) <= UntilMs;
+    public bool Include(TimeAccount time)
+    {
+        if (time.Latest?.Open is { } open)
+            return open.Sequence <= OpenSequence;
+
+        var wasShownOpen = time.Latest?.Sequence == OpenSequence;
+        return wasShownOpen || LastChangeMs(time) <= UntilMs;
+    }
 
     private static long LastChangeMs(TimeAccount time) => Math.Max(time.ScheduledMs, time.Result?.EndMs ?? 0);
 }

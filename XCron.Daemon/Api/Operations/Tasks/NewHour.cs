@@ -15,17 +15,18 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Keeps the days of a task in order that runs at most once a day, when its time of day changes. The day of its
-/// next due time keeps its one run: at the new hour if that is still to come, and otherwise at the old one. Nothing is
-/// stored for this, because the next due time already says which day has the turn.
+/// Corrects an update that changes the hour of a task in order that runs at most once a day, so that no day gets two
+/// runs or none. The day of the next due time keeps its one run: at the new hour if that is still to come, and
+/// otherwise at the old hour. Nothing is stored for this, because the next due time already says which day is next.
 /// </summary>
-/// <param name="state">All tasks.</param>
-/// <param name="calendars">Those that will exist with the update.</param>
-/// <param name="record">The task as it is. No time waits for it.</param>
-/// <param name="nowMs">The time of the update.</param>
+/// <remarks>
+/// On Monday at noon, a task moves from 18:00 to 06:00. Monday still runs at 18:00, and Tuesday at 06:00. If the task
+/// moves from 06:00 to 18:00, Monday has had its run, so the next run is on Tuesday at 18:00.
+/// <c>record</c> is the task before the update, and has no backlog. <c>calendars</c> exist after the update.
+/// </remarks>
 internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRecord record, long nowMs)
 {
-    /// <summary>Two expressions with the same days for so many runs are taken to have them for ever.</summary>
+    /// <summary>If two expressions have the same days for so many runs, they count as having them for ever.</summary>
     private const int ComparedRuns = 400;
 
     private const int SecondsPerDay = 86_400;
@@ -40,25 +41,31 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         var after = UpdateTaskHandler.Preview(record, update, state.Version);
         var old = record.Definition.Terms;
         var terms = after.Definition.Terms;
-        if (!after.Definition.IsInOrder || terms.Timezone != old.Timezone
-            || ScheduleParser.Parse(old.Format, old.Timezone, nowMs) is not ScheduleParse.Parsed before
-            || ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) is not ScheduleParse.Parsed parsed
-            || !HaveSameDays(before, parsed))
+        if (!after.Definition.IsInOrder || terms.Timezone != old.Timezone)
+            return null;
+        if (ScheduleParser.Parse(old.Format, old.Timezone, nowMs) is not ScheduleParse.Parsed before)
+            return null;
+        if (ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) is not ScheduleParse.Parsed parsed)
+            return null;
+        if (!HaveSameDays(before, parsed))
             return null;
 
         var isNewHour = before.Schedule.NextAfter(nowMs) != parsed.Schedule.NextAfter(nowMs);
         if (isNewHour && RefuseDismissed(parsed.Zone) is { } refusal)
             return refusal;
         update.KeepsDay = isNewHour && state.Version.Has(Rule.KeptDays);
+
+        // The three cases: the calendar changes, the task has no calendar, or it keeps its calendar.
         if (after.Definition.Calendar != record.Definition.Calendar)
             return KeepToday(update, after, parsed.Zone);
         if (record.Plan is null)
-            return Move(update, after, parsed.Zone);
+            return MoveToSameDay(update, after, parsed.Zone);
         if (terms.Format != old.Format && terms.StartAtMs == old.StartAtMs)
             Replan(update, after, parsed.Zone);
         return null;
     }
 
+    /// <summary>Whether both are cron expressions that run on the same days, and once on each of them.</summary>
     private bool HaveSameDays(ScheduleParse.Parsed one, ScheduleParse.Parsed other)
     {
         if (one.Schedule is not CrontabSchedule || other.Schedule is not CrontabSchedule)
@@ -73,7 +80,8 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
             otherMs = other.Schedule.NextAfter(otherMs);
             if (oneMs == 0 || otherMs == 0 || oneMs > UnixTime.LastDueMs)
                 return runs > 0 && (oneMs == 0) == (otherMs == 0);
-            if (zone.DateOf(oneMs) is var day && (day == last || day != zone.DateOf(otherMs)))
+            var day = zone.DateOf(oneMs);
+            if (day == last || day != zone.DateOf(otherMs))
                 return false;
             last = day;
         }
@@ -81,7 +89,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         return true;
     }
 
-    /// <summary>If today has a run by both the old and the new calendar, it keeps exactly that one.</summary>
+    /// <summary>If both the old and the new calendar have a run today, today gets exactly one run.</summary>
     private ApiError? KeepToday(UpdateTask update, TaskRecord after, Zone zone)
     {
         var today = zone.DateOf(nowMs);
@@ -114,7 +122,10 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         return update.NextDueMs == 0 ? HasNoDayLeft : null;
     }
 
-    /// <summary>A dismissal names a time, so its day would be sent at the new hour.</summary>
+    /// <summary>
+    /// A dismissal names a time and not a day. If Tuesday 06:00 is dismissed and the hour moves to 07:00, Tuesday would
+    /// be sent after all. So the hour cannot change while a coming time is dismissed.
+    /// </summary>
     private ApiError? RefuseDismissed(Zone zone)
     {
         var ledgers = state.Order.Down(record).Select(static step => new RecordAccount(step)).ToList();
@@ -127,18 +138,22 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
             ApiReason.TimeSettled);
     }
 
-    private ApiError? Move(UpdateTask update, TaskRecord after, Zone zone)
+    /// <summary>Moves the new next due time back or forward to the day of the old one.</summary>
+    private ApiError? MoveToSameDay(UpdateTask update, TaskRecord after, Zone zone)
     {
         var day = zone.DateOf(record.NextDueMs);
         var newDay = zone.DateOf(update.NextDueMs);
         var terms = after.Definition.Terms;
+
+        // The new hour has passed on that day, so the day keeps the old hour.
         if (newDay > day && terms.StartAtMs <= record.NextDueMs)
         {
             update.NextDueMs = record.NextDueMs;
             update.NextDelayMs = record.NextDelayMs;
         }
 
-        // A start_at in the future is another reason for a later day.
+        // The new hour would give an earlier day a second run. But if the old start_at is in the future, that day has
+        // had no run.
         if (newDay < day && record.Definition.Terms.StartAtMs <= nowMs)
         {
             (update.NextDueMs, update.NextDelayMs) =
@@ -148,11 +163,15 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         return update.NextDueMs == 0 ? HasNoDayLeft : null;
     }
 
-    /// <summary>The plan goes on. Each of its marks now stands for its whole day, whatever the hour is.</summary>
+    /// <summary>
+    /// Continues the calendar's plan at the new hour. The plan notes which due times are used. These notes are widened
+    /// to whole days, so that a used day stays used at any hour.
+    /// </summary>
     private void Replan(UpdateTask update, TaskRecord after, Zone zone)
     {
         var planned = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
-        var plan = update.Plan = PlanRules.Outdate(planned.Plan)!;
+        var plan = PlanRules.Outdate(planned.Plan)!;
+        update.Plan = plan;
         plan.FirstMark -= plan.FirstMark % SecondsPerDay;
         if (plan.StartMs != 0)
             plan.StartMs = zone.EndOf(zone.DateOf(plan.StartMs));

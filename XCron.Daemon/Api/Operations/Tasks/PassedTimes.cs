@@ -11,6 +11,10 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// a queue or a pause. Such a time keeps its run if the new schedule has it too. Otherwise it is recorded as skipped. A
 /// past time that only the new schedule has was never due, and gets no run.
 /// </summary>
+/// <remarks>
+/// A daily task is paused, and Monday and Tuesday have passed. On Tuesday evening, it gets a schedule without Mondays.
+/// Tuesday stays due, and Monday is recorded as skipped.
+/// </remarks>
 internal static class PassedTimes
 {
     /// <summary>As many as misfire = fire_all makes up for.</summary>
@@ -19,8 +23,8 @@ internal static class PassedTimes
     /// <param name="update">Has the first due time of the new schedule, and the current time.</param>
     /// <param name="task">The new definition.</param>
     /// <param name="record">The task as it is.</param>
-    /// <param name="calendars">Those that exist now.</param>
-    /// <param name="newCalendars">Those that will exist with the update.</param>
+    /// <param name="calendars">The calendars that exist now.</param>
+    /// <param name="newCalendars">The calendars that will exist after the update.</param>
     public static void Settle(
         UpdateTask update, in TaskDraft task, TaskRecord record, CalendarTable calendars, CalendarTable newCalendars)
     {
@@ -29,40 +33,43 @@ internal static class PassedTimes
         if (!isDue && record.QueuedDueMs == 0)
             return;
 
-        var next = NewTimesOf(update, in task, record, newCalendars);
+        var newTimes = NewTimesOf(update, in task, record, newCalendars);
         var maxRuns = task.Number(TaskFields.MaxRuns);
         var mayQueue = update.DropsQueued && (maxRuns == 0 || record.CountedRuns + 1 < maxRuns);
-        if (mayQueue && record.QueuedDueMs != 0 && Has(next, record.QueuedDueMs))
+        if (mayQueue && record.QueuedDueMs != 0 && Has(newTimes, record.QueuedDueMs))
             update.QueuedDueMs = record.QueuedDueMs;
         if (!isDue)
             return;
 
-        var old = new ScheduleCache().FindDueTimes(record, calendars);
+        var oldTimes = new ScheduleCache().FindDueTimes(record, calendars);
         var firstMs = record.NextDueMs;
 
-        // The times at the end on which both schedules agree stay due, and follow the misfire setting.
-        var lastMs = old?.Latest(firstMs, update.NowMs) ?? firstMs;
-        for (var kept = 0; kept < MaxKept && lastMs != 0 && Has(next, lastMs); kept++)
+        // Walk back from the latest passed time. While both schedules agree, the times stay due, and follow the misfire
+        // setting. lastMs is the latest time that is not kept yet, or 0 if all are kept.
+        var lastMs = oldTimes?.Latest(firstMs, update.NowMs) ?? firstMs;
+        for (var kept = 0; kept < MaxKept && lastMs != 0 && Has(newTimes, lastMs); kept++)
         {
-            if (next!.NextAfter(lastMs) != update.NextDueMs)
+            if (newTimes!.NextAfter(lastMs) != update.NextDueMs)
                 break;
             update.NextDueMs = lastMs;
-            update.NextDelayMs = next.DelayMs(lastMs);
+            update.NextDelayMs = newTimes.DelayMs(lastMs);
             lastMs = Before(lastMs);
         }
 
-        // If the new schedule has another past time after the latest one, that one waits beside the schedule.
-        if (update.NextDueMs > update.NowMs && mayQueue && update.QueuedDueMs == 0 && Has(next, lastMs))
+        // The new schedule can have the latest passed time, and further past times after it. As the next due time, it
+        // would make these due too. So it is kept as the queued time.
+        var hasKeptNone = update.NextDueMs > update.NowMs;
+        if (hasKeptNone && mayQueue && update.QueuedDueMs == 0 && Has(newTimes, lastMs))
         {
             update.QueuedDueMs = lastMs;
             lastMs = Before(lastMs);
         }
 
-        var count = lastMs == 0 ? 0 : 1 + (old?.Count(firstMs, lastMs) ?? 0);
+        var count = lastMs == 0 ? 0 : 1 + (oldTimes?.Count(firstMs, lastMs) ?? 0);
         update.Skipped = count == 0 ? null : new SkippedTimes { FirstMs = firstMs, LastMs = lastMs, Count = count };
-        update.Owed = DebtPlanner.NamePassed(record, old, update.NowMs, lastMs);
+        update.Owed = DebtPlanner.NamePassed(record, oldTimes, update.NowMs, lastMs);
 
-        long Before(long timeMs) => timeMs == firstMs ? 0 : old!.Latest(firstMs, timeMs - 1);
+        long Before(long timeMs) => timeMs == firstMs ? 0 : oldTimes!.Latest(firstMs, timeMs - 1);
     }
 
     private static bool Has(DueTimes? due, long timeMs) => due?.NextAfter(timeMs - 1) == timeMs;

@@ -14,15 +14,21 @@ internal static class PauseUntil
         "until",
         "For a pause: when xcron resumes the task. It does not apply to a task that is paused without an end.");
 
-    public static bool Read(ref StrictJson json, FieldTable table, int field, long nowMs, out long untilMs) =>
-        json.Time(table, field, nowMs, out untilMs) && (untilMs > nowMs || json.Fail(ApiError.BadRequest(
-            ActionRefusals.PauseEndHasPassed(UnixTime.Format(untilMs)))));
+    public static bool Read(ref StrictJson json, FieldTable table, int field, long nowMs, out long untilMs)
+    {
+        if (!json.Time(table, field, nowMs, out untilMs))
+            return false;
+        if (untilMs <= nowMs)
+            return json.Fail(ApiError.BadRequest(ActionRefusals.PauseEndHasPassed(UnixTime.Format(untilMs))));
+        return true;
+    }
 
-    /// <summary>Says which owed times fall into a pause. One of them is no surprise.</summary>
+    /// <summary>Warns if a watched task will owe several times when its pause ends. Otherwise returns null.</summary>
     public static Wording[]? WarningsOf(TaskRecord? task, long untilMs, StateAccess state)
     {
-        if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false }
-            || WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
+        if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false })
+            return null;
+        if (WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)
             return null;
         var fate = task.IsInOrder ? ChangeWarnings.AllAreSent : ChangeWarnings.SomeAreSent;
         return

@@ -124,9 +124,9 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
         calendar = null;
         if (values[TaskFields.Calendar.Name] is not { } name)
         {
-            return values[TaskFields.WorkingDays.Name] is not null ? TaskCalendar.NeedsCalendar(TaskFields.WorkingDays)
-                : values[TaskFields.DayOff.Name] is not null ? TaskCalendar.NeedsCalendar(TaskFields.DayOff)
-                : null;
+            if (values[TaskFields.WorkingDays.Name] is not null)
+                return TaskCalendar.NeedsCalendar(TaskFields.WorkingDays);
+            return values[TaskFields.DayOff.Name] is not null ? TaskCalendar.NeedsCalendar(TaskFields.DayOff) : null;
         }
 
         var dayOff = values[TaskFields.DayOff.Name] is { } word ? TaskFields.DayOff.PositionOf(word) : 0;
@@ -163,8 +163,15 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
     private static List<long> TimesOf(ISchedule schedule, long afterMs, int count)
     {
         var times = new List<long>(count);
-        while (times.Count < count && schedule.NextAfter(afterMs) is var nextMs && nextMs > afterMs)
-            times.Add(afterMs = nextMs);
+        while (times.Count < count)
+        {
+            var nextMs = schedule.NextAfter(afterMs);
+            if (nextMs <= afterMs)
+                break;
+            times.Add(nextMs);
+            afterMs = nextMs;
+        }
+
         return times;
     }
 

@@ -4,7 +4,7 @@ using XCron.Daemon.Contract.Json;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>GET /xcron/queryTask.</summary>
+/// <summary>GET /xcron/queryTask: returns one task, with the logs of its workers.</summary>
 internal sealed class QueryTaskOperation(StateAccess state, IClusterView clusterView, ApiSettings settings)
     : IQueryOperation<QueryTaskRequest, TaskResponse>
 {

@@ -18,12 +18,15 @@ internal sealed class RepairTally(StateAccess state)
     private readonly SortedDictionary<string, long> _leftOut = new(StringComparer.Ordinal);
     private readonly WarningList _warnings = new();
 
-    // Only periodic tasks are here. There can be millions of orders, and each has only one time.
+    // A periodic task can have many times, but counts once. One-time tasks are not here, because there can be millions.
     private readonly HashSet<(TaskId Task, bool IsRefused)> _counted = [];
     private long _changed;
     private long _refused;
     private long _runs;
-    private (long PastDeadline, long InTime) _dismissed;
+
+    // The dismissed one-time tasks whose deadline has passed, and the others.
+    private long _dismissedLate;
+    private long _dismissedInTime;
 
     public AuditNotes? Audit { get; set; }
 
@@ -37,23 +40,29 @@ internal sealed class RepairTally(StateAccess state)
 
         Audit?.AddTask(item.Task, task.Name ?? "");
         var last = item.Seen?.Ended ?? item.Seen?.Open?.LastAttempt;
-        if (++_changed <= BulkRequest.MaxShown)
+        _changed++;
+        if (_changed <= BulkRequest.MaxShown)
             _changedTasks.Add(task with { Error = ResponseValue.OrNull(last?.Error ?? "") });
     }
 
-    /// <summary>For the run of a one-time task.</summary>
+    /// <summary>Notes whether the dismissed run of a one-time task was past its deadline.</summary>
     public void NoteDismissal(TaskRecord task, long timeMs)
     {
-        if (task.Definition.DeadlineMs is not 0 and var deadlineMs && timeMs + deadlineMs < state.NowMs)
-            _dismissed.PastDeadline++;
+        var deadlineMs = task.Definition.DeadlineMs;
+        if (deadlineMs != 0 && timeMs + deadlineMs < state.NowMs)
+            _dismissedLate++;
         else
-            _dismissed.InTime++;
+            _dismissedInTime++;
     }
 
     public void Refuse(TaskId id, ApiError why)
     {
         var (task, isFirst) = Note(id, isRefused: true);
-        if (isFirst && ++_refused <= BulkRequest.MaxShown)
+        if (!isFirst)
+            return;
+
+        _refused++;
+        if (_refused <= BulkRequest.MaxShown)
             _refusedTasks.Add(task with { Reason = why.Reason, Message = why.Text });
     }
 
@@ -65,7 +74,9 @@ internal sealed class RepairTally(StateAccess state)
 
     public ChangeTasksResponse ToResponse(bool isDryRun, long matched)
     {
-        if (_dismissed is (PastDeadline: > 0, InTime: > 0 and var inTime))
+        // A person who clears away late runs may not know that the filter also finds runs that are still in time.
+        var inTime = _dismissedInTime;
+        if (_dismissedLate > 0 && inTime > 0)
             _warnings.Add([RunWarnings.DismissesTimely(InWords.Count(inTime, "run", "runs"), inTime)]);
 
         LeftOutRuns[] leftOut = [.. _leftOut.Select(one => new LeftOutRuns { Reason = one.Key, Count = one.Value })];

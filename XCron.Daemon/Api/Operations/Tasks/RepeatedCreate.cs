@@ -11,8 +11,8 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Handles creates that are repeated after the time of the task has passed. If a client got no response to the first
-/// create, it repeats the call. It must then get the existing task, and not an error because it is too late.
+/// Recognizes a create that repeats an earlier one, for <see cref="CreateFlow"/>. A client that got no response repeats
+/// its call. It must then get the existing task, even if the task's time has passed or the memory is full by then.
 /// </summary>
 internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, TaskValidator validator)
 {
@@ -37,22 +37,25 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
     /// Corrects outcomes with <see cref="CreateOutcome.IsNameTaken"/> if the existing task differs only in what
     /// <see cref="SameDefinition"/> ignores. Also adds the errors for missing queues and calendars, and the warnings.
     /// </summary>
-    /// <param name="batch">Its command was applied.</param>
+    /// <param name="batch">A batch whose command was applied.</param>
     /// <param name="outcomes">One for each task of that command, in order.</param>
     public void Complete(CreateBatch batch, Span<CreateOutcome> outcomes)
     {
-        var place = 0;
+        var index = 0;
         foreach (var entry in new CreateCommand(batch.Command))
         {
-            var outcome = outcomes[place];
-            if (outcome.IsNameTaken && state.Tasks.Find(outcome.Task) is { } holder && SameDefinition.Is(
-                entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs, batch.HasRetry(place)))
-                outcome = CreateOutcome.OfExisting(holder.Id);
+            var outcome = outcomes[index];
+            var holder = outcome.IsNameTaken ? state.Tasks.Find(outcome.Task) : null;
+            var isRepeated = holder is not null && SameDefinition.Is(
+                entry.Definition, holder.Definition, entry.CreateTimeMs - holder.CreateTimeMs, batch.HasRetry(index));
+            if (isRepeated)
+                outcome = CreateOutcome.OfExisting(holder!.Id);
             else if (outcome.Unexplained == ResultCode.BreaksOrder)
                 outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
-            else if (outcome.Unexplained is not 0 and var code)
-                outcome = CreateOutcome.Of(StateErrors.OfDefinition(code, entry.Definition)!);
-            outcomes[place++] = outcome.WithWarnings(state, warningLog, entry.Definition);
+            else if (outcome.Unexplained != 0)
+                outcome = CreateOutcome.Of(StateErrors.OfDefinition(outcome.Unexplained, entry.Definition)!);
+            outcomes[index] = outcome.WithWarnings(state, warningLog, entry.Definition);
+            index++;
         }
     }
 

@@ -16,7 +16,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>POST /xcron/deleteTask.</summary>
+/// <summary>POST /xcron/deleteTask: deletes one task, or says in a dry run what the delete would cause.</summary>
 internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<TaskKeyBody, ChangeResponse>
 {
     private static readonly ObjectReader<TaskKeyBody> Reader = TaskKeyBody.NewReader().Flag(
@@ -25,7 +25,11 @@ internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<Ta
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKeyBody request) => (request = new()).Read(Reader, body);
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKeyBody request)
+    {
+        request = new TaskKeyBody();
+        return request.Read(Reader, body);
+    }
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKeyBody request, ICaller caller)
     {
@@ -62,7 +66,7 @@ internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<Ta
     }
 }
 
-/// <summary>POST /xcron/pauseTask.</summary>
+/// <summary>POST /xcron/pauseTask: pauses one task, until a given time or until somebody resumes it.</summary>
 internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
     : IBodyOperation<TaskKeyBody, ChangeResponse>
 {
@@ -73,8 +77,11 @@ internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKeyBody request) =>
-        (request = new() { NowMs = state.NowMs }).Read(Reader, body);
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TaskKeyBody request)
+    {
+        request = new TaskKeyBody { NowMs = state.NowMs };
+        return request.Read(Reader, body);
+    }
 
     public async ValueTask<ApiResult<ChangeResponse>> RunAsync(TaskKeyBody request, ICaller caller)
     {
@@ -85,17 +92,18 @@ internal sealed class PauseTaskOperation(StateAccess state, MemoryBudget budget)
 
         var pause = new PauseTask { TaskId = key.Id.Value, Name = key.Name ?? "", UntilMs = request.UntilMs };
         var outcome = await state.Replica.ProposeAsync(new TaskCommand { Pause = pause }.ToByteArray());
-        var isEndless = request.UntilMs != 0
-            && key.FindIn(state.Tasks) is { Phase: TaskPhase.Paused } and not { Pause.UntilMs: not 0 };
-        return state.ResultOf(
-            key, outcome,
-            isEndless
-                ? [ChangeWarnings.AlreadyPaused]
-                : PauseUntil.WarningsOf(key.FindIn(state.Tasks), request.UntilMs, state));
+
+        // A task that was already paused without an end does not take the until.
+        var hasIgnoredUntil = request.UntilMs != 0
+            && key.FindIn(state.Tasks) is { Phase: TaskPhase.Paused, Pause: null or { UntilMs: 0 } };
+        var warnings = hasIgnoredUntil
+            ? [ChangeWarnings.AlreadyPaused]
+            : PauseUntil.WarningsOf(key.FindIn(state.Tasks), request.UntilMs, state);
+        return state.ResultOf(key, outcome, warnings);
     }
 }
 
-/// <summary>POST /xcron/resumeTask.</summary>
+/// <summary>POST /xcron/resumeTask: ends the pause of one task. <see cref="TaskResume"/> makes the command.</summary>
 internal sealed class ResumeTaskOperation(StateAccess state, ApiSettings settings)
     : IBodyOperation<TaskKey, ChangeResponse>
 {

@@ -10,7 +10,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Filters tasks. Reads only the needed fields of the definitions, because it may have to check very many tasks.
+/// The filter of the calls that list or change many tasks. A property that is null matches any task. The filter reads
+/// only the needed fields of an encoded definition, because it may have to check very many tasks.
 /// </summary>
 internal sealed record TaskFilter
 {
@@ -27,6 +28,7 @@ internal sealed record TaskFilter
     private const string SetIs = "set";
     private const string PausedByIs = "paused_by";
 
+    // The protobuf tags of the fields that the filter reads. The last three are about the tags that users give a task.
     private const uint TypeTag = (TaskDefinition.TypeFieldNumber << 3) | WireTag.Varint;
     private const uint NameTag = (TaskDefinition.NameFieldNumber << 3) | WireTag.Bytes;
     private const uint UrlTag = (TaskDefinition.UrlFieldNumber << 3) | WireTag.Bytes;
@@ -35,9 +37,9 @@ internal sealed record TaskFilter
     private const uint TagValueTag = (Tag.ValueFieldNumber << 3) | WireTag.Bytes;
 
     /// <summary>If a definition is longer, most of it is the body, which is not searched.</summary>
-    private const int MostSearchedWhole = 1024;
+    private const int MaxBytesSearchedWhole = 1024;
 
-    // The part has no colon, so it cannot match across the name and the value of a tag.
+    // Whether Part has no colon. Such a part cannot match across the name and the value of a tag.
     private readonly bool _isPlainPart;
 
     /// <summary>The query parameters of a filter.</summary>
@@ -72,7 +74,6 @@ internal sealed record TaskFilter
         KindFilter.MatchField,
     ];
 
-    /// <summary>Null means any. The same applies to the other properties.</summary>
     public string? State { get; init; }
 
     public TaskType? Type { get; init; }
@@ -195,7 +196,7 @@ internal sealed record TaskFilter
     private bool Matches(EncodedDefinition definition)
     {
         // Most definitions do not contain the part at all. This check is faster than finding each field first.
-        if (_isPlainPart && definition.Bytes.Length <= MostSearchedWhole && !TextPart.Has(definition.Bytes, Part))
+        if (_isPlainPart && definition.Bytes.Length <= MaxBytesSearchedWhole && !TextPart.Has(definition.Bytes, Part))
             return false;
         if (Calendar is not null && definition.Calendar?.Name != Calendar)
             return false;
@@ -205,6 +206,7 @@ internal sealed record TaskFilter
             return false;
         if (Match is not null && !definition.HasPattern(Match))
             return false;
+
         var type = TaskType.Unspecified;
         ReadOnlySpan<byte> name = default;
         ReadOnlySpan<byte> url = default;
@@ -242,9 +244,12 @@ internal sealed record TaskFilter
             }
         }
 
-        return (Type is null || Type == type) && (Queue is null || queue.SequenceEqual(Queue)) &&
-            (NamePrefix is null || name.StartsWith(NamePrefix)) && (UrlPrefix is null || url.StartsWith(UrlPrefix)) &&
-            tagsFound == Tags.Count && (hasPart || TextPart.Has(name, Part) || TextPart.Has(url, Part));
+        return (Type is null || Type == type)
+            && (Queue is null || queue.SequenceEqual(Queue))
+            && (NamePrefix is null || name.StartsWith(NamePrefix))
+            && (UrlPrefix is null || url.StartsWith(UrlPrefix))
+            && tagsFound == Tags.Count
+            && (hasPart || TextPart.Has(name, Part) || TextPart.Has(url, Part));
     }
 
     private bool IsAsked(ReadOnlySpan<byte> tag)
@@ -266,6 +271,8 @@ internal sealed record TaskFilter
         ReadTag(tag, out var key, out var value);
         if (TextPart.Has(key, Part) || TextPart.Has(value, Part))
             return true;
+
+        // A part such as "am:pay" matches the end of the name and the beginning of the value in team:payments.
         var colon = Part.AsSpan().IndexOf((byte)':');
         return colon >= 0 && TextPart.Ends(key, Part.AsSpan(0, colon)) &&
             TextPart.Begins(value, Part.AsSpan(colon + 1));

@@ -53,10 +53,10 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
     }
 
     /// <summary>
-    /// Plans an update, with no steps if nothing changes. A task with paused is paused. It is resumed if the request
-    /// takes back its own paused, so a pause by an operator stays.
+    /// Plans an update, with no steps if nothing changes. If the request has the field paused, the task is paused. It
+    /// is resumed only if its old definition had paused and the request has not, so the pause of an operator stays.
     /// </summary>
-    /// <param name="task">After <see cref="Normalize"/>, and of the record's type.</param>
+    /// <param name="task">Must have passed <see cref="Normalize"/>, and have the record's type.</param>
     /// <param name="record">The task as it is.</param>
     /// <param name="nowMs">The time from which a new schedule counts.</param>
     /// <param name="planned">Null after an error.</param>
@@ -79,13 +79,15 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
             after = UpdateTaskHandler.Preview(record, update, state.Tasks.Version);
         }
 
-        if (task.IsSet(TaskFields.Paused) && after is { IsFinished: false, IsPausedWithoutEnd: false, HasFuture: true })
+        var asksForPause = task.IsSet(TaskFields.Paused);
+        var takesPauseBack =
+            !asksForPause && before.IsSet(TaskFields.Paused) && task.IsSame(TaskFields.Set, in before);
+        if (asksForPause && after is { IsFinished: false, IsPausedWithoutEnd: false, HasFuture: true })
         {
             steps.Add(new TaskCommand { Pause = new PauseTask { TaskId = record.Id.Value } });
             after = after with { Phase = TaskPhase.Paused };
         }
-        else if (after.Phase == TaskPhase.Paused && !task.IsSet(TaskFields.Paused) && before.IsSet(TaskFields.Paused)
-            && task.IsSame(TaskFields.Set, in before))
+        else if (takesPauseBack && after.Phase == TaskPhase.Paused)
         {
             var resume = TaskResume.Make(after with { Revision = record.Revision }, state, settings).Command;
             steps.Add(new TaskCommand { Resume = resume });

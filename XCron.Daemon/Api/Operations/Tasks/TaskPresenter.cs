@@ -11,7 +11,7 @@ using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>Shows a task.</summary>
+/// <summary>Turns the record of a task into its form in the API, for queryTask and listTasks.</summary>
 internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView, ApiSettings settings)
 {
     private readonly RunPresenter _runs = new(state, clusterView, settings);
@@ -46,10 +46,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             PauseUser = ResponseValue.OrNull(record.Pause?.User ?? ""),
             PauseNote = ResponseValue.OrNull(record.Pause?.Note ?? ""),
             PausedUntil = Moment.OrNull(record.Pause?.UntilMs ?? 0),
-            Backfill = (Backfills.FirstOf(record, state.Tasks) ?? record) is { Backfill.All: [_, ..] } first
-                ? new RunReports(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs).ProgressOf(first)
-                    .WithWords(audience.Language)
-                : null,
+            Backfill = BackfillOf(record, audience),
             LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, only) : null,
             OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, only) : null,
             NextRepair = _repairs.NextRepairOf(account, audience.Language, settings.DefaultZone),
@@ -71,6 +68,16 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
                 : null,
             Owner = OwnerOf(record),
         }.WithOptions(record.DefinitionBytes, audience.SeesSecrets);
+    }
+
+    /// <summary>The progress of the backfill of which the task is a step, or else of its own last backfill.</summary>
+    private BackfillProgress? BackfillOf(TaskRecord record, Audience audience)
+    {
+        var first = Backfills.FirstOf(record, state.Tasks) ?? record;
+        if (first is not { Backfill.All: [_, ..] })
+            return null;
+        var reports = new RunReports(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs);
+        return reports.ProgressOf(first).WithWords(audience.Language);
     }
 
     /// <summary>The node that will run the task. Null if it has no future run or no owner.</summary>

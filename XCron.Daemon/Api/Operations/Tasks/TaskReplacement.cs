@@ -17,8 +17,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Finishes a create with if_exists = replace that has found its name taken. A task that is waiting is updated. One
-/// that has finished, or has another type, makes way for a new task, which has a new id and so new run ids.
+/// Finishes a create with if_exists = replace that has found its name taken. An existing task that has yet to run is
+/// updated. If it has finished or has another type, a new task replaces it, with a new id and so with new run ids.
 /// </summary>
 internal sealed class TaskReplacement(
     StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog, TaskValidator validator,
@@ -36,16 +36,16 @@ internal sealed class TaskReplacement(
     /// <summary>Corrects the outcomes of a call. Of several tasks with one name, the last one stays.</summary>
     public async Task ReplaceAsync(IEnumerable<ReplacingCreate> asked, CreateOutcome[] outcomes, AuditNotes? audit)
     {
-        foreach (var some in asked.Where(one => IsNeeded(outcomes[one.Place])).GroupBy(static one => one.Name)
-            .Chunk(MaxAtOnce))
+        var byName = asked.Where(one => IsNeeded(outcomes[one.Index])).GroupBy(static one => one.Name);
+        foreach (var some in byName.Chunk(MaxAtOnce))
         {
             await Task.WhenAll(some.Select(async sameName =>
             {
-                foreach (var (place, name, json) in sameName)
+                foreach (var (index, name, json) in sameName)
                 {
                     var (outcome, error) = await _change.RunInTurnAsync(
                         new TaskKey(default, name), () => TryAsync(json, audit), CancellationToken.None);
-                    outcomes[place] = error is null ? outcome : CreateOutcome.Of(error);
+                    outcomes[index] = error is null ? outcome : CreateOutcome.Of(error);
                 }
             }));
         }
@@ -75,14 +75,16 @@ internal sealed class TaskReplacement(
         }
 
         var outcome = await state.Replica.ProposeAsync(command);
-        if (planned!.Before is { } before
-            && outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
+        var mayBeApplied = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown;
+        if (planned!.Before is { } before && mayBeApplied)
             audit?.AddUpdate(before, planned.Definition.Memory);
         if (outcome is not ProposeOutcome.Applied { Result: var result })
             return WriteOutcome.Of(outcome)!;
-        return result.Code != ResultCode.Ok
-            ? null
-            : OfChanged(planned, planned.IsNew ? StepResults.DecodeSingle(result.Data.Span).Id : default, effects);
+        if (result.Code != ResultCode.Ok)
+            return null;
+
+        var newId = planned.IsNew ? StepResults.DecodeSingle(result.Data.Span).Id : default;
+        return OfChanged(planned, newId, effects);
     }
 
     /// <summary>The batch is null if nothing changes.</summary>
@@ -94,7 +96,7 @@ internal sealed class TaskReplacement(
         if (planned.Steps.Count == 0)
             return (planned, null, null);
 
-        // Other tasks of a createTasks are written by now, so an upgrade must be the error of one task.
+        // The other tasks of a createTasks are written by now. So a missing upgrade is an error of this task alone.
         var refusal = memory.AddAll(GrowthEstimate.OfOnly(state.Tasks, planned.Before, planned.Definition.Span))
             ?? await state.RefuseUntilUpgradedAsync(Rule.Batches, "if_exists", CancellationToken.None);
         var batch = new Batch
@@ -110,7 +112,7 @@ internal sealed class TaskReplacement(
     private CreateOutcome OfChanged(PlannedTask planned, TaskId newId, Wording[] effects)
     {
         var id = planned.IsNew ? newId : planned.Before!.Id;
-        return new CreateOutcome(id, false, null)
+        return new CreateOutcome(id, IsExisting: false, Error: null)
         {
             IsReplaced = planned.Before is not null,
             Warnings = [.. effects, .. warningLog.Report(id, planned.Definition.Span, planned.Before?.DefinitionBytes)],
@@ -125,15 +127,15 @@ internal sealed class TaskReplacement(
         name = task.Text(TaskFields.Name);
         var nowMs = state.NowMs;
         var error = state.Tasks.FindHolder(name) is { } record
-            ? Plan(ref task, record, nowMs, out planned)
-            : _planner.Create(ref task, null, nowMs, out planned);
+            ? PlanForExisting(ref task, record, nowMs, out planned)
+            : _planner.Create(ref task, former: null, nowMs, out planned);
         if (error is not null || planned!.Steps.Count == 0)
             return error;
         return StateErrors.OfDefinition(new BatchCheck(state.Tasks).Next(planned.Steps[0]), planned.Definition.Span)
             ?? OrderFaults.Refuse(state, planned.Before, planned.Definition.Span);
     }
 
-    private ApiError? Plan(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)
+    private ApiError? PlanForExisting(ref TaskDraft task, TaskRecord record, long nowMs, out PlannedTask? planned)
     {
         planned = null;
         var before = TaskDraft.Decode(record.DefinitionBytes);
@@ -145,10 +147,11 @@ internal sealed class TaskReplacement(
             return null;
         }
 
-        var staysTask = task.Type == before.Type && (task.IsOneShot ? record.NextDueMs != 0 : !record.IsFinished);
+        var hasYetToRun = task.IsOneShot ? record.NextDueMs != 0 : !record.IsFinished;
+        var keepsId = task.Type == before.Type && hasYetToRun;
         if (task.Type != before.Type && KeptBacklog.Of(record, state.Tasks, nowMs) is { } backlog)
             return backlog.ErrorOf(TaskFields.Type);
-        if (!record.Runs.IsEmpty && (task.IsOneShot || !staysTask))
+        if (!record.Runs.IsEmpty && (task.IsOneShot || !keepsId))
         {
             return new ApiError(
                 ApiCode.Conflict,
@@ -157,18 +160,23 @@ internal sealed class TaskReplacement(
                 ApiReason.RunInProgress);
         }
 
-        return staysTask
+        return keepsId
             ? _planner.Normalize(ref task, nowMs) ?? _planner.Update(ref task, record, nowMs, out planned)
             : _planner.Create(ref task, record, nowMs, out planned);
     }
 
-    /// <summary>
-    /// Whether the request says what the task is. A delay as the format means another time each time. A task that
-    /// has yet to run gets the present default_retry_for, but a change of that setting does not make it run again.
-    /// </summary>
-    private bool IsRepeated(TaskDraft task, TaskRecord record) =>
-        !(task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format)))
-        && _planner.Normalize(ref task, record.CreateTimeMs) is null
-        && SameDefinition.Is(
-            task.Encode(), record.Definition, hasRetry: record.NextDueMs != 0 || RetryOptions.AreGiven(in task));
+    /// <summary>Whether the request describes the task as it already is.</summary>
+    private bool IsRepeated(TaskDraft task, TaskRecord record)
+    {
+        // A format such as "+1h" means another time in each request.
+        if (task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format)))
+            return false;
+        if (_planner.Normalize(ref task, record.CreateTimeMs) is not null)
+            return false;
+
+        // A task that has yet to run gets the present default_retry_for. But a change of that setting must not make a
+        // task run again.
+        var comparesRetry = record.NextDueMs != 0 || RetryOptions.AreGiven(in task);
+        return SameDefinition.Is(task.Encode(), record.Definition, hasRetry: comparesRetry);
+    }
 }

@@ -12,50 +12,57 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>The command that ends a pause, and what it causes.</summary>
-/// <param name="Command">It skips what the pause has cost, because the owner would not know the cause.</param>
+/// <summary>
+/// The command that ends the pause of a task, and what it will cause. A daily task has missed Monday and Tuesday in a
+/// pause. With misfire = skip, the command skips both days. With fire_once, it skips only one of them.
+/// </summary>
+/// <param name="Command">It skips the missed times itself, because the owner would not know about the pause.</param>
 /// <param name="Missed">How many due times get no run.</param>
 /// <param name="RunsNowMs">The scheduled time of the run that starts at once, or 0.</param>
 internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long RunsNowMs = 0)
 {
-    /// <summary>What the task will send, and what stays undone; or null.</summary>
+    /// <summary>Says what the task will send, and what stays undone. Null if there is nothing to say.</summary>
     public Wording[]? Warnings { get; private init; }
 
     /// <exception cref="InvalidDataException">This machine does not have the time zone of the task.</exception>
     public static TaskResume Make(TaskRecord record, StateAccess state, ApiSettings settings)
     {
         var resume = Plan(record, state, settings);
-
         if (record.IsInOrder)
-        {
-            var resumed = record with { Phase = TaskPhase.Scheduled };
-            var (atMs, next) = IsQueuePaused(record, state) ? default : state.Tasks.Order.NextStart(resumed);
-
-            // The next due time can be a dismissed one, which is passed over.
-            var timeMs =
-                next?.ScheduledMs ?? WaitingTimes.Of(record, state.Tasks.Calendars, state.NowMs).FirstOrDefault();
-            var isFree = atMs != 0 && atMs <= state.NowMs && state.Tasks.Order.HoldOf(resumed, timeMs) is null;
-            resume = resume with { RunsNowMs = isFree ? timeMs : 0 };
-        }
+            resume = resume with { RunsNowMs = FindRunNowInOrder(record, state) };
 
         Wording[] warnings =
             [.. BacklogWarnings.OfResume(state, record, state.Tasks.Calendars), .. OfFireAll(record, resume, state)];
         if (warnings.Length > 0)
             resume = resume with { Warnings = warnings };
 
+        if (resume.RunsNowMs != 0 || IsQueuePaused(record, state))
+            return resume;
+
         // A run that a restore has held back goes first, unless the next due time ends its retries.
         OpenRun[] runs = [.. record.Runs];
-        return resume.RunsNowMs == 0 && !IsQueuePaused(record, state) && Array.FindLast(
-            runs, run => run.IsHeld && ClaimRules.IsSentNow(record, run, state.NowMs)) is { } held
-            ? resume with { RunsNowMs = held.ScheduledMs }
-            : resume;
+        var held = Array.FindLast(runs, run => run.IsHeld && ClaimRules.IsSentNow(record, run, state.NowMs));
+        return held is null ? resume : resume with { RunsNowMs = held.ScheduledMs };
     }
 
-    /// <summary>The run that starts at once can be the first of many.</summary>
+    /// <summary>The scheduled time that a task in order sends right after the resume, or 0.</summary>
+    private static long FindRunNowInOrder(TaskRecord record, StateAccess state)
+    {
+        var resumed = record with { Phase = TaskPhase.Scheduled };
+        var (atMs, next) = IsQueuePaused(record, state) ? default : state.Tasks.Order.NextStart(resumed);
+
+        // The next due time can be dismissed, so this takes the first time that really waits.
+        var timeMs = next?.ScheduledMs ?? WaitingTimes.Of(record, state.Tasks.Calendars, state.NowMs).FirstOrDefault();
+        var isDue = atMs != 0 && atMs <= state.NowMs;
+        return isDue && state.Tasks.Order.HoldOf(resumed, timeMs) is null ? timeMs : 0;
+    }
+
+    /// <summary>Warns if, with misfire = fire_all, the run that starts at once is the first of many.</summary>
     private static Wording[] OfFireAll(TaskRecord record, TaskResume resume, StateAccess state)
     {
-        if (record.IsInOrder || resume.RunsNowMs == 0 || record.NextDueMs == 0
-            || record.Definition.Terms is not { Misfire: Misfire.FireAll, Overlap: not Overlap.Skip })
+        if (record.IsInOrder || resume.RunsNowMs == 0 || record.NextDueMs == 0)
+            return [];
+        if (record.Definition.Terms is not { Misfire: Misfire.FireAll, Overlap: not Overlap.Skip })
             return [];
         var rest = record with { NextDueMs = Math.Max(record.NextDueMs, resume.RunsNowMs) };
         return WaitingTimes.Of(rest, state.Tasks.Calendars, state.NowMs) is { Count: > 1 } all
@@ -71,10 +78,11 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             TaskId = record.Id.Value, Revision = record.Revision, NowMs = nowMs, PauseMs = record.Pause?.TimeMs ?? 0,
         };
         var terms = record.Definition.Terms;
+        var isPeriodicWithoutDue = terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 };
+        var hasUsedAllRuns = terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns;
 
         // The state finds the next due time of @delay itself, or finishes the task.
-        if (terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 }
-            && (record.HasFuture || (terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns)))
+        if (isPeriodicWithoutDue && (record.HasFuture || hasUsedAllRuns))
         {
             resume.ReplacesDue = true;
             resume.ExpireAtMs = settings.ExpireAtMs(nowMs);
@@ -83,13 +91,17 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         }
 
         // If the calendar has changed, the owner first plans the task again, and then handles what was missed.
-        // A task in order misses nothing.
         var calendar = CalendarPlanner.Of(record, state.Tasks.Calendars);
-        if (calendar?.HasPlanned(record) == false || record is { Ordering.SendsEveryTime: true, HasFuture: true })
+        if (calendar is not null && !calendar.HasPlanned(record))
             return new(resume);
+
+        // A task in order misses nothing.
+        if (record is { Ordering.SendsEveryTime: true, HasFuture: true })
+            return new(resume);
+
         var anchorMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
         var schedule = calendar?.Schedule ?? new ScheduleCache().Find(terms, anchorMs);
-        if (terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 })
+        if (isPeriodicWithoutDue)
         {
             // A task may have been imported paused, with nothing left to do but an open run.
             resume.Plan = PlanRules.Outdate(record.Plan);
@@ -103,21 +115,28 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             && planner.ServeQueued(new(), record, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
             runsNowMs = record.QueuedDueMs;
 
-        // 0.3 leaves all but misfire = skip to the owner.
-        var isNew = state.Tasks.Version.Has(Rule.RowsOfMissedTimes);
-        if (missed is not null && (isNew || terms.Misfire == Misfire.Skip))
+        // A cluster of version 0.3 has no rows of missed times. There, the resume handles only misfire = skip, and
+        // leaves the other settings to the owner.
+        var hasRows = state.Tasks.Version.Has(Rule.RowsOfMissedTimes);
+        if (missed is not null && (hasRows || terms.Misfire == Misfire.Skip))
         {
             var due = DuePlanner.DueTimesOf(record, terms, schedule);
             ReplaceDue(resume, due, missed.LastMs, settings);
             resume.Plan = calendar?.Use(record.Plan!, missed.LastMs);
             resume.Owed = DebtPlanner.NamePassed(record, due, missed.LastMs, missed.LastMs);
-            (resume.Skipped, resume.Missed) = isNew ? (missed, 0L) : (null, missed.Count);
+            if (hasRows)
+                resume.Skipped = missed;
+            else
+                resume.Missed = missed.Count;
         }
 
         return new(resume, missed?.Count ?? 0, MayStart(record, state) ? runsNowMs : 0);
     }
 
-    /// <summary>As the owner would, except that misfire = skip also drops a run that is a little late.</summary>
+    /// <summary>
+    /// Finds the missed times as the owner would, except that misfire = skip also drops a run that is only a little
+    /// late. RunsMs is the scheduled time that starts at once, or 0.
+    /// </summary>
     private static (SkippedTimes? Missed, long RunsMs) FindMissed(
         TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, DuePlanner planner, long nowMs)
     {
@@ -127,9 +146,12 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         var claim = terms.Misfire == Misfire.Skip
             ? planner.SkipOverlapped(new(), record, terms, schedule, nowMs)
             : planner.Consume(new() { Action = ClaimAction.Start }, record, terms, schedule, nowMs);
-        var runsMs = claim.Action == ClaimAction.Start ? claim.ScheduledMs
-            : claim.NextDueMs + claim.NextDelayMs <= nowMs ? claim.NextDueMs
-            : 0;
+        var runsMs = claim switch
+        {
+            { Action: ClaimAction.Start } => claim.ScheduledMs,
+            _ when claim.NextDueMs + claim.NextDelayMs <= nowMs => claim.NextDueMs,
+            _ => 0,
+        };
         return claim.MissedUntilMs == 0
             ? (null, runsMs)
             : (new() { FirstMs = record.NextDueMs, LastMs = claim.MissedUntilMs, Count = claim.Missed }, runsMs);

@@ -7,7 +7,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Tasks;
 
-/// <summary>updateTask with rewind.</summary>
+/// <summary>
+/// Makes the command of updateTask with rewind. A clock that was ahead has sent Tuesday's run on Monday, so the task
+/// now waits for Wednesday. A rewind makes Tuesday due again.
+/// </summary>
 internal static class TaskRewind
 {
     public const string Warning = "The runs that were sent early are sent again at their times, with the same ids. The "
@@ -18,10 +21,7 @@ internal static class TaskRewind
     /// <summary>Null if there is an error, or nothing to rewind.</summary>
     public static UpdateTask? Make(TaskRecord task, ITaskReader state, long nowMs, out ApiError? error)
     {
-        error = !task.IsFollower ? null : ApiError.BadRequest(
-            "rewind is true, but the task runs after another one; rewind the first task of its chain");
-        error ??= nowMs >= EarlyRuns.FirstRightMs ? null : new ApiError(
-            ApiCode.Conflict, "rewind is true, but the clock of this node is years behind; correct the clock instead");
+        error = Refuse(task, nowMs);
         if (error is not null || !EarlyRuns.IsAhead(task, state.Calendars, nowMs))
             return null;
 
@@ -39,5 +39,17 @@ internal static class TaskRewind
             CorrectedMs = nowMs,
             Rewinds = true,
         };
+    }
+
+    private static ApiError? Refuse(TaskRecord task, long nowMs)
+    {
+        if (task.IsFollower)
+        {
+            return ApiError.BadRequest(
+                "rewind is true, but the task runs after another one; rewind the first task of its chain");
+        }
+
+        return nowMs >= EarlyRuns.FirstRightMs ? null : new ApiError(
+            ApiCode.Conflict, "rewind is true, but the clock of this node is years behind; correct the clock instead");
     }
 }

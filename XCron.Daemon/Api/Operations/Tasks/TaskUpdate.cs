@@ -16,12 +16,15 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Tasks;
 
 /// <summary>
-/// Makes the command of an update. The given fields replace those of the task, and the result is validated like a new
-/// task. If the schedule changes, the next due time is computed from now.
+/// Makes the command of an update, for updateTask and <see cref="TaskPlanner"/>. The given fields replace those of the
+/// task, and the result is validated like a new task. If the schedule changes, the next due time is computed from now.
 /// </summary>
+/// <remarks>
+/// Throughout, <c>task</c> is the new definition, <c>before</c> the old definition, and <c>record</c> the stored task.
+/// </remarks>
 internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
 {
-    /// <summary>Reads which task is meant, and whether each field by itself is right; what is wrong, or null.</summary>
+    /// <summary>Reads which task is meant, and checks each field by itself. Returns the error, or null.</summary>
     public static ApiError? ReadKey(ReadOnlyMemory<byte> body, out TaskKey key, out bool rewinds, out bool isDryRun)
     {
         key = default;
@@ -38,17 +41,18 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
             return wrong;
         rewinds = task.IsSet(TaskFields.Rewind);
         isDryRun = task.IsSet(TaskFields.DryRun);
-        var fields = task.NamedFields - (task.Has(TaskFields.DryRun) ? 1 : 0);
-        if (rewinds && fields > 2)
+
+        // One of the fields names the task, and dry_run changes nothing.
+        var changingFields = task.NamedFields - 1 - (task.Has(TaskFields.DryRun) ? 1 : 0);
+        if (rewinds && changingFields > 1)
             return ApiError.BadRequest("rewind is true; must be the only field besides task_id or name");
-        return fields > 1 ? null : ApiError.BadRequest(TaskRefusals.NothingToChange);
+        return changingFields > 0 ? null : ApiError.BadRequest(TaskRefusals.NothingToChange);
     }
 
-    /// <summary>The command, or null: nothing is to be written, as the error says or since nothing changes.</summary>
-    /// <param name="body">As <see cref="ReadKey"/> found it right.</param>
-    /// <param name="record">The task as it is.</param>
-    /// <param name="nowMs">The time from which a new schedule counts.</param>
-    /// <param name="error">What is wrong, or null.</param>
+    /// <summary>
+    /// Returns the command for a body that has passed <see cref="ReadKey"/>. Returns null if there is an error, or if
+    /// nothing changes.
+    /// </summary>
     public UpdateTask? Make(ReadOnlyMemory<byte> body, TaskRecord record, long nowMs, out ApiError? error)
     {
         var before = TaskDraft.Decode(record.DefinitionBytes);
@@ -58,35 +62,11 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         return error is null ? Make(ref task, in before, record, nowMs, out error) : null;
     }
 
-    /// <summary>Like the other overload, for a task that has all its fields, and its times.</summary>
+    /// <summary>Like the other overload, for a definition that already has all its fields and times.</summary>
     public UpdateTask? Make(ref TaskDraft task, in TaskDraft before, TaskRecord record, long nowMs, out ApiError? error)
     {
-        error = null;
-        var isSameInterval = IsSameInterval(in task, in before);
-        var isSameGrid = IsSameGrid(in task, in before)
-            || (isSameInterval && !task.IsSet(TaskFields.Calendar) && TaskCalendar.IsSameRule(in task, in before));
-        var isChanged = !isSameGrid || IsMoved(in task, in before, record);
-        if ((isSameGrid || isSameInterval) && task.IsSame(TaskFields.StartAt, in before))
-            task.KeptDueMs = record.NextDueMs;
-        var backlog = isChanged && task.IsSet(TaskFields.InOrder) ? KeptBacklog.Of(record, tasks, nowMs) : null;
-        var keepsDue = backlog is not null && record.NextDueMs != 0;
-        if (backlog is not null)
-            error = CheckBegun(ref task, record) ?? backlog.Refuse(in task, in before);
-        if (isChanged)
-        {
-            error ??= keepsDue
-                ? CheckRuns(in task, record, isSameGrid: true)
-                : FindDue(ref task, record, isSameGrid, nowMs);
-        }
-
-        // The same interval in other words or in another zone moves no run, but its zone must be checked.
-        var hasNewFormat = !task.IsSame(TaskFields.Format, in before);
-        if (!isChanged && !task.IsOneShot && (hasNewFormat || !task.IsSame(TaskFields.Timezone, in before)))
-            error ??= CheckBegun(ref task, record);
-        if (hasNewFormat)
-            error ??= TaskValidator.CheckNewFormat(in task);
-
-        error ??= validator.CompleteRest(ref task);
+        var change = FindScheduleChange(ref task, in before, record, nowMs);
+        error = CheckSchedule(ref task, in before, record, change, nowMs) ?? validator.CompleteRest(ref task);
         if (error is not null)
             return null;
 
@@ -96,35 +76,89 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
             Revision = record.Revision,
             Definition = UnsafeByteOperations.UnsafeWrap(task.Encode()),
         };
-
-        // A task that was created with a higher max_request_bytes can be updated if it does not grow.
-        if (update.Definition.Length > record.DefinitionBytes.Length)
-            error = validator.CheckSize(update.Definition.Length);
-        error ??= TaskSize.CheckUpdate(record, update.Definition.Span);
+        error = CheckSize(update, record) ?? PlanDueTimes(update, in task, in before, record, change, nowMs);
         if (error is not null)
             return null;
-        if (keepsDue)
-            backlog!.Keep(update, in task, in before);
-        else if (isChanged)
-            SetDue(update, in task, record, isSameGrid);
+
+        return change.MovesRuns || !update.Definition.Span.SequenceEqual(record.DefinitionBytes) ? update : null;
+    }
+
+    /// <summary>If the old next due time still fits the new schedule, this also notes it in the definition.</summary>
+    private ScheduleChange FindScheduleChange(ref TaskDraft task, in TaskDraft before, TaskRecord record, long nowMs)
+    {
+        var isSameInterval = IsSameInterval(in task, in before);
+        var hasSameTimes = IsSameExpression(in task, in before)
+            || (isSameInterval && !task.IsSet(TaskFields.Calendar) && TaskCalendar.IsSameRule(in task, in before));
+        var movesRuns = !hasSameTimes || IsMoved(in task, in before, record);
+        if ((hasSameTimes || isSameInterval) && task.IsSame(TaskFields.StartAt, in before))
+            task.KeptDueMs = record.NextDueMs;
+
+        var backlog = movesRuns && task.IsSet(TaskFields.InOrder) ? KeptBacklog.Of(record, tasks, nowMs) : null;
+        return new(hasSameTimes, movesRuns, backlog, KeepsDue: backlog is not null && record.NextDueMs != 0);
+    }
+
+    /// <summary>Checks the new schedule. If it needs a new first due time, this writes it into the draft.</summary>
+    private ApiError? CheckSchedule(
+        ref TaskDraft task, in TaskDraft before, TaskRecord record, ScheduleChange change, long nowMs)
+    {
+        ApiError? error = null;
+        if (change.Backlog is { } backlog)
+            error = CheckBegun(ref task, record) ?? backlog.Refuse(in task, in before);
+        if (change.KeepsDue)
+            error ??= CheckRuns(in task, record, hasSameTimes: true);
+        else if (change.MovesRuns)
+            error ??= FindDue(ref task, record, change.HasSameTimes, nowMs);
+
+        // The same interval in other words or in another zone moves no run, but its zone must be checked.
+        var hasNewFormat = !task.IsSame(TaskFields.Format, in before);
+        if (!change.MovesRuns && !task.IsOneShot && (hasNewFormat || !task.IsSame(TaskFields.Timezone, in before)))
+            error ??= CheckBegun(ref task, record);
+        if (hasNewFormat)
+            error ??= TaskValidator.CheckNewFormat(in task);
+        return error;
+    }
+
+    /// <summary>A task that was created with a higher max_request_bytes can be updated if it does not grow.</summary>
+    private ApiError? CheckSize(UpdateTask update, TaskRecord record)
+    {
+        var grows = update.Definition.Length > record.DefinitionBytes.Length;
+        var error = grows ? validator.CheckSize(update.Definition.Length) : null;
+        return error ?? TaskSize.CheckUpdate(record, update.Definition.Span);
+    }
+
+    /// <summary>Writes into the command what becomes of the task's due times. Returns the error, or null.</summary>
+    private ApiError? PlanDueTimes(
+        UpdateTask update, in TaskDraft task, in TaskDraft before, TaskRecord record, ScheduleChange change, long nowMs)
+    {
+        // 1. The next due time.
+        if (change.KeepsDue)
+            change.Backlog!.Keep(update, in task, in before);
+        else if (change.MovesRuns)
+            SetDue(update, in task, record, change.HasSameTimes);
+
+        // 2. The times of the old schedule that are due and have not started.
         if (!task.IsOneShot && (tasks.Version.Has(Rule.RowsOfMissedTimes) || task.IsSet(TaskFields.DoneWithin)))
         {
             update.NowMs = nowMs;
-            if (isChanged && !keepsDue && !(isSameGrid && update.NextDueMs == record.NextDueMs))
+            var staysAtSameTime = change.KeepsDue || (change.HasSameTimes && update.NextDueMs == record.NextDueMs);
+            if (change.MovesRuns && !staysAtSameTime)
                 PassedTimes.Settle(update, in task, record, tasks.Calendars, validator.Calendars);
         }
 
-        if (isChanged && task.Plan is not null)
-            TaskCalendar.SetPlan(update, in task, record, isSameGrid, validator.Calendars, nowMs);
-        if (isChanged && backlog is null
-            && (error = new NewHour(tasks, validator.Calendars, record, nowMs).KeepDay(update)) is not null)
-            return null;
+        // 3. The plan of the calendar, and the one run of each day if the hour changes.
+        if (change.MovesRuns && task.Plan is not null)
+            TaskCalendar.SetPlan(update, in task, record, change.HasSameTimes, validator.Calendars, nowMs);
+        if (change is { MovesRuns: true, Backlog: null }
+            && new NewHour(tasks, validator.Calendars, record, nowMs).KeepDay(update) is { } error)
+            return error;
+
+        // 4. The future times that a person has already dismissed.
         if (update.ReplacesDue && tasks.Version.Has(Rule.OwedComingTimes))
             update.Coming = ComingAfter(update, record, nowMs);
-        return isChanged || !update.Definition.Span.SequenceEqual(record.DefinitionBytes) ? update : null;
+        return null;
     }
 
-    /// <summary>The times of the new schedule that are dismissed ahead. Null if none was.</summary>
+    /// <summary>The future times of the new schedule that a dismissal covers. Null if none reaches so far.</summary>
     private OwedTimes? ComingAfter(UpdateTask update, TaskRecord record, long nowMs)
     {
         var untilMs = new RecordAccount(record).DismissedUntilMs;
@@ -136,7 +170,10 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         return due is null ? new() : DebtPlanner.NameComing(after, due, Math.Max(nowMs, after.NextDueMs - 1), untilMs);
     }
 
-    /// <summary>The zone and the URL that the task had count as given, unless they were given anew.</summary>
+    /// <summary>
+    /// Completes a definition over which the request was read. The task's old URL counts as given, and so does its old
+    /// zone, unless the new format has its own.
+    /// </summary>
     private static ApiError? Merge(ref TaskDraft task, in TaskDraft before)
     {
         TaskValidator.CompleteType(ref task);
@@ -160,23 +197,33 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         ? !OneShotTime.IsLocal(task.Bytes(TaskFields.Format))
         : !task.IsSame(TaskFields.Format, in before) && ScheduleParser.NamesTimezone(task.Text(TaskFields.Format));
 
-    /// <summary>Whether the expression is due at the same times as before. A delay counts from now each time.</summary>
-    private static bool IsSameGrid(in TaskDraft task, in TaskDraft before) =>
-        task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
-        && !(task.Has(TaskFields.Format) && task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format)))
-        && task.Has(TaskFields.Timezone) == before.IsSet(TaskFields.Timezone)
-        && TaskCalendar.IsSameRule(in task, in before);
+    /// <summary>Whether the format, the zone and the calendar are as before.</summary>
+    private static bool IsSameExpression(in TaskDraft task, in TaskDraft before)
+    {
+        if (!task.IsSame(TaskFields.Format, in before) || !task.IsSame(TaskFields.Timezone, in before))
+            return false;
+
+        // A format such as "+1h" counts from now whenever a request gives it.
+        var givesDelay =
+            task.Has(TaskFields.Format) && task.IsOneShot && OneShotTime.IsDelay(task.Bytes(TaskFields.Format));
+        var addsOrDropsZone = task.Has(TaskFields.Timezone) != before.IsSet(TaskFields.Timezone);
+        return !givesDelay && !addsOrDropsZone && TaskCalendar.IsSameRule(in task, in before);
+    }
 
     /// <summary>An interval keeps its rhythm, however it is written and whatever its zone is.</summary>
     private static bool IsSameInterval(in TaskDraft task, in TaskDraft before)
     {
-        return !task.IsOneShot && LengthOf(in before) is not 0 and var lengthMs && LengthOf(in task) == lengthMs;
-
-        static long LengthOf(in TaskDraft one) => ScheduleParser.Parse(one.Text(TaskFields.Format), "UTC", 0)
-            is ScheduleParse.Parsed { Schedule: IntervalSchedule every } ? every.IntervalMs : 0;
+        if (task.IsOneShot)
+            return false;
+        var oldMs = IntervalMsOf(in before);
+        return oldMs != 0 && IntervalMsOf(in task) == oldMs;
     }
 
-    /// <summary>Whether the same expression means other runs; of a one-shot, only one that is still to come.</summary>
+    /// <summary>0 if the format is no interval.</summary>
+    private static long IntervalMsOf(in TaskDraft task) => ScheduleParser.Parse(task.Text(TaskFields.Format), "UTC", 0)
+        is ScheduleParse.Parsed { Schedule: IntervalSchedule every } ? every.IntervalMs : 0;
+
+    /// <summary>Whether a field such as jitter moves the runs. A one-time task that has fired has none.</summary>
     private static bool IsMoved(in TaskDraft task, in TaskDraft before, TaskRecord record)
     {
         foreach (var field in TaskFields.All)
@@ -197,12 +244,12 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         return error;
     }
 
-    private ApiError? FindDue(ref TaskDraft task, TaskRecord record, bool isSameGrid, long nowMs)
+    private ApiError? FindDue(ref TaskDraft task, TaskRecord record, bool hasSameTimes, long nowMs)
     {
         if (!task.IsOneShot)
-            return FindUnusedDue(ref task, record, nowMs) ?? CheckRuns(in task, record, isSameGrid);
-        if (!isSameGrid)
-            return validator.CompleteSchedule(ref task, nowMs) ?? CheckRuns(in task, record, isSameGrid);
+            return FindUnusedDue(ref task, record, nowMs) ?? CheckRuns(in task, record, hasSameTimes);
+        if (!hasSameTimes)
+            return validator.CompleteSchedule(ref task, nowMs) ?? CheckRuns(in task, record, hasSameTimes);
 
         // A one-shot's time was judged when it was given; only jitter moves it now.
         task.FirstDueMs = record.NextDueMs;
@@ -211,41 +258,53 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     }
 
     /// <summary>
-    /// No due time must come again. This node's clock can be behind the one that claimed the last run, and a clock that
-    /// was ahead can have sent a later run early.
+    /// Finds a first due time that has had no run. This node's clock can be behind the clock that claimed the last run,
+    /// and a clock that was ahead can have sent a later run early.
     /// </summary>
     private ApiError? FindUnusedDue(ref TaskDraft task, TaskRecord record, long nowMs)
     {
         var account = new RecordAccount(record);
         var afterMs = Math.Max(nowMs, account.PassedDueMs);
-        ApiError? error;
-        while ((error = validator.CompleteSchedule(ref task, afterMs)) is null
-            && task.FirstDueMs > afterMs && account.Remembers(task.FirstDueMs))
+        while (true)
+        {
+            if (validator.CompleteSchedule(ref task, afterMs) is { } error)
+                return error;
+            var isUsed = task.FirstDueMs > afterMs && account.Remembers(task.FirstDueMs);
+            if (!isUsed)
+                return null;
             afterMs = task.FirstDueMs;
-        return error;
+        }
     }
 
-    private static ApiError? CheckRuns(in TaskDraft task, TaskRecord record, bool isSameGrid)
+    private static ApiError? CheckRuns(in TaskDraft task, TaskRecord record, bool hasSameTimes)
     {
-        // The due time that waits for the open run is a run to come that is promised already.
-        var runs = record.CountedRuns + (record.QueuedDueMs != 0 && isSameGrid ? 1 : 0);
+        // A queued due time that the update keeps will get a run, so it counts already.
+        var runs = record.CountedRuns + (record.QueuedDueMs != 0 && hasSameTimes ? 1 : 0);
         var maxRuns = task.Number(TaskFields.MaxRuns);
         return maxRuns == 0 || maxRuns > runs ? null : ApiError.BadRequest(TaskRefusals.MaxRunsReached(maxRuns, runs));
     }
 
     /// <summary>The same expression keeps its next due time, even if that has passed.</summary>
-    private static void SetDue(UpdateTask update, in TaskDraft task, TaskRecord record, bool isSameGrid)
+    private static void SetDue(UpdateTask update, in TaskDraft task, TaskRecord record, bool hasSameTimes)
     {
-        var isKept = isSameGrid && record.NextDueMs != 0 && record.NextDueMs <= task.FirstDueMs
+        var isKept = hasSameTimes && record.NextDueMs != 0 && record.NextDueMs <= task.FirstDueMs
             && record.NextDueMs >= task.Number(TaskFields.StartAt);
         update.ReplacesDue = true;
-        update.DropsQueued = !isSameGrid;
+        update.DropsQueued = !hasSameTimes;
         update.NextDueMs = isKept ? record.NextDueMs : task.FirstDueMs;
 
-        // A time that is kept is not moved past the first one after now either.
-        var mostDelayMs = update.NextDueMs < task.FirstDueMs
+        // Jitter must not move a kept time past the first due time after now.
+        var maxDelayMs = update.NextDueMs < task.FirstDueMs
             ? Math.Min(task.MostDelayMs, task.FirstDueMs - update.NextDueMs - 1)
             : task.MostDelayMs;
-        update.NextDelayMs = Jitter.DelayMs(record.Id.Value, update.NextDueMs, mostDelayMs);
+        update.NextDelayMs = Jitter.DelayMs(record.Id.Value, update.NextDueMs, maxDelayMs);
     }
+
+    /// <summary>What an update does to the schedule of its task.</summary>
+    /// <param name="HasSameTimes">Whether the new expression is due at the same times as the old one.</param>
+    /// <param name="MovesRuns">Whether the runs are planned anew, for other times or a field such as jitter.</param>
+    /// <param name="Backlog">The times that wait in a task in order. Null if none waits, or no run moves.</param>
+    /// <param name="KeepsDue">Whether the next due time stays where it is, because the backlog begins there.</param>
+    private readonly record struct ScheduleChange(
+        bool HasSameTimes, bool MovesRuns, KeptBacklog? Backlog, bool KeepsDue);
 }

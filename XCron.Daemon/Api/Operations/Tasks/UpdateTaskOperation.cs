@@ -41,9 +41,8 @@ internal sealed class UpdateTaskOperation(
             caller.Audit?.AddTask(request.Key, state.Tasks);
         return await _change.RunInTurnAsync(
             request.Key,
-            () => request.Rewinds
-                ? TryRewindAsync(request.Key, request.IsDryRun)
-                : TryAsync(request, caller.Audit), caller.Aborted);
+            () => request.Rewinds ? TryRewindAsync(request.Key, request.IsDryRun) : TryAsync(request, caller.Audit),
+            caller.Aborted);
     }
 
     private async Task<ApiResult<ChangeResponse>?> TryRewindAsync(TaskKey key, bool isDryRun)
@@ -90,9 +89,10 @@ internal sealed class UpdateTaskOperation(
         var outcome = await ProposeAsync(update);
         if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Changed })
             return null;
-        if (outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok } or ProposeOutcome.Unknown)
+        var isApplied = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok };
+        if (isApplied || outcome is ProposeOutcome.Unknown)
             audit?.AddUpdate(record, update.Definition.Memory);
-        Wording[]? warnings = outcome is ProposeOutcome.Applied { Result.Code: ResultCode.Ok }
+        Wording[]? warnings = isApplied
             ? [.. effects, .. warningLog.Report(record.Id, update.Definition.Span, record.Definition)]
             : null;
         return state.ResultOf(new() { Task = request.Key, Definition = update.Definition.Memory }, outcome, warnings);
@@ -101,7 +101,7 @@ internal sealed class UpdateTaskOperation(
     private PlannedTask PlanOf(TaskRecord record, UpdateTask update) =>
         new(record, UpdateTaskHandler.Preview(record, update, state.Tasks.Version), [new() { Update = update }]);
 
-    /// <summary>Asks the checks that the command would meet on its way into the log, and there.</summary>
+    /// <summary>For a dry run: makes the checks that the proposer and the log would make.</summary>
     private async Task<ApiResult<ChangeResponse>?> PreviewAsync(TaskKey key, PlannedTask planned, Wording[] warnings)
     {
         var record = planned.Before!;
@@ -123,7 +123,8 @@ internal sealed class UpdateTaskOperation(
     /// <summary>Even a small request holds several copies of the whole definition until it is applied.</summary>
     private async Task<ProposeOutcome> ProposeAsync(UpdateTask update)
     {
-        var bytes = 3L * update.Definition.Length;
+        const long Copies = 3;
+        var bytes = Copies * update.Definition.Length;
         if (!ClientMemory.TryHold(bytes))
             return new ProposeOutcome.Rejected(RejectReason.Overloaded);
         try
@@ -137,5 +138,5 @@ internal sealed class UpdateTaskOperation(
     }
 }
 
-/// <summary>Each attempt reads the fields of the JSON over those that the task has then.</summary>
+/// <summary>Keeps the JSON, because each attempt merges it into the task as it is at that moment.</summary>
 internal readonly record struct UpdateTaskRequest(TaskKey Key, ReadOnlyMemory<byte> Json, bool Rewinds, bool IsDryRun);
