@@ -2,9 +2,13 @@ using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.State.Accounts;
 
-/// <summary>The failed runs that the state lists beside the histories of their tasks.</summary>
+/// <summary>
+/// The cluster's log of failures, as <see cref="TaskAccount"/> reads it. That log keeps a failed run even after the
+/// history of its task has dropped the run. <c>FailureLog</c> implements this interface.
+/// </summary>
 internal interface IFailedRuns
 {
+    /// <summary>A log without any failure.</summary>
     static IFailedRuns None { get; } = new Empty();
 
     FinishedRun? Find(TaskId task, long sequence);

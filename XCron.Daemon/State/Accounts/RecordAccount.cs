@@ -5,8 +5,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Accounts;
 
 /// <summary>
-/// Answers the questions for which the record of a task is enough. It is the only reader of the history. It decodes
-/// only what is asked for, and once. Not thread-safe.
+/// Answers the questions about a task for which its record is enough, such as "which runs does it remember?" and "which
+/// times does it owe?". The rules and the API read the history through this class. It decodes the history only when
+/// asked, and only once. <see cref="TaskAccount"/> adds the log of failures. Not thread-safe.
 /// </summary>
 internal class RecordAccount(TaskRecord task)
 {
@@ -26,12 +27,16 @@ internal class RecordAccount(TaskRecord task)
     /// <summary>How many times the ledger owes, whether or not their deadline has passed.</summary>
     public long DebtCount => task.Ledger?.CountDebts() ?? 0;
 
-    /// <summary>How many of the oldest debts are only counted, and the last of them. The first has their row.</summary>
+    /// <summary>
+    /// The debts for which the ledger has no room: how many there are, and the last of their times. The first entry of
+    /// <see cref="Debts"/> stands for all of them.
+    /// </summary>
     public (long Count, long UntilMs) OlderDebts => (task.Ledger?.OlderCount ?? 0, task.Ledger?.OlderUntilMs ?? 0);
 
     /// <summary>
-    /// The oldest due time that is not settled, which can be in the future; the maximum if none is known. A follower
-    /// knows only the times that have reached it. This reads no history.
+    /// The oldest due time that is not settled, which can be in the future. It is long.MaxValue if the task is not
+    /// watched or no such time is known. A follower knows only the times that its predecessor has passed on. For
+    /// example, if Monday is owed and Tuesday is due next, the result is Monday. This reads no history.
     /// </summary>
     public long FirstUnsettledMs
     {
@@ -40,53 +45,68 @@ internal class RecordAccount(TaskRecord task)
             if (task.Ledger is not { } ledger)
                 return long.MaxValue;
 
-            // Behind a dismissed time that stays due, the ledger knows how far it has named the times.
-            var nextMs = task.NextDueMs != 0 && ledger.Dismisses(task.NextDueMs) && !task.Ordering.DismissalStopsSending
-                ? Math.Max(ledger.NextOwedMs, Math.Max(task.NextDueMs, ledger.DismissedUntilMs) + 1)
-                : task.NextDueMs;
             var firstMs = long.MaxValue;
-            Note(nextMs);
-            Note(ledger.Dismisses(task.QueuedDueMs) ? 0 : task.QueuedDueMs);
-            Note(ledger.Debts.FirstOrDefault(static debt => debt.State != DebtState.Dismissed).ScheduledMs);
+            Consider(NextUndismissedMs(ledger));
+            if (!ledger.Dismisses(task.QueuedDueMs))
+                Consider(task.QueuedDueMs);
+            Consider(ledger.Debts.FirstOrDefault(static debt => debt.State != DebtState.Dismissed).ScheduledMs);
 
-            // A run that began before the watch has no debt.
+            // A run that began before the task was watched has no debt.
             foreach (var run in task.Runs)
-                Note(run is { IsByHand: false, Marks: RunMarks.None } ? run.ScheduledMs : 0);
+            {
+                if (run is { IsByHand: false, Marks: RunMarks.None })
+                    Consider(run.ScheduledMs);
+            }
+
             return firstMs;
 
-            void Note(long timeMs) => firstMs = timeMs == 0 ? firstMs : Math.Min(firstMs, timeMs);
+            void Consider(long timeMs)
+            {
+                if (timeMs != 0)
+                    firstMs = Math.Min(firstMs, timeMs);
+            }
         }
     }
 
-    /// <summary>The times that the ledger lists, oldest first. Dismissed ones are still to come.</summary>
+    /// <summary>The entries of the ledger, oldest first. They include dismissed times that are still to come.</summary>
     public IReadOnlyList<Debt> Debts => task.Ledger?.Debts ?? [];
 
     public long DismissedUntilMs => task.Ledger?.DismissedUntilMs ?? 0;
 
-    /// <summary>When the newest failed run ended that the task knows; 0 if there is none.</summary>
-    public long LastFailureMs => Math.Max(
-        (task.LastRun is { IsFailure: true } last ? last : Rows.Find(static run => run.IsFailure))?.EndMs ?? 0,
-        Math.Max(task.KeptFailure?.EndMs ?? 0, task.OwnBodies?.LatestFailure?.EndMs ?? 0));
+    /// <summary>When the newest failed run that the task remembers has ended, or 0 if there is none.</summary>
+    public long LastFailureMs
+    {
+        get
+        {
+            var inHistory = task.LastRun is { IsFailure: true } last ? last : Rows.Find(static run => run.IsFailure);
+            var keptEndMs = Math.Max(task.KeptFailure?.EndMs ?? 0, task.OwnBodies?.LatestFailure?.EndMs ?? 0);
+            return Math.Max(inHistory?.EndMs ?? 0, keptEndMs);
+        }
+    }
 
-    /// <summary>The latest due time that was used: by an open or ended run, by the waiting one, or by a skip.</summary>
+    /// <summary>The latest due time that has had a run, is queued or was skipped. 0 if there is none.</summary>
     public long LastDueMs => UsedTimes.Max();
 
-    /// <summary>The latest used time before the next due one. A clock that was ahead can have left later ones.
+    /// <summary>
+    /// Like <see cref="LastDueMs"/>, but only among the times before the next due time. The two differ if a clock that
+    /// was ahead has used later times.
     /// </summary>
     public long PassedDueMs => UsedTimes.Where(timeMs => task.NextDueMs == 0 || timeMs < task.NextDueMs)
         .DefaultIfEmpty().Max();
 
     /// <summary>
-    /// The latest scheduled time or end that a forgotten run can have, or 0 if none is forgotten. For runs that were
-    /// dropped before 0.5, the end of the oldest row stands in.
+    /// The latest scheduled time or end that a forgotten run can have. It is 0 if no run is forgotten, and
+    /// long.MaxValue if runs are forgotten and the history is empty.
     /// </summary>
     public long ForgottenUntilMs
     {
         get
         {
-            var hasForgotten = task.HasForgotten || task.RunCount > Rows.Count - Skips.Count
-                || (task.MissedCount > Skips.Count && Rows.Count >= task.Definition.KeptRuns);
-            return Math.Max(task.ForgottenMs, !hasForgotten ? 0 : Rows.Count == 0 ? long.MaxValue : Rows[^1].EndMs);
+            if (!HasDroppedRows)
+                return Math.Max(task.ForgottenMs, 0);
+
+            // Releases before 0.5 did not store ForgottenMs, so the end of the oldest row counts too.
+            return Rows.Count == 0 ? long.MaxValue : Math.Max(task.ForgottenMs, Rows[^1].EndMs);
         }
     }
 
@@ -96,10 +116,29 @@ internal class RecordAccount(TaskRecord task)
     /// <summary>All runs of a one-time task do the same work, whatever their scheduled time.</summary>
     public bool IsOneTime => task.Definition.Type == TaskType.OneShot;
 
-    private IEnumerable<long> UsedTimes => Runs.Where(static run => run.Open is { IsByHand: false })
-        .Select(static run => run.ScheduledMs).Concat(Rows.Select(static row => row.LastScheduledMs))
+    private bool HasDroppedRows
+    {
+        get
+        {
+            if (task.HasForgotten)
+                return true;
+
+            var hasDroppedRuns = task.RunCount > Rows.Count - Skips.Count;
+            if (hasDroppedRuns)
+                return true;
+
+            // One row can stand for many skipped times, so the count matters only if the history is full.
+            return task.MissedCount > Skips.Count && Rows.Count >= task.Definition.KeptRuns;
+        }
+    }
+
+    private IEnumerable<long> UsedTimes => Runs
+        .Where(static run => run.Open is { IsByHand: false })
+        .Select(static run => run.ScheduledMs)
+        .Concat(Rows.Select(static row => row.LastScheduledMs))
         .Append(task.QueuedDueMs);
 
+    /// <summary>The unsuccessful runs that the record keeps outside its history, which may drop them.</summary>
     protected IEnumerable<FinishedRun> KeptFailures =>
         (task.OwnBodies?.Failures ?? []).Prepend(task.KeptFailure).Append(task.Backfill?.StoppedRun)
             .OfType<FinishedRun>();
@@ -107,26 +146,44 @@ internal class RecordAccount(TaskRecord task)
     /// <summary>The newest rows, without decoding the others.</summary>
     public List<FinishedRun> NewestRows(int count) => task.History?.ToList(count) ?? [];
 
-    /// <summary>The log that an open failure keeps for a run whose row has lost it, or empty.</summary>
+    /// <summary>
+    /// The worker's log of a failed run, if the record keeps that run outside its history. Otherwise empty.
+    /// </summary>
     public string KeptLogOf(long sequence) => KeptFailures.FirstOrDefault(run => run.Sequence == sequence)?.Log ?? "";
 
-    /// <summary>Whether the task remembers a run of its own work with exactly this time.</summary>
+    /// <summary>
+    /// Whether the task remembers a run for exactly this time. Runs with their own body do not count.
+    /// </summary>
     public bool Remembers(long timeMs) => Runs.Exists(run => run.ScheduledMs == timeMs && !run.HasOwnBody);
 
     public bool Owes(long timeMs) => task.Ledger?.Owes(timeMs) == true;
+
+    /// <summary>
+    /// The next due time, or 0. If that time is dismissed but will still be sent, the result is the earliest moment at
+    /// which an undismissed time that the ledger does not list yet can follow.
+    /// </summary>
+    private long NextUndismissedMs(Ledger ledger)
+    {
+        var isDismissed = task.NextDueMs != 0 && ledger.Dismisses(task.NextDueMs);
+        if (!isDismissed || task.Ordering.DismissalStopsSending)
+            return task.NextDueMs;
+
+        var afterDismissedMs = Math.Max(task.NextDueMs, ledger.DismissedUntilMs) + 1;
+        return Math.Max(ledger.NextOwedMs, afterDismissedMs);
+    }
 
     private List<RunAccount> JoinRuns()
     {
         var runs = new List<RunAccount>();
         foreach (var run in task.Runs)
-            runs.Add(new(run, null));
-        runs.AddRange(from row in Rows where row.Status != RunStatus.Skipped select new RunAccount(null, row));
-        foreach (var failure in task is not { HasAnyFailure: false, KeptFailure: null, Backfill: null }
-            ? KeptFailures
-            : [])
+            runs.Add(new(run, Ended: null));
+        runs.AddRange(from row in Rows where row.Status != RunStatus.Skipped select new RunAccount(Open: null, row));
+
+        var mayKeepFailures = task.HasAnyFailure || task.KeptFailure is not null || task.Backfill is not null;
+        foreach (var failure in mayKeepFailures ? KeptFailures : [])
         {
             if (!runs.Exists(run => run.Sequence == failure.Sequence))
-                runs.Add(new(null, failure));
+                runs.Add(new(Open: null, failure));
         }
 
         runs.Sort(static (one, other) => other.Sequence.CompareTo(one.Sequence));

@@ -4,71 +4,92 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Accounts;
 
 /// <summary>
-/// Answers "what is the state of Monday's run?". It joins the history, the open runs, the kept failure, the ledger and
-/// the settled times with the cluster's log of failures. Not thread-safe.
+/// Answers "what is the state of Monday's run?" for the rules, the API and alerts. It joins what the task's record has
+/// (history, open runs, kept failures, ledger and settled times) with the cluster's log of failures. Start reading at
+/// <see cref="At"/>. A run is "only listed" if the log of failures has it and the record does not. Not thread-safe.
 /// </summary>
-/// <param name="task">The task.</param>
-/// <param name="listed">The log of failures.</param>
-/// <param name="version">It matters only for one-time tasks. The applier must give the one in force for those.</param>
+/// <remarks>
+/// The version matters only for one-time tasks. For them, the applier must pass the cluster's version.
+/// </remarks>
 internal sealed class TaskAccount(
     TaskRecord task, IFailedRuns listed, ClusterVersion version = ClusterVersions.Newest) : RecordAccount(task)
 {
     /// <summary>The failed runs that the history has dropped, but the state still has.</summary>
-    public IEnumerable<FinishedRun> OlderFailures =>
-        Listed(0, long.MaxValue).Select(static run => run.Ended!).Concat(
-            Runs.Select(static run => run.Ended).OfType<FinishedRun>().Where(IsKeptFailure));
+    public IEnumerable<FinishedRun> OlderFailures
+    {
+        get
+        {
+            var onlyListed = OnlyListedRuns(0, long.MaxValue).Select(static run => run.Ended!);
+            var keptByRecord = Runs.Select(static run => run.Ended).OfType<FinishedRun>().Where(IsKeptFailure);
+            return onlyListed.Concat(keptByRecord);
+        }
+    }
 
-    /// <summary>Every time that the state names, oldest first. Of skipped times, it names the first and last.</summary>
+    /// <summary>
+    /// Every scheduled time that the state mentions, oldest first. For a row of several skipped times, only the first
+    /// and the last are known.
+    /// </summary>
     public IEnumerable<long> Times => Runs.Select(static run => run.ScheduledMs)
         .Concat(Skips.SelectMany(static skip => (long[])[skip.ScheduledMs, skip.LastScheduledMs]))
         .Concat(Debts.Select(static debt => debt.ScheduledMs))
         .Concat(listed.Between(Task.Id, 0, long.MaxValue).Select(static run => run.ScheduledMs))
         .Append(Task.QueuedDueMs).Where(static timeMs => timeMs != 0).Distinct().Order();
 
-    /// <summary>Those of <see cref="Times"/> that need a success, oldest first.</summary>
+    /// <summary>The <see cref="Times"/> that still need a success, oldest first.</summary>
     public IEnumerable<TimeAccount> Unsettled => Times.Select(At).Where(static time => time.IsUnsettled)
         .DistinctBy(static time => time.ScheduledMs);
 
     /// <summary>
-    /// The latest failed time that is not settled, also during its retry; null for none. Runs with their own body come
-    /// after those of the schedule.
+    /// The latest failed time that is not settled, even if its retry is open. Null if there is none. Times of the
+    /// schedule are preferred to runs with their own body.
     /// </summary>
     public TimeAccount? NextRepair
     {
         get
         {
             // A restore can set a task back to before a failure that the log of failures still has.
-            var mayHaveFailed = Task.HasAnyFailure || listed.Between(Task.Id, 0, long.MaxValue) is [_, ..];
-            var failed = (mayHaveFailed ? Times : []).Reverse().Select(At)
+            var mayHaveFailed = Task.HasAnyFailure || listed.Between(Task.Id, 0, long.MaxValue).Count > 0;
+            if (!mayHaveFailed)
+                return null;
+
+            var failed = Times.Reverse().Select(At)
                 .Where(static time => time is { HasFailed: true, IsUnsettled: true, IsBodyForgotten: false });
-            return (Task.OwnBodies is null ? failed : failed.OrderBy(static time => time.HasOwnBody)).FirstOrDefault();
+            if (Task.OwnBodies is not null)
+                failed = failed.OrderBy(static time => time.HasOwnBody);
+            return failed.FirstOrDefault();
         }
     }
 
+    /// <summary>
+    /// Whether the latest run is the run that ended last. Otherwise it has the highest number. A one-time task has two
+    /// series of numbers, one of them for manual runs, so its numbers say nothing about the order.
+    /// </summary>
     private bool IsOrderedByEnd => IsOneTime && version.Has(Rule.LatestByTime);
 
     private ILookup<long, RunAccount> ByTime => field ??= Runs.ToLookup(static run => run.ScheduledMs);
 
     /// <summary>
-    /// Knows no failure that the history has dropped. It is for the rules through which old log entries replay, and
-    /// for a record of another cluster. No answer to a client or an alert uses it.
+    /// An account that ignores the log of failures. It is for the rules through which old log entries replay, and for a
+    /// record from another cluster. No response to a client and no alert uses it.
     /// </summary>
     public static TaskAccount WithoutFailureLog(TaskRecord task, ClusterVersion version = ClusterVersions.Newest) =>
         new(task, IFailedRuns.None, version);
 
     public RunAccount? FindRun(long sequence) => Runs.Find(run => run.Sequence == sequence) ?? FindListed(sequence);
 
-    /// <summary>The runs that do the work of a time. The latest comes first.</summary>
+    /// <summary>The runs for a scheduled time, latest first. For a one-time task, these are all its runs.</summary>
     public List<RunAccount> RunsAt(long timeMs)
     {
-        var all = IsOneTime ? Runs.Concat(Listed(0, long.MaxValue)) : ByTime[timeMs].Concat(Listed(timeMs, timeMs));
-
-        // Each repetition of a periodic task's time has a higher number. A one-time task has two series of numbers.
+        var all = IsOneTime
+            ? Runs.Concat(OnlyListedRuns(0, long.MaxValue))
+            : ByTime[timeMs].Concat(OnlyListedRuns(timeMs, timeMs));
         List<RunAccount> runs =
-            [.. all.OrderBy(run => IsOrderedByEnd ? AgeOf(run) : 0).ThenByDescending(static run => run.Sequence)];
+            [.. all.OrderBy(run => IsOrderedByEnd ? AgeRankOf(run) : 0).ThenByDescending(static run => run.Sequence)];
 
         // A predecessor or a new schedule can bring the very millisecond that a run with its own body has taken.
-        if (Task.Ledger?.Find(timeMs) is not null || runs.Exists(static run => !run.HasOwnBody))
+        // That run does other work, so it does not count for the scheduled time.
+        var isScheduledTime = Task.Ledger?.Find(timeMs) is not null || runs.Exists(static run => !run.HasOwnBody);
+        if (isScheduledTime)
             runs.RemoveAll(static run => run.HasOwnBody);
         return runs;
     }
@@ -76,41 +97,73 @@ internal sealed class TaskAccount(
     /// <summary>The time of a run, or null if the state does not have that run.</summary>
     public TimeAccount? OfRun(long sequence) => FindRun(sequence) is { } run ? At(run.ScheduledMs) : null;
 
+    /// <summary>Collects the facts about a scheduled time, and decides its standing.</summary>
     public TimeAccount At(long timeMs)
     {
         var runs = RunsAt(timeMs);
-        var entry = Task.Ledger?.Find(timeMs);
-        var latest = runs.Find(static run => run.IsOpen) ?? runs.FirstOrDefault();
-        var skip = latest is null ? Skips.Find(row => row.Touches(timeMs, timeMs)) : null;
-        var body = Task.OwnBodies?.Find(timeMs);
-        var hasOwnBody = latest?.HasOwnBody ?? skip?.HasOwnBody ?? (body is not null && entry is null);
-        var time = new TimeAccount(latest?.ScheduledMs ?? timeMs)
-        {
-            HasOwnBody = hasOwnBody,
-            IsBodyForgotten = hasOwnBody && (body is null || !Task.TakesOwnBodies),
-            IsDueAgain = latest is { IsOnlyListed: true, HasOwnBody: false } && latest.ScheduledMs > ForgottenUntilMs
-                && Task.IsStillDue(latest.ScheduledMs),
-            Latest = latest,
-            Skip = skip,
-            Debt = entry is { State: not DebtState.Dismissed } ? entry : null,
-            Work = runs.Select(static run => run.Work).Append(entry?.Work ?? skip?.Work ?? Work.None).Max(),
-            HasFailed = entry?.Status == RunStatus.Failed || runs.Exists(static run => run.HasFailed),
-        };
+        var time = CollectFacts(timeMs, runs);
         if (time.Work <= Work.NotStarted && MayHaveFollowed(time))
             time = time with { Work = Work.Unknown };
 
-        // The log of failures can know of a repetition that came after the backup of the task.
-        var isDone = HasSucceeded(latest, runs) || (Task.Settled?.IsDone(timeMs) == true && !hasOwnBody
-            && latest is not { IsOpen: true } && (latest is not { IsOnlyListed: true } || latest.Sequence == timeMs));
-        time = time with { Standing = isDone ? Standing.Succeeded : StandingOf(time) };
-        return time is { Latest: null, Debt: null, IsUnsettled: false } && !isDone && MayHaveForgotten(time)
-            ? time with { IsForgotten = true }
-            : time;
+        if (HasSucceeded(time.Latest, runs) || IsStoredAsDone(time, timeMs))
+            return time with { Standing = Standing.Succeeded };
+
+        time = time with { Standing = StandingOf(time) };
+        var hasNoTrace = time is { Latest: null, Debt: null, IsUnsettled: false };
+        return hasNoTrace && MayHaveForgotten(time) ? time with { IsForgotten = true } : time;
+    }
+
+    private TimeAccount CollectFacts(long timeMs, List<RunAccount> runs)
+    {
+        var ledgerEntry = Task.Ledger?.Find(timeMs);
+        var latest = runs.Find(static run => run.IsOpen) ?? runs.FirstOrDefault();
+        var skip = latest is null ? Skips.Find(row => row.Touches(timeMs, timeMs)) : null;
+        var ownBody = Task.OwnBodies?.Find(timeMs);
+        var hasOwnBody = latest?.HasOwnBody ?? skip?.HasOwnBody ?? (ownBody is not null && ledgerEntry is null);
+        var workBesideRuns = ledgerEntry?.Work ?? skip?.Work ?? Work.None;
+        return new TimeAccount(latest?.ScheduledMs ?? timeMs)
+        {
+            HasOwnBody = hasOwnBody,
+            IsBodyForgotten = hasOwnBody && (ownBody is null || !Task.TakesOwnBodies),
+            IsDueAgain = IsDueAgain(latest),
+            Latest = latest,
+            Skip = skip,
+            Debt = ledgerEntry is { State: not DebtState.Dismissed } ? ledgerEntry : null,
+            Work = runs.Select(static run => run.Work).Append(workBesideRuns).Max(),
+            HasFailed = ledgerEntry?.Status == RunStatus.Failed || runs.Exists(static run => run.HasFailed),
+        };
     }
 
     /// <summary>
-    /// Whoever repeats a success asks for the work again, so the old success does not count. Marks say that, and
-    /// not times: after a clock was set back, an old success would look new.
+    /// For example, Tuesday's run fails, and the task is then restored from Monday's backup. Only the log of failures
+    /// has that run, and the schedule will use Tuesday again.
+    /// </summary>
+    private bool IsDueAgain(RunAccount? latest) =>
+        latest is { IsOnlyListed: true, HasOwnBody: false }
+        && latest.ScheduledMs > ForgottenUntilMs
+        && Task.IsStillDue(latest.ScheduledMs);
+
+    /// <summary>Whether the settled times list the time as done, and no later repetition overrules them.</summary>
+    private bool IsStoredAsDone(TimeAccount time, long timeMs)
+    {
+        if (Task.Settled?.IsDone(timeMs) != true || time.HasOwnBody)
+            return false;
+
+        return time.Latest switch
+        {
+            { IsOpen: true } => false,
+
+            // The log of failures can have a repetition that came after the backup of the task. Only the first run
+            // of a time has that time as its number.
+            { IsOnlyListed: true } run => run.Sequence == timeMs,
+            _ => true,
+        };
+    }
+
+    /// <summary>
+    /// Whether the latest run has succeeded, or another run has made up for it. For example, Monday succeeds, a person
+    /// repeats Monday, and the repetition fails. The person wanted the work done again, so the old success does not
+    /// count. The marks of the run show this. Times cannot: after a clock was set back, an old success would look new.
     /// </summary>
     private bool HasSucceeded(RunAccount? latest, List<RunAccount> runs)
     {
@@ -126,17 +179,25 @@ internal sealed class TaskAccount(
     }
 
     /// <summary>
-    /// The place of a run in the history, which has the order of the log. A run outside it is older, unless it is open
-    /// or has ended after the backup from which the task was restored.
+    /// Sorts runs from the newest to the oldest: a lower rank is newer. The history has the order of the log, so the
+    /// rank of a run in the history is its index there.
     /// </summary>
-    private int AgeOf(RunAccount run)
+    private int AgeRankOf(RunAccount run)
     {
-        if (run.Ended is not { } ended)
-            return int.MinValue;
+        const int StillOpen = int.MinValue;
+        const int NewerThanHistory = -1;
+        const int OlderThanHistory = int.MaxValue;
 
-        var place = Rows.FindIndex(row => row.Sequence == ended.Sequence);
+        if (run.Ended is not { } ended)
+            return StillOpen;
+
+        var index = Rows.FindIndex(row => row.Sequence == ended.Sequence);
+        if (index >= 0)
+            return index;
+
+        // The run may have ended after the backup from which the task was restored.
         var isAfterBackup = run.IsOnlyListed && ended.EndMs > (Task.LastRun?.EndMs ?? 0);
-        return place >= 0 ? place : isAfterBackup ? -1 : int.MaxValue;
+        return isAfterBackup ? NewerThanHistory : OlderThanHistory;
     }
 
     /// <summary>For a time without a known success. The first line that fits decides.</summary>
@@ -147,7 +208,7 @@ internal sealed class TaskAccount(
         { Latest: null, Skip: null, Debt: null or { Status: null } } when Task.IsStillDue(time.ScheduledMs) =>
             Standing.Coming,
 
-        // The ledger does not notice when one of these times succeeds.
+        // The ledger only counts its oldest debts, so it does not notice when one of these times succeeds.
         { Result: null } when Task.Ledger?.IsAmongOlder(time.ScheduledMs) == true => Standing.Unknown,
         { Debt: null } when !IsOwedWithoutDebt(time) => Standing.NotOwed,
         { Debt: null, Result: null } => Standing.Unknown,
@@ -169,42 +230,65 @@ internal sealed class TaskAccount(
             return false;
 
         var hasNoRun = debt.Status == RunStatus.Skipped && time is { Latest: null, Skip: null or { Sequence: 0 } };
-        var isMadeUp = time.Latest is { AfterRun: "" };
+        var isMadeUp = time.Latest is { AfterRun: "" }; // The predecessor has not opened this run.
         var followsRepair = listed.RepairedMs(Task.Predecessor, time.ScheduledMs) != 0;
         return (hasNoRun || isMadeUp) && (MayHaveForgotten(time) || followsRepair);
     }
 
-    private bool MayHaveForgotten(TimeAccount time) => Task.Settled is { } settled
-        ? settled.HasForgotten(time.ScheduledMs, time.ScheduledMs) && !settled.IsDismissed(time.ScheduledMs)
-        : time.Standing == Standing.Unknown && !Task.IsWatched && time.ScheduledMs <= ForgottenUntilMs
-            && (time.ScheduledMs > Task.CreateTimeMs || Task.History is { ByHand: > 0 });
+    /// <summary>Whether the time may have had a run or a dismissal that the task no longer knows.</summary>
+    private bool MayHaveForgotten(TimeAccount time)
+    {
+        var timeMs = time.ScheduledMs;
+        if (Task.Settled is { } settled)
+            return settled.HasForgotten(timeMs, timeMs) && !settled.IsDismissed(timeMs);
+        if (time.Standing != Standing.Unknown || Task.IsWatched || timeMs > ForgottenUntilMs)
+            return false;
 
-    /// <summary>A watched task marks a row of several skipped times if any of them is dismissed.</summary>
-    private bool IsDismissed(TimeAccount time) => time.Latest is { } latest
-        ? latest.Marks.HasFlag(RunMarks.Dismissed)
-        : Task.Ledger?.Dismisses(time.ScheduledMs) == true || Task.Settled?.IsDismissed(time.ScheduledMs) == true
-            || (time.Skip is { IsDismissed: true } skip
-                && (Task.Ledger is null || !(IsOwedWithoutDebt(time) || (Task.IsFollower && skip.Missed > 1))));
+        // Only a manual run can be for a time before the task was created.
+        return timeMs > Task.CreateTimeMs || Task.History is { ByHand: > 0 };
+    }
+
+    private bool IsDismissed(TimeAccount time)
+    {
+        if (time.Latest is { } latest)
+            return latest.Marks.HasFlag(RunMarks.Dismissed);
+        if (Task.Ledger?.Dismisses(time.ScheduledMs) == true || Task.Settled?.IsDismissed(time.ScheduledMs) == true)
+            return true;
+        if (time.Skip is not { IsDismissed: true } skip)
+            return false;
+        if (!Task.IsWatched)
+            return true;
+
+        // A watched task marks a row of several skipped times if any of them is dismissed. If one row has Monday and
+        // Tuesday, its mark may be about Monday only.
+        var mayMeanAnotherTime = IsOwedWithoutDebt(time) || (Task.IsFollower && skip.Missed > 1);
+        return !mayMeanAnotherTime;
+    }
 
     /// <summary>Whether a time needs a success although the ledger does not list it.</summary>
-    private bool IsOwedWithoutDebt(TimeAccount time) => Task.Ledger switch
+    private bool IsOwedWithoutDebt(TimeAccount time)
     {
-        // Such a row of a follower only says that its predecessor has had no run.
-        _ when Task.IsFollower && time.Skip is { Sequence: 0 } => false,
-        null => true,
-        _ when time.HasOwnBody => true,
-        { Terms.OnlyLatest: true } ledger => time.ScheduledMs > ledger.SettledUntilMs,
-        var ledger => ledger.IsAmongOlder(time.ScheduledMs) || time.Latest?.Marks.HasFlag(RunMarks.Extra) == true,
-    };
+        // In a follower, a skip without a run number only says that the predecessor has had no run.
+        if (Task.IsFollower && time.Skip is { Sequence: 0 })
+            return false;
+
+        // No ledger tracks the times of an unwatched task, or runs with their own body.
+        if (Task.Ledger is not { } ledger || time.HasOwnBody)
+            return true;
+        if (ledger.Terms.OnlyLatest)
+            return time.ScheduledMs > ledger.SettledUntilMs;
+        return ledger.IsAmongOlder(time.ScheduledMs) || time.Latest?.Marks.HasFlag(RunMarks.Extra) == true;
+    }
 
     private bool IsKeptFailure(FinishedRun run) => KeptFailures.Contains(run, ReferenceEqualityComparer.Instance);
 
     private RunAccount? FindListed(long sequence) =>
-        listed.Find(Task.Id, sequence) is { } run ? new(null, run) { IsOnlyListed = true } : null;
+        listed.Find(Task.Id, sequence) is { } run ? new(Open: null, run) { IsOnlyListed = true } : null;
 
-    /// <summary>The listed runs that the task has forgotten.</summary>
-    private IEnumerable<RunAccount> Listed(long firstMs, long lastMs) =>
+    /// <summary>The runs between two scheduled times that the log of failures has and the record does not.</summary>
+    private IEnumerable<RunAccount> OnlyListedRuns(long firstMs, long lastMs) =>
         listed.Between(Task.Id, firstMs, lastMs)
-            .Where(one => ByTime[one.ScheduledMs].All(run => run.Sequence != one.Sequence))
-            .Select(one => FindListed(one.Sequence)).OfType<RunAccount>();
+            .Where(failure => ByTime[failure.ScheduledMs].All(run => run.Sequence != failure.Sequence))
+            .Select(failure => FindListed(failure.Sequence))
+            .OfType<RunAccount>();
 }

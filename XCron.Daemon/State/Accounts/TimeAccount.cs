@@ -2,27 +2,30 @@ using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.State.Accounts;
 
-/// <summary>All that the state knows about one scheduled time of a task. A one-time task has only one.</summary>
+/// <summary>
+/// All that the state knows about one scheduled time of a task, such as Monday 06:00. <see cref="TaskAccount.At"/>
+/// computes it. A one-time task has only one such time.
+/// </summary>
 internal sealed record TimeAccount(long ScheduledMs)
 {
     public Standing Standing { get; init; }
 
-    /// <summary>Its open run, or else the latest one. Null if no run is known.</summary>
+    /// <summary>The open run of this time, or else its latest run. Null if no run is known.</summary>
     public RunAccount? Latest { get; init; }
 
-    /// <summary>The row of skipped times that it is in, if it has no run.</summary>
+    /// <summary>The row in the history that lists this time as skipped. Null if the time has a run.</summary>
     public FinishedRun? Skip { get; init; }
 
-    /// <summary>Its deadline, if the ledger lists it as owed.</summary>
+    /// <summary>The debt with its deadline, if the ledger lists this time as owed.</summary>
     public Debt? Debt { get; init; }
 
     /// <summary>What the service may have done in all attempts that have ended.</summary>
     public Work Work { get; init; }
 
-    /// <summary>Whether a run of it has failed, whatever has happened since.</summary>
+    /// <summary>Whether a run for this time has failed, whatever has happened since.</summary>
     public bool HasFailed { get; init; }
 
-    /// <summary>Whether it is the time of an extra run with a body of its own, and no work of the schedule.</summary>
+    /// <summary>Whether the time belongs to a manual run with its own request body, and not to the schedule.</summary>
     public bool HasOwnBody { get; init; }
 
     /// <summary>Whether the task can no longer send that body. Nothing may then be sent for this time.</summary>
@@ -34,7 +37,7 @@ internal sealed record TimeAccount(long ScheduledMs)
     /// </summary>
     public bool IsDueAgain { get; init; }
 
-    /// <summary>Whether it may have had a run, or have been dismissed, which the task no longer knows.</summary>
+    /// <summary>Whether the time may have had a run or a dismissal that the task has forgotten.</summary>
     public bool IsForgotten { get; init; }
 
     /// <summary>Whether the task has no run, no debt and no dismissal for this time.</summary>
@@ -43,12 +46,14 @@ internal sealed record TimeAccount(long ScheduledMs)
 
     public bool IsSettled => Standing is Standing.Succeeded or Standing.Dismissed or Standing.NotOwed;
 
+    /// <summary>Whether the time still needs a success. An unknown time is neither settled nor unsettled.</summary>
     public bool IsUnsettled => !IsSettled && Standing != Standing.Unknown;
 
     /// <summary>The last result: of an attempt if a run is open, otherwise of the run or the skip.</summary>
     public FinishedRun? Result => Latest is null ? Skip : Latest.Ended ?? Latest.Open!.LastAttempt;
 }
 
+/// <summary>The verdict on a scheduled time.</summary>
 internal enum Standing
 {
     /// <summary>The state has nothing about the time. It may have forgotten a success or a dismissal.</summary>
@@ -57,8 +62,9 @@ internal enum Standing
     Dismissed,
 
     /// <summary>
-    /// The task does not owe the time, and has not stored why. 0.4 has dismissed it, it came before done_within, its
-    /// success is forgotten, a later one counts for it (only_latest), or the predecessor has had no run.
+    /// The task does not owe the time, and has not stored why. Possible reasons: release 0.4 dismissed the time, the
+    /// time came before the task got done_within, its success is forgotten, a later success counts for it
+    /// (only_latest), or the predecessor had no run for it.
     /// </summary>
     NotOwed,
 
@@ -70,10 +76,10 @@ internal enum Standing
     Skipped,
 }
 
-/// <summary>A run that is either open or has ended.</summary>
+/// <summary>One view of a run, whether it is open or has ended. Exactly one of the two arguments is not null.</summary>
 internal sealed record RunAccount(OpenRun? Open, FinishedRun? Ended)
 {
-    /// <summary>Whether only the log of failures has it.</summary>
+    /// <summary>Whether only the cluster's log of failures has the run, and the record of its task does not.</summary>
     public bool IsOnlyListed { get; init; }
 
     public bool IsOpen => Open is not null;
