@@ -5,8 +5,9 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// A clock that was ahead leaves ledgers that take coming due times for settled, or for missed. These rules make such
-/// times ordinary ones again. Pure functions.
+/// Repairs ledgers after a clock was ahead. For example, on Monday a node's clock jumps to Friday, and the ledger
+/// records Tuesday to Thursday as missed or settled. When the clock is right again, these rules make them ordinary
+/// future times. <c>DueRewind</c> proposes the update that applies them. Pure functions.
 /// </summary>
 internal static class ClockRules
 {
@@ -14,13 +15,13 @@ internal static class ClockRules
     private const long MaxOffsetMs = 10_000;
 
     /// <summary>The tasks of a chain whose ledgers are ahead of the clock, each with its corrected record.</summary>
-    /// <param name="first">The first task, with its right next due time.</param>
-    /// <param name="find">Finds its followers.</param>
-    /// <param name="nowMs">The right time.</param>
+    /// <param name="first">The first task of the chain. Its next due time is already corrected.</param>
+    /// <param name="find">Finds a follower by its id.</param>
+    /// <param name="nowMs">The time by the corrected clock.</param>
     public static IEnumerable<(TaskRecord Before, TaskRecord After)> Rewind(
         TaskRecord first, Func<TaskId, TaskRecord?> find, long nowMs)
     {
-        // What the schedule will not use again stays as it is, because this clock may be the wrong one.
+        // Times that the schedule will not use again stay as they are, because this clock may be the wrong one.
         var passedMs = Math.Max(nowMs, first.NextDueMs - 1);
         var chain = new Queue<TaskRecord?>([first]);
         while (chain.TryDequeue(out var task))
@@ -30,50 +31,90 @@ internal static class ClockRules
             foreach (var id in task.Followers)
                 chain.Enqueue(find(id));
 
-            var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > passedMs && IsNamedAgain(task, debt));
-            var runs = task.Ordering.HasEndlessRetries ? task.Runs.Map(run => Rewind(task, run, nowMs)) : task.Runs;
-            if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length && runs.Equals(task.Runs))
-                continue;
-
-            // Only a dismissal that was meant for the future stays there.
-            if (ledger.DismissedUntilMs <= ledger.FreeUntilMs)
-                ledger = ledger with { DismissedUntilMs = Math.Min(ledger.DismissedUntilMs, passedMs) };
-            var freeMs = Math.Min(ledger.FreeUntilMs, passedMs);
-            ledger = ledger with { FreeUntilMs = freeMs, Debts = debts, NextOwedMs = 0, ChangedMs = nowMs };
-            yield return (task, task with { Revision = task.Revision + 1, Ledger = ledger, Runs = runs });
+            if (RewindTask(task, ledger, passedMs, nowMs) is { } corrected)
+                yield return (task, corrected);
         }
     }
 
     /// <summary>
-    /// Whether a task in order has left out no time from now up to its next one. Its schedule must then stay, or it
-    /// would send forgotten successes and dismissed times.
+    /// Whether a task in order has really run or dismissed every time from now up to its next due time. Its schedule
+    /// must then not move back, or it would send forgotten successes and dismissed times.
     /// </summary>
-    public static bool HasUsedEachTime(TaskRecord task, long nowMs) =>
-        task is { Ordering.SendsEveryTime: true, Ledger: { } ledger }
-        && task.CreateTimeMs <= nowMs && ledger.FreeUntilMs <= Math.Max(nowMs, ledger.DismissedUntilMs)
-        && !ledger.Debts.Any(debt =>
-            debt.ScheduledMs > nowMs && debt.ScheduledMs < task.NextDueMs && IsNamedAgain(task, debt));
-
-    /// <summary>A run that began early and succeeds after the correction frees no time that is still to come.</summary>
-    public static Ledger LimitPayment(Ledger before, Ledger paid, long nowMs) =>
-        paid.FreeUntilMs > Math.Max(before.FreeUntilMs, nowMs + MaxOffsetMs)
-            ? paid with { FreeUntilMs = Math.Max(before.FreeUntilMs, nowMs) }
-            : paid;
-
-    /// <summary>In order, no later due time ends the wait for an attempt that the wrong clock has planned.</summary>
-    private static OpenRun Rewind(TaskRecord task, OpenRun run, long nowMs)
+    public static bool HasUsedEachTime(TaskRecord task, long nowMs)
     {
-        var atMs = run.IsByHand ? nowMs : Math.Max(nowMs, run.ScheduledMs);
-        var waitMs = run.State == RunState.NotBegun ? 0 : EncodedDefinition.Decode(task.DefinitionBytes).MaxBackoffMs;
+        if (task is not { Ordering.SendsEveryTime: true, Ledger: { } ledger })
+            return false;
+
+        var isCreatedInFuture = task.CreateTimeMs > nowMs;
+        var hasFreedFutureTimes = ledger.FreeUntilMs > Math.Max(nowMs, ledger.DismissedUntilMs);
+        return !isCreatedInFuture && !hasFreedFutureTimes && !ledger.Debts.Any(IsLeftOut);
+
+        bool IsLeftOut(Debt debt) =>
+            debt.ScheduledMs > nowMs && debt.ScheduledMs < task.NextDueMs && CanBeNamedAgain(task, debt);
+    }
+
+    /// <summary>
+    /// Keeps a success from settling future times. For example, the wrong clock starts Friday's run on Monday, and the
+    /// run succeeds after the correction. With only_latest, that would settle Tuesday too.
+    /// </summary>
+    public static Ledger LimitPayment(Ledger before, Ledger paid, long nowMs)
+    {
+        var freesFutureTimes = paid.FreeUntilMs > Math.Max(before.FreeUntilMs, nowMs + MaxOffsetMs);
+        return freesFutureTimes ? paid with { FreeUntilMs = Math.Max(before.FreeUntilMs, nowMs) } : paid;
+    }
+
+    /// <summary>
+    /// Removes what the ledger says about times after <paramref name="passedMs"/>. Null if nothing changes.
+    /// </summary>
+    private static TaskRecord? RewindTask(TaskRecord task, Ledger ledger, long passedMs, long nowMs)
+    {
+        var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > passedMs && CanBeNamedAgain(task, debt));
+        var runs = task.Ordering.HasEndlessRetries ? task.Runs.Map(run => RewindRun(task, run, nowMs)) : task.Runs;
+        if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length && runs.Equals(task.Runs))
+            return null;
+
+        // A dismissal stays in the future only if the person meant it for the future.
+        var isDismissedAhead = ledger.DismissedUntilMs > ledger.FreeUntilMs;
+        var corrected = ledger with
+        {
+            DismissedUntilMs = isDismissedAhead ? ledger.DismissedUntilMs : Math.Min(ledger.DismissedUntilMs, passedMs),
+            FreeUntilMs = Math.Min(ledger.FreeUntilMs, passedMs),
+            Debts = debts,
+            NextOwedMs = 0,
+            ChangedMs = nowMs,
+        };
+        return task with { Revision = task.Revision + 1, Ledger = corrected, Runs = runs };
+    }
+
+    /// <summary>
+    /// Brings forward an attempt that the wrong clock has planned too far ahead. A task in order needs this, because no
+    /// later due time ends the wait for that attempt.
+    /// </summary>
+    private static OpenRun RewindRun(TaskRecord task, OpenRun run, long nowMs)
+    {
+        var earliestMs = run.IsByHand ? nowMs : Math.Max(nowMs, run.ScheduledMs);
+        var maxWaitMs = run.State == RunState.NotBegun
+            ? 0
+            : EncodedDefinition.Decode(task.DefinitionBytes).MaxBackoffMs;
+        var isRetryTooLate = run.RetryAtMs > earliestMs + maxWaitMs;
+        var isStartTooLate = run.NotBeforeMs > earliestMs && !run.IsFromSchedule;
         return run with
         {
-            RetryAtMs = run.RetryAtMs > atMs + waitMs ? atMs : run.RetryAtMs,
-            DelayMs = run.NotBeforeMs > atMs && !run.IsFromSchedule ? atMs - run.ScheduledMs : run.DelayMs,
+            RetryAtMs = isRetryTooLate ? earliestMs : run.RetryAtMs,
+            DelayMs = isStartTooLate ? earliestMs - run.ScheduledMs : run.DelayMs,
         };
     }
 
-    private static bool IsNamedAgain(TaskRecord task, Debt debt) =>
-        debt is { State: not DebtState.Dismissed, Status: null or RunStatus.Skipped } && !task.IsFollower
-        && !task.Ledger!.IsOlder(debt) && debt.ScheduledMs != task.QueuedDueMs
-        && task.Runs.FindAt(debt.ScheduledMs) is null;
+    /// <summary>
+    /// Whether a debt has had no run, so that the schedule will create it again when its time really comes. A follower
+    /// has no schedule, so this is never true for its debts.
+    /// </summary>
+    private static bool CanBeNamedAgain(TaskRecord task, Debt debt)
+    {
+        if (task.IsFollower || debt.State == DebtState.Dismissed || task.Ledger!.IsOlder(debt))
+            return false;
+
+        var hasNoEndedRun = debt.Status is null or RunStatus.Skipped;
+        return hasNoEndedRun && debt.ScheduledMs != task.QueuedDueMs && task.Runs.FindAt(debt.ScheduledMs) is null;
+    }
 }

@@ -7,19 +7,24 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// How debts begin and end. A debt begins when its time is named, becomes outstanding at its deadline, and ends with a
-/// success or a dismissal. What depends on only_latest is in <see cref="IDebtModel"/>. Pure functions, which leave
-/// the revision to their callers.
+/// How the debts in a task's ledger begin and end. The state cannot compute due times, so commands list them, which is
+/// called naming them. For example, a claim names Monday 00:00, and Monday becomes a debt. With done_within of six
+/// hours, the debt becomes outstanding at 06:00. It ends when a run for Monday succeeds, or a person dismisses Monday.
+/// What depends on only_latest is in <see cref="IDebtModel"/>. The command handlers, <c>Chains</c> and
+/// <c>RecordChange</c> call these pure functions, and raise the revision themselves.
 /// </summary>
 internal static class DebtRules
 {
-    /// <summary>A follower in order keeps so many, because the step before it can still succeed for them.</summary>
+    /// <summary>
+    /// A follower in order keeps at least this many entries before it drops old dismissals, because its predecessor can
+    /// still succeed for a dismissed time.
+    /// </summary>
     private const int MaxPassedDismissals = 100;
 
-    /// <summary>Starts, changes or ends the watch over a task.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="terms">Its own, or those that it inherits.</param>
-    /// <param name="sinceMs">If the watch starts, due times up to this one owe nothing.</param>
+    /// <summary>
+    /// Starts, changes or ends the watch over a task. The terms are the task's own or inherited, and a WithinMs of 0
+    /// means no watch. If the watch starts, due times up to <paramref name="sinceMs"/> owe nothing.
+    /// </summary>
     public static TaskRecord Watch(TaskRecord task, WatchTerms terms, long sinceMs)
     {
         if (terms.WithinMs == 0)
@@ -52,7 +57,7 @@ internal static class DebtRules
         return task with { Ledger = Limit(ledger with { Terms = terms, NextOwedMs = 0 }, [.. debts]) };
     }
 
-    /// <summary>Makes debts of due times.</summary>
+    /// <summary>Makes debts of the due times that a command lists. Naming a time twice changes nothing.</summary>
     public static TaskRecord Name(TaskRecord task, OwedTimes? owed)
     {
         if (task.Ledger is not { } ledger || owed is null)
@@ -67,18 +72,23 @@ internal static class DebtRules
                 Add(account, debts, new Debt(timeMs, timeMs + ledger.Terms.WithinMs));
         }
 
-        return task with { Ledger = Limit(owed.HasLater ? ledger with { LaterCount = owed.Later } : ledger, debts) };
+        if (owed.HasLater)
+            ledger = ledger with { LaterCount = owed.Later };
+        return task with { Ledger = Limit(ledger, debts) };
     }
 
     /// <summary>A follower owes the time that its predecessor has just settled.</summary>
-    /// <param name="follower">Before it gets its run.</param>
-    /// <param name="run">The success of the predecessor, or a skip for its dismissal.</param>
-    /// <param name="deadlineMs">That of the paid debt.</param>
+    /// <param name="follower">The follower before it gets its run.</param>
+    /// <param name="run">The success of the predecessor, or a skip that stands for its dismissal.</param>
+    /// <param name="deadlineMs">The deadline of the predecessor's debt.</param>
     public static Ledger? PassOn(TaskRecord follower, FinishedRun run, long deadlineMs)
     {
         if (follower.Ledger is not { } ledger)
             return null;
-        var debt = new Debt(run.ScheduledMs, deadlineMs > run.EndMs ? deadlineMs : run.EndMs + ledger.Terms.WithinMs)
+
+        // The follower shares the deadline. If the predecessor has missed it, the follower gets done_within from now.
+        var ownDeadlineMs = deadlineMs > run.EndMs ? deadlineMs : run.EndMs + ledger.Terms.WithinMs;
+        var debt = new Debt(run.ScheduledMs, ownDeadlineMs)
         {
             Status = run.Status == RunStatus.Ok ? null : run.Status,
         };
@@ -90,18 +100,26 @@ internal static class DebtRules
         return Limit(ledger, debts);
     }
 
-    /// <summary>A follower owes a time a second time, because a backfill has repeated the step before it.</summary>
+    /// <summary>A follower owes a time again, because a backfill has repeated that time in its predecessor.</summary>
     public static TaskRecord OweAgain(TaskRecord task, long timeMs, long nowMs)
     {
-        if (task.Ledger is not { Terms.OnlyLatest: false } ledger || ledger.Find(timeMs) is not null
-            || timeMs <= ledger.OlderUntilMs)
+        if (task.Ledger is not { Terms.OnlyLatest: false } ledger)
+            return task;
+
+        var isInLedger = ledger.Find(timeMs) is not null || timeMs <= ledger.OlderUntilMs;
+        if (isInLedger)
             return task;
 
         var debt = new Debt(timeMs, nowMs + ledger.Terms.WithinMs);
-        if (task.Runs.FindAt(timeMs) is null && new RecordAccount(task).Runs.Find(run => run.ScheduledMs == timeMs)
-            is { Ended: { Status: not RunStatus.Ok } last })
-            debt = NoteEnd(debt, last);
-        return task with { Ledger = Limit(ledger, [.. ledger.Debts.Append(debt).OrderBy(one => one.ScheduledMs)]) };
+        if (task.Runs.FindAt(timeMs) is null)
+        {
+            var latest = new RecordAccount(task).Runs.Find(run => run.ScheduledMs == timeMs);
+            if (latest?.Ended is { Status: not RunStatus.Ok } unsuccessful)
+                debt = NoteEnd(debt, unsuccessful);
+        }
+
+        var debts = ledger.Debts.Append(debt).OrderBy(static entry => entry.ScheduledMs);
+        return task with { Ledger = Limit(ledger, [.. debts]) };
     }
 
     /// <summary>After a change of the calendar, the named times replace the debts that have no run yet.</summary>
@@ -114,67 +132,80 @@ internal static class DebtRules
             debt => IsReplanned(task, debt) && !named.Contains(debt.ScheduledMs));
         task = Name(task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, ChangedMs = nowMs } }, owed);
 
-        // Otherwise an outstanding time that is replaced would look resolved until the next watch.
+        // The new debts are marked at once. Otherwise a replaced outstanding time would look resolved for a while.
         return task with { Ledger = Mark(task.Ledger!, nowMs) };
     }
 
     /// <summary>
-    /// Later times that were named in a pause, or by a wrong clock, will never be due. A calendar can bring a dismissed
-    /// time back, so <see cref="Carry"/> decides when to drop a dismissal.
+    /// Drops the debts after the last due time of a schedule. They were named during a pause or by a wrong clock, and
+    /// will never be due.
     /// </summary>
     public static TaskRecord EndSchedule(TaskRecord task, long lastMs, long nowMs, ClusterVersion version)
     {
         if (task.Ledger is not { } ledger)
             return task;
-        var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > lastMs && IsUnused(task, debt)
-            && (debt.State != DebtState.Dismissed || !version.Has(Rule.LastingDismissals)));
+        var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > lastMs && IsUnused(task, debt) && !Lasts(debt));
         return task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, LaterCount = 0, ChangedMs = nowMs } };
+
+        // A calendar can bring a dismissed time back, so only Carry drops a dismissal.
+        bool Lasts(Debt debt) => debt.State == DebtState.Dismissed && version.Has(Rule.LastingDismissals);
     }
 
     /// <summary>
-    /// With only_latest, a task owes every skipped time after <see cref="Ledger.FreeUntilMs"/>. Before the switch, this
-    /// moves that limit past the dismissed skips, but not past the oldest unsettled time.
+    /// Prepares a switch to only_latest, with which a task owes every skipped time after
+    /// <see cref="Ledger.FreeUntilMs"/>. For example, Monday was skipped and dismissed, and Tuesday has failed. This
+    /// moves that limit to Monday, so that Monday is not owed again. The limit never passes the oldest unsettled time.
     /// </summary>
     public static TaskRecord FreeDismissed(TaskRecord task, IFailedRuns failures, ClusterVersion version)
     {
         if (task is not { IsFollower: false, Ledger: { Terms.OnlyLatest: false } ledger })
             return task;
         var account = new TaskAccount(task, failures);
-        var firstMs = account.FirstUnsettledMs;
-        var last = account.Times.Where(timeMs => timeMs > ledger.FreeUntilMs || !version.Has(Rule.WatchSettlesNothing))
-            .Select(account.At).TakeWhile(time => time.IsSettled && time.ScheduledMs < firstMs)
+        var firstUnsettledMs = account.FirstUnsettledMs;
+        var lastDismissedSkip = account.Times
+            .Where(timeMs => timeMs > ledger.FreeUntilMs || !version.Has(Rule.WatchSettlesNothing))
+            .Select(account.At)
+            .TakeWhile(time => time.IsSettled && time.ScheduledMs < firstUnsettledMs)
             .LastOrDefault(static time => time is { Standing: Standing.Dismissed, Skip: not null });
-        return last?.ScheduledMs > ledger.FreeUntilMs
-            ? task with { Ledger = ledger with { FreeUntilMs = last.ScheduledMs } }
-            : task;
+        if (lastDismissedSkip is null || lastDismissedSkip.ScheduledMs <= ledger.FreeUntilMs)
+            return task;
+        return task with { Ledger = ledger with { FreeUntilMs = lastDismissedSkip.ScheduledMs } };
     }
 
     /// <summary>Makes the debts outstanding whose deadline has come.</summary>
     public static Ledger Mark(Ledger ledger, long nowMs)
     {
         bool IsOver(Debt debt) => debt.State == DebtState.InTime && debt.DeadlineMs <= nowMs;
-        return !ledger.Debts.Any(IsOver) ? ledger : ledger with
+        if (!ledger.Debts.Any(IsOver))
+            return ledger;
+
+        return ledger with
         {
             ChangedMs = nowMs,
             Debts = [.. ledger.Debts.Select(debt => IsOver(debt) ? debt with { State = DebtState.Outstanding } : debt)],
         };
     }
 
-    /// <summary>When <c>DebtWatch</c> has something to do for a watched task; the maximum for never.</summary>
+    /// <summary>The next deadline that <c>DebtWatch</c> must check for a task, or long.MaxValue for none.</summary>
     public static long NextDeadlineMs(TaskRecord task, Ledger ledger)
     {
+        // The first due time that is not named yet has a deadline too.
         var deadlineMs = task.NextDueMs == 0
             ? long.MaxValue
             : Math.Max(task.NextDueMs, ledger.NextOwedMs) + ledger.Terms.WithinMs;
         foreach (var debt in ledger.Debts)
-            deadlineMs = debt.State == DebtState.InTime ? Math.Min(deadlineMs, debt.DeadlineMs) : deadlineMs;
+        {
+            if (debt.State == DebtState.InTime)
+                deadlineMs = Math.Min(deadlineMs, debt.DeadlineMs);
+        }
+
         return deadlineMs;
     }
 
-    /// <summary>The deadline of the debt that a run pays, or 0 if it pays none.</summary>
-    /// <param name="ledger">Before the run is counted.</param>
-    /// <param name="run">A run that has ended.</param>
-    /// <param name="nextDueMs">The next due time of the task.</param>
+    /// <summary>
+    /// The deadline of the debt that an ended run pays, or 0 if it pays none. Pass the ledger as it was before the
+    /// payment.
+    /// </summary>
     public static long DeadlineOf(Ledger? ledger, FinishedRun run, long nextDueMs) =>
         ledger is null || run.Status != RunStatus.Ok || run.HasOwnBody
             ? 0
@@ -192,10 +223,10 @@ internal static class DebtRules
                 ledger = run.Status == RunStatus.Ok ? Pay(ledger, run, version) : NoteEnd(ledger, run);
         }
 
-        var debts = ledger.Debts.RemoveAll(debt => debt.State == DebtState.Dismissed && IsPassed(task, debt, version));
-        return ReferenceEquals(ledger, task.Ledger) && debts.Length == ledger.Debts.Length
-            ? task
-            : task with { Ledger = ledger with { Debts = debts } };
+        var debts = ledger.Debts.RemoveAll(
+            debt => debt.State == DebtState.Dismissed && CanDropDismissal(task, debt, version));
+        var isUnchanged = ReferenceEquals(ledger, task.Ledger) && debts.Length == ledger.Debts.Length;
+        return isUnchanged ? task : task with { Ledger = ledger with { Debts = debts } };
     }
 
     /// <summary>Ends the debt of one time, if the ledger lists it.</summary>
@@ -204,51 +235,84 @@ internal static class DebtRules
             ? IDebtModel.Of(ledger).Dismiss(ledger, debt, nowMs)
             : ledger;
 
-    /// <summary>Ends all debts up to a time, also future ones. Times that have passed stay dismissed.</summary>
+    /// <summary>
+    /// Dismisses all times up to <paramref name="untilMs"/>, also future times. A later call can take that back, but
+    /// only for the future. For example, a person dismisses until Friday, and on Tuesday changes that to Wednesday.
+    /// Thursday and Friday are then owed again.
+    /// </summary>
     public static Ledger DismissUntil(Ledger ledger, long untilMs, long nowMs)
     {
         // The time of a debt has passed, even if the clock of the node that took the call is behind.
         var passedMs = ledger.Debts.Select(static debt => debt.ScheduledMs).Where(timeMs => timeMs <= untilMs)
             .Append(nowMs).Max();
-        return ledger.Free(Math.Min(passedMs, Math.Max(untilMs, ledger.DismissedUntilMs)), nowMs) with
-        {
-            DismissedUntilMs = untilMs > nowMs ? untilMs : 0,
-        };
+        var freeUntilMs = Math.Min(passedMs, Math.Max(untilMs, ledger.DismissedUntilMs));
+        return ledger.Free(freeUntilMs, nowMs) with { DismissedUntilMs = untilMs > nowMs ? untilMs : 0 };
     }
 
-    /// <summary>The ledger of a watched task without the future times that the step before it has dismissed.</summary>
+    /// <summary>
+    /// Returns the ledger of a watched task without the future debts, up to <paramref name="untilMs"/>, that it got
+    /// because its predecessor dismissed these times. Only a follower that is not in order loses any.
+    /// </summary>
     public static Ledger WithoutComing(TaskRecord task, long nowMs, long untilMs)
     {
         var ledger = task.Ledger!;
-        var debts = !task.IsFollower || task.IsInOrder ? ledger.Debts : ledger.Debts.RemoveAll(debt =>
-            debt is { Status: RunStatus.Skipped, State: not DebtState.Dismissed } && nowMs < debt.ScheduledMs
-            && debt.ScheduledMs <= untilMs && !ledger.IsOlder(debt) && task.Runs.FindAt(debt.ScheduledMs) is null);
+        if (!task.IsFollower || task.IsInOrder)
+            return ledger;
+
+        var debts = ledger.Debts.RemoveAll(IsComingSkip);
         return debts.Length == ledger.Debts.Length ? ledger : ledger with { Debts = debts };
+
+        bool IsComingSkip(Debt debt)
+        {
+            var isOwedSkip = debt is { Status: RunStatus.Skipped, State: not DebtState.Dismissed };
+            var isComing = nowMs < debt.ScheduledMs && debt.ScheduledMs <= untilMs;
+            return isOwedSkip && isComing && !ledger.IsOlder(debt) && task.Runs.FindAt(debt.ScheduledMs) is null;
+        }
     }
 
-    /// <summary>Whether a time is never named again, so that the ledger can drop its dismissal.</summary>
-    private static bool IsPassed(TaskRecord task, Debt debt, ClusterVersion version)
+    /// <summary>
+    /// Whether a dismissed time will never be named again, so that the ledger can drop its entry. For example, a person
+    /// dismisses Tuesday on Monday. The entry must stay until the schedule has passed Tuesday. Otherwise, Tuesday's
+    /// claim would make it a debt again.
+    /// </summary>
+    private static bool CanDropDismissal(TaskRecord task, Debt debt, ClusterVersion version)
     {
-        // A follower has no schedule. In order, it has passed a time when it pays a later one.
         if (task.IsFollower && version.Has(Rule.TimesInOrder))
-        {
-            if (!task.Skips(debt.ScheduledMs))
-                return !IsUnused(task, debt);
-            var ledger = task.Ledger!;
-            var timeMs = debt.ScheduledMs;
-            return ledger.Debts.Length > MaxPassedDismissals && timeMs < ledger.Debts[^MaxPassedDismissals].ScheduledMs
-                && task.JustEnded.Any(run =>
-                    run.Status == RunStatus.Ok && run.ScheduledMs > timeMs && ledger.Owes(run.ScheduledMs));
-        }
-
-        // A day off can be taken back until a later time is used.
-        if (task.Plan is { } plan && (task.Ordering.SendsEveryTime || version.Has(Rule.LastingDismissals))
-            && debt.ScheduledMs > Math.Max(plan.UsedMs, plan.StartMs))
+            return HasFollowerPassed(task, debt);
+        if (MayCalendarBringBack(task, debt, version))
             return false;
 
-        var fromMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs;
+        var nextTimeMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs;
+        if (nextTimeMs == 0)
+            return true;
+
         var mayComeBack = version.Has(Rule.DismissalsOutlastEdits) && IsOnlyLeftOut(task, debt);
-        return fromMs == 0 || (debt.ScheduledMs < fromMs && !mayComeBack);
+        return debt.ScheduledMs < nextTimeMs && !mayComeBack;
+    }
+
+    /// <summary>A follower has no schedule, so its runs show whether it has passed a dismissed time.</summary>
+    private static bool HasFollowerPassed(TaskRecord follower, Debt debt)
+    {
+        var timeMs = debt.ScheduledMs;
+        if (!follower.Skips(timeMs))
+            return !IsUnused(follower, debt);
+
+        // In order, the time gets no run. The follower has passed the time when it pays the debt of a later time.
+        var ledger = follower.Ledger!;
+        var isAmongNewest = ledger.Debts.Length <= MaxPassedDismissals
+            || timeMs >= ledger.Debts[^MaxPassedDismissals].ScheduledMs;
+        return !isAmongNewest && follower.JustEnded.Any(
+            run => run.Status == RunStatus.Ok && run.ScheduledMs > timeMs && ledger.Owes(run.ScheduledMs));
+    }
+
+    /// <summary>A calendar can turn a day off into a working day again, until the task has used a later time.</summary>
+    private static bool MayCalendarBringBack(TaskRecord task, Debt debt, ClusterVersion version)
+    {
+        if (task.Plan is not { } plan)
+            return false;
+
+        var areDismissalsLasting = task.Ordering.SendsEveryTime || version.Has(Rule.LastingDismissals);
+        return areDismissalsLasting && debt.ScheduledMs > Math.Max(plan.UsedMs, plan.StartMs);
     }
 
     /// <summary>Whether a new schedule has left this time out, and no run has reached it yet.</summary>
@@ -261,48 +325,66 @@ internal static class DebtRules
         return version.Has(Rule.LedgersFollowClocks) ? ClockRules.LimitPayment(ledger, paid, success.EndMs) : paid;
     }
 
+    /// <summary>Whether the time of a debt has no result yet, is not queued, and has no open run.</summary>
     public static bool IsUnused(TaskRecord task, Debt debt) => debt.Status is null
         && debt.ScheduledMs != task.QueuedDueMs && task.Runs.FindAt(debt.ScheduledMs) is null;
 
     private static Ledger NoteEnd(Ledger ledger, FinishedRun run) =>
         ledger with { Debts = [.. ledger.Debts.Select(debt => NoteEnd(debt, run))] };
 
-    /// <summary>A skip hides no run, and a run that did not start hides no work of an earlier one.</summary>
-    private static Debt NoteEnd(Debt debt, FinishedRun run) =>
-        debt.ScheduledMs < run.ScheduledMs || debt.ScheduledMs > run.LastScheduledMs ? debt : debt with
-        {
-            Status = run.Status == RunStatus.Skipped ? debt.Status ?? run.Status : run.Status,
-            Work = (Work)Math.Max((int)debt.Work, (int)run.Work),
-        };
+    /// <summary>
+    /// Notes in a debt how its run has ended, if the run or the row of skips is about the debt's time.
+    /// </summary>
+    private static Debt NoteEnd(Debt debt, FinishedRun run)
+    {
+        if (!run.Touches(debt.ScheduledMs, debt.ScheduledMs))
+            return debt;
 
-    /// <summary>A time can have had a run before it is named, for example a make-up for a day that was off.</summary>
+        // A skip does not replace the status of an earlier run, and the work that may have been done never falls.
+        var status = run.Status == RunStatus.Skipped ? debt.Status ?? run.Status : run.Status;
+        return debt with { Status = status, Work = (Work)Math.Max((int)debt.Work, (int)run.Work) };
+    }
+
+    /// <summary>Inserts a debt into the sorted list, unless its time is already listed or settled.</summary>
     private static void Add(RecordAccount account, List<Debt> debts, Debt debt)
     {
         var task = account.Task;
         var index = debts.Count;
         while (index > 0 && debts[index - 1].ScheduledMs >= debt.ScheduledMs)
             index--;
-        if (debt.ScheduledMs <= task.Ledger!.SettledUntilMs
-            || (index < debts.Count && debts[index].ScheduledMs == debt.ScheduledMs))
+        var isListed = index < debts.Count && debts[index].ScheduledMs == debt.ScheduledMs;
+        if (debt.ScheduledMs <= task.Ledger!.SettledUntilMs || isListed)
             return;
 
-        if (debt.ScheduledMs <= task.RunSequence)
+        if (WithEarlierRuns(account, debt) is { } owed)
+            debts.Insert(index, owed);
+    }
+
+    /// <summary>
+    /// Notes in a new debt the runs that its time has already had. Returns null if they have settled the time. For
+    /// example, Monday was a day off and a person ran it by hand. A new calendar then names Monday.
+    /// </summary>
+    private static Debt? WithEarlierRuns(RecordAccount account, Debt debt)
+    {
+        // A periodic task numbers its runs by time, so a time above the highest number has had no run.
+        var task = account.Task;
+        if (debt.ScheduledMs > task.RunSequence)
+            return debt;
+        if (task.Settled?.IsDone(debt.ScheduledMs) == true)
+            return null;
+
+        var newestFirst = account.Rows;
+        for (var index = newestFirst.Count - 1; index >= 0; index--)
         {
-            if (task.Settled?.IsDone(debt.ScheduledMs) == true)
-                return;
-            var ended = account.Rows;
-            for (var older = ended.Count - 1; older >= 0; older--)
-            {
-                if (ended[older] is not { Status: not RunStatus.Skipped, HasOwnBody: false } run
-                    || run.ScheduledMs != debt.ScheduledMs)
-                    continue;
-                if (run.Status == RunStatus.Ok || run.IsDismissed)
-                    return;
-                debt = NoteEnd(debt, run);
-            }
+            var run = newestFirst[index];
+            if (run.Status == RunStatus.Skipped || run.HasOwnBody || run.ScheduledMs != debt.ScheduledMs)
+                continue;
+            if (run.Status == RunStatus.Ok || run.IsDismissed)
+                return null;
+            debt = NoteEnd(debt, run);
         }
 
-        debts.Insert(index, debt);
+        return debt;
     }
 
     private static Ledger Limit(Ledger ledger, List<Debt> debts) => IDebtModel.Of(ledger).Limit(ledger, debts);

@@ -2,7 +2,10 @@ using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.State.Rules;
 
-/// <summary>Each due time is a debt of its own.</summary>
+/// <summary>
+/// The usual model of debts, in which each due time needs its own success. If Monday fails and Tuesday succeeds, the
+/// task still owes Monday. <see cref="DebtRules"/> uses this model unless the task has only_latest.
+/// </summary>
 internal sealed class EachTimeDebts : IDebtModel
 {
     public static readonly EachTimeDebts Model = new();
@@ -24,6 +27,10 @@ internal sealed class EachTimeDebts : IDebtModel
 
     public Ledger Limit(Ledger ledger, List<Debt> debts) => OlderDebts.TakeOverflow(ledger, debts);
 
+    /// <summary>
+    /// The entry for the time of a success. A success cannot pay the entry that stands for all the
+    /// <see cref="OlderDebts"/>.
+    /// </summary>
     private static Debt? PaidBy(Ledger ledger, FinishedRun success) =>
         ledger.Find(success.ScheduledMs) is { } debt && !ledger.IsOlder(debt) ? debt : null;
 }

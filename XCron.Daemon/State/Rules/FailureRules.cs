@@ -6,9 +6,11 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Decides whether a task is failing. A failure stays open until it is dismissed, or a run for the same or a later
-/// scheduled time succeeds. Neither the order in which runs end nor the length of the history matters. Each of
-/// the <see cref="OwnBodies"/> has a failure apart from this. Pure functions.
+/// Decides whether a task is failing, which it is while it has an open failure. A failure stays open until it is
+/// dismissed, or a run for the same or a later scheduled time succeeds. For example, if Tuesday fails and a late retry
+/// of Monday then succeeds, Tuesday's failure stays open. The last row of the history no longer shows it, so the record
+/// stores it as <see cref="TaskRecord.KeptFailure"/>. Each run with its own body has a separate failure, in
+/// <see cref="OwnBodies"/>. <c>RecordChange</c> calls <see cref="Carry"/> after every change. Pure functions.
 /// </summary>
 internal static class FailureRules
 {
@@ -21,7 +23,7 @@ internal static class FailureRules
         {
             after = after with
             {
-                KeptFailure = FindKept(after, before.ScheduledFailure, after.JustEnded),
+                KeptFailure = FindFailureToKeep(after, before.ScheduledFailure, after.JustEnded),
                 OwnBodies = after.JustEnded.Aggregate(after.OwnBodies, static (own, run) => own?.NoteEnd(run)),
             };
         }
@@ -31,33 +33,49 @@ internal static class FailureRules
             : after;
     }
 
-    /// <summary>The open failure was dismissed. An earlier one that no success has ended takes its place.</summary>
+    /// <summary>
+    /// After the open failure was dismissed, an earlier failure that no success has ended becomes open.
+    /// </summary>
     public static TaskRecord ReplaceDismissed(TaskRecord task)
     {
-        var runs = new RecordAccount(task).Rows.AsEnumerable().Reverse()
+        // A failed run whose retry was cancelled counts as failed.
+        var oldestFirst = new RecordAccount(task).Rows.AsEnumerable().Reverse()
             .Select(static run => run.IsFailure ? run with { Status = RunStatus.Failed } : run);
-        return task with { KeptFailure = FindKept(task, null, runs) };
-    }
-
-    /// <summary>Returns the open failure after these runs, unless the history shows it.</summary>
-    private static FinishedRun? FindKept(TaskRecord task, FinishedRun? open, IEnumerable<FinishedRun> ended)
-    {
-        foreach (var run in ended)
-        {
-            if (run is { Status: RunStatus.Ok or RunStatus.Failed, IsDismissed: false, HasOwnBody: false }
-                && (open is null || Replaces(run, open, task)))
-                open = run.Status == RunStatus.Failed ? run : null;
-        }
-
-        if (open is null || task.History!.FailureAtEnd() is not { } shown || shown.Sequence != open.Sequence)
-            return open is null ? null : open with { Answer = "", Message = "" };
-        return shown.Log == open.Log ? null : shown with { Log = open.Log };
+        return task with { KeptFailure = FindFailureToKeep(task, openBefore: null, oldestFirst) };
     }
 
     /// <summary>
-    /// All runs of a one-time task do the same work. A failure in the future comes from a clock that was ahead.
+    /// The open failure after these runs have ended. Null if there is none, or if the history shows it.
     /// </summary>
-    private static bool Replaces(FinishedRun run, FinishedRun failure, TaskRecord task) =>
-        run.ScheduledMs >= failure.ScheduledMs || failure.ScheduledMs > run.EndMs
-        || task.Definition.Type == TaskType.OneShot;
+    private static FinishedRun? FindFailureToKeep(
+        TaskRecord task, FinishedRun? openBefore, IEnumerable<FinishedRun> ended)
+    {
+        var open = openBefore;
+        foreach (var run in ended)
+        {
+            var counts = run is { Status: RunStatus.Ok or RunStatus.Failed, IsDismissed: false, HasOwnBody: false };
+            if (counts && (open is null || Replaces(run, open, task)))
+                open = run.Status == RunStatus.Failed ? run : null;
+        }
+
+        if (open is null)
+            return null;
+
+        var shown = task.History!.FailureAtEnd();
+        if (shown is null || shown.Sequence != open.Sequence)
+            return open with { Answer = "", Message = "" };
+
+        // The history shows the failure, but its row may have lost the worker's log.
+        return shown.Log == open.Log ? null : shown with { Log = open.Log };
+    }
+
+    /// <summary>Whether the result of a run overrules the open failure.</summary>
+    private static bool Replaces(FinishedRun run, FinishedRun failure, TaskRecord task)
+    {
+        var isSameOrLaterTime = run.ScheduledMs >= failure.ScheduledMs;
+        var isFailureOfFastClock = failure.ScheduledMs > run.EndMs;
+
+        // All runs of a one-time task do the same work, whatever their scheduled time is.
+        return isSameOrLaterTime || isFailureOfFastClock || task.Definition.Type == TaskType.OneShot;
+    }
 }

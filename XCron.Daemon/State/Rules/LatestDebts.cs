@@ -2,7 +2,11 @@ using XCron.Daemon.State.Runs;
 
 namespace XCron.Daemon.State.Rules;
 
-/// <summary>With only_latest, a success pays for all earlier times. So the ledger lists only a few debts.</summary>
+/// <summary>
+/// The model of debts for a task with only_latest, in which a success also pays for all earlier times. If Monday fails
+/// and Tuesday succeeds, the task owes nothing. So the ledger lists at most three debts: the oldest, the newest, and
+/// the debt with the earliest deadline. <see cref="DebtRules"/> uses this model.
+/// </summary>
 internal sealed class LatestDebts : IDebtModel
 {
     public static readonly LatestDebts Model = new();
@@ -11,18 +15,21 @@ internal sealed class LatestDebts : IDebtModel
     {
         var timeMs = success.ScheduledMs;
         var paid = ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && debt.ScheduledMs <= timeMs);
-        if (paid != default || timeMs <= ledger.SettledUntilMs)
+        if (paid != default)
             return paid.DeadlineMs;
+        if (timeMs <= ledger.SettledUntilMs)
+            return 0;
 
-        // The ledger lacks the times between its oldest and its newest, and those that are held back and not named
-        // yet. So every success that is newer than all earlier ones counts as a payment.
-        var heldMs = Math.Max(nextDueMs, ledger.NextOwedMs);
-        return (heldMs > ledger.SettledUntilMs && heldMs <= timeMs ? heldMs : timeMs) + ledger.Terms.WithinMs;
+        // The ledger does not list every owed time. It drops those between its oldest and its newest, and times
+        // that are held back are not named yet. So a success for any unsettled time counts as a payment.
+        var firstUnnamedMs = Math.Max(nextDueMs, ledger.NextOwedMs);
+        var paysUnnamedTime = firstUnnamedMs > ledger.SettledUntilMs && firstUnnamedMs <= timeMs;
+        return (paysUnnamedTime ? firstUnnamedMs : timeMs) + ledger.Terms.WithinMs;
     }
 
     public Ledger Pay(Ledger ledger, FinishedRun success) => ledger.Free(success.ScheduledMs, success.EndMs);
 
-    /// <summary>The debt stands for all others too.</summary>
+    /// <summary>Users see all debts as a single debt, so a dismissal ends all of them.</summary>
     public Ledger Dismiss(Ledger ledger, Debt debt, long nowMs)
     {
         // A clock that was ahead can have named a future time. The times until then must still be watched.
@@ -33,7 +40,7 @@ internal sealed class LatestDebts : IDebtModel
     public Ledger Limit(Ledger ledger, List<Debt> debts)
     {
         // Dismissed times before the oldest debt must not be named again.
-        var settled = debts.TakeWhile(static debt => debt.State == DebtState.Dismissed).LastOrDefault();
+        var lastDismissed = debts.TakeWhile(static debt => debt.State == DebtState.Dismissed).LastOrDefault();
         debts.RemoveAll(static debt => debt.State == DebtState.Dismissed);
 
         // In a follower, a time between the oldest and the newest can have the first deadline.
@@ -41,7 +48,7 @@ internal sealed class LatestDebts : IDebtModel
         var newest = debts.LastOrDefault();
         var earliest = debts.DefaultIfEmpty().MinBy(static debt => debt.DeadlineMs);
         debts.RemoveAll(debt => debt != oldest && debt != earliest && debt != newest);
-        var freeMs = Math.Max(ledger.FreeUntilMs, settled.ScheduledMs);
+        var freeMs = Math.Max(ledger.FreeUntilMs, lastDismissed.ScheduledMs);
         return ledger with { Debts = [.. debts], FreeUntilMs = freeMs, OlderCount = 0, OlderUntilMs = 0 };
     }
 }

@@ -4,12 +4,14 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Gives runs their <see cref="RunMarks"/>. The ledger has a dismissal only until the schedule passes its time. In that
-/// log entry, the run or the row of skipped times takes it over. Pure functions.
+/// Gives runs two of their <see cref="RunMarks"/>: Dismissed, and Extra for a run that the ledger does not track. For
+/// example, a person dismisses Tuesday on Monday. The ledger has that dismissal only until the schedule passes Tuesday.
+/// In that log entry, Tuesday's run or its row of skipped times gets the mark. <c>RecordChange</c> calls
+/// <see cref="Carry"/> after every change. Pure functions.
 /// </summary>
 internal static class MarkRules
 {
-    /// <summary>Marks all that a task remembers from one time up to and including another.</summary>
+    /// <summary>Marks as dismissed all runs and skips from one scheduled time up to and including another.</summary>
     public static TaskRecord Dismiss(TaskRecord task, long firstMs, long lastMs)
     {
         var after = task with
@@ -23,14 +25,19 @@ internal static class MarkRules
                 ? task.Backfill with { StoppedRun = Dismiss(stopped) }
                 : task.Backfill,
         };
-        return task.ScheduledFailure?.Touches(firstMs, lastMs) == true ? FailureRules.ReplaceDismissed(after) : after;
+        var dismissesOpenFailure = task.ScheduledFailure?.Touches(firstMs, lastMs) == true;
+        return dismissesOpenFailure ? FailureRules.ReplaceDismissed(after) : after;
 
-        // Only a ledger can tell which other times of a row are still owed.
+        // One row can have Monday and Tuesday as skipped. Dismissing only Monday marks that row only in a watched
+        // task, because its ledger still shows that Tuesday is owed.
         bool IsMeant(FinishedRun run) =>
             task.IsWatched ? run.Touches(firstMs, lastMs) : firstMs <= run.ScheduledMs && run.LastScheduledMs <= lastMs;
     }
 
-    /// <summary>Whether a task has just got a ledger, by which its earlier runs would look settled.</summary>
+    /// <summary>
+    /// Whether a task has just got a ledger. Its earlier runs have no debts, so they would look settled unless
+    /// <see cref="MarkExtra(TaskRecord)"/> marks them.
+    /// </summary>
     public static bool BeginsLedger(TaskRecord before, TaskRecord after, ClusterVersion version) =>
         !before.IsWatched && after.Ledger is { Terms.OnlyLatest: false } && version.Has(Rule.WatchSettlesNothing);
 
@@ -61,10 +68,13 @@ internal static class MarkRules
             ? after with { History = after.History!.Map(row => SkipsDismissed(row) ? Dismiss(row) : row) }
             : after;
 
-        bool SkipsDismissed(FinishedRun row) => row.Status == RunStatus.Skipped
-            && (ledger.Dismisses(row.ScheduledMs) || ledger.Debts.Any(debt =>
-                debt.State == DebtState.Dismissed && row.Touches(debt.ScheduledMs, debt.ScheduledMs)));
+        bool SkipsDismissed(FinishedRun row) => row.Status == RunStatus.Skipped && HasDismissedTime(row, ledger);
     }
+
+    private static bool HasDismissedTime(FinishedRun row, Ledger ledger) =>
+        ledger.Dismisses(row.ScheduledMs)
+        || ledger.Debts.Any(debt =>
+            debt.State == DebtState.Dismissed && row.Touches(debt.ScheduledMs, debt.ScheduledMs));
 
     private static FinishedRun Dismiss(FinishedRun run) =>
         run.Status == RunStatus.Ok ? run : run with { Marks = run.Marks | RunMarks.Dismissed };
@@ -72,13 +82,18 @@ internal static class MarkRules
     private static FinishedRun MarkExtra(FinishedRun run) =>
         run.Status is RunStatus.Ok or RunStatus.Skipped ? run : run with { Marks = run.Marks | RunMarks.Extra };
 
+    /// <summary>The mark that a new run of a watched task gets.</summary>
     private static RunMarks MarksOf(OpenRun run, Ledger ledger, ClusterVersion version)
     {
         if (!run.IsByHand && ledger.Dismisses(run.ScheduledMs))
             return RunMarks.Dismissed;
 
-        var isFree = !run.IsByHand && run.ScheduledMs <= ledger.FreeUntilMs
-            && (ledger.Terms.OnlyLatest || !version.Has(Rule.WatchSettlesNothing));
-        return isFree || ledger.Find(run.ScheduledMs) is not null ? RunMarks.None : RunMarks.Extra;
+        // A time up to FreeUntilMs has no debt. Its run needs no success with only_latest, or before release 0.7.
+        var isFreeTime = !run.IsByHand && run.ScheduledMs <= ledger.FreeUntilMs;
+        var areFreeTimesSettled = ledger.Terms.OnlyLatest || !version.Has(Rule.WatchSettlesNothing);
+        if (isFreeTime && areFreeTimesSettled)
+            return RunMarks.None;
+
+        return ledger.Find(run.ScheduledMs) is null ? RunMarks.Extra : RunMarks.None;
     }
 }

@@ -2,22 +2,34 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Keeps the <see cref="SettledTimes"/> of a task, in the log entry that ends or dismisses a run. Pure functions.
+/// Keeps a task's <see cref="SettledTimes"/> up to date: the times that are done or dismissed, and the spans about
+/// which nothing is known any more. So the task still knows that Monday succeeded after its history has dropped that
+/// run. <c>StateTables</c> calls these pure functions in the log entry that ends or dismisses a run.
 /// </summary>
 internal static class SettledRules
 {
-    /// <summary>A watched task and a step of a backfill begin to store their times, and go on for good.</summary>
-    public static bool AreKeptBy(TaskRecord task) => task.Ledger is { } ledger
-        ? !ledger.Terms.OnlyLatest
-        : task.Settled is not null || task.Backfill is { FirstTask.Value: not 0 };
+    /// <summary>
+    /// Whether a task stores its settled times. A watched task does, unless it has only_latest. Another task begins
+    /// when it takes part in a backfill, and then goes on storing them.
+    /// </summary>
+    public static bool AreKeptBy(TaskRecord task)
+    {
+        if (task.Ledger is { } ledger)
+            return !ledger.Terms.OnlyLatest;
 
-    /// <summary>The stored times of a task. If it has none yet, those of the runs that it remembers.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="chain">The task and the steps before it. It is read only if the task has forgotten runs.</param>
+        var isStepOfBackfill = task.Backfill is { FirstTask.Value: not 0 };
+        return task.Settled is not null || isStepOfBackfill;
+    }
+
+    /// <summary>
+    /// The stored times of a task. If it has none yet, they are computed from the runs that it remembers.
+    /// <paramref name="chain"/> is the task and then its predecessors. It is read only if the task has forgotten runs.
+    /// </summary>
     public static SettledTimes Of(TaskRecord task, IEnumerable<TaskRecord> chain)
     {
         if (task.Settled is { } stored)
@@ -32,50 +44,64 @@ internal static class SettledRules
         if (account.ForgottenUntilMs == 0)
             return times.Build();
 
-        // A follower can have had a time that was due before it began.
+        // A follower can have run a time that was due before the follower was created. So the forgotten span begins
+        // with the first task of the chain.
         var steps = chain.ToList();
-        times.Forget(steps[^1].CreateTimeMs + 1, Math.Min(account.ForgottenUntilMs, LastUsedMs(task, steps[^1])));
+        var firstTask = steps[^1];
+        times.Forget(firstTask.CreateTimeMs + 1, Math.Min(account.ForgottenUntilMs, LastUsedMs(task, firstTask)));
+
+        // A backfill can have run even earlier times.
         foreach (var backfill in steps.SelectMany(static step => step.Backfill?.All ?? []))
         {
-            var lastMs = backfill.Times is [var currentMs, ..] ? currentMs - 1
-                : backfill.Done < backfill.Total ? backfill.UntilMs - 1
-                : backfill.DoneUntilMs;
             if (backfill.BeganMs >= task.CreateTimeMs)
-                times.Forget(backfill.SinceMs, lastMs);
+                times.Forget(backfill.SinceMs, LastReachedMs(backfill));
         }
 
         return times.Build();
     }
 
-    /// <summary>Stores the runs that a rule has just ended, and marks new runs for a done time.</summary>
-    /// <param name="before">The task before the change.</param>
-    /// <param name="after">The task after it. It has settled times, and its ledger still has the dismissals.</param>
+    /// <summary>
+    /// Stores the runs that a rule has just ended, and the dismissals in the ledger. It also marks each new run whose
+    /// time is already done. <paramref name="after"/> must have settled times, and its ledger must still have the
+    /// dismissals.
+    /// </summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after)
     {
         if (!AreKeptBy(after))
             return after with { Settled = null };
 
         var settled = after.Settled!;
-        var draft = (SettledTimes.Draft?)null;
+
+        // Most changes settle nothing, so the draft is decoded only when it is needed.
+        SettledTimes.Draft? draft = null;
         foreach (var debt in after.Ledger?.Debts ?? [])
         {
-            if (debt.State == DebtState.Dismissed && !settled.IsDismissed(debt.ScheduledMs))
-                (draft ??= settled.ToDraft()).Dismiss(debt.ScheduledMs);
+            if (debt.State != DebtState.Dismissed || settled.IsDismissed(debt.ScheduledMs))
+                continue;
+            draft ??= settled.ToDraft();
+            draft.Dismiss(debt.ScheduledMs);
         }
 
         foreach (var run in after.JustEnded)
-            Note(draft ??= settled.ToDraft(), run, after.Ledger);
-        return after with
         {
-            Settled = draft?.Build() ?? settled,
-            Runs = after.Runs.Map(run =>
-                before.Runs.Find(run.Sequence) is null && !run.HasOwnBody && settled.IsDone(run.ScheduledMs)
-                    ? run with { Marks = run.Marks | RunMarks.RepeatsSuccess }
-                    : run),
-        };
+            draft ??= settled.ToDraft();
+            Note(draft, run, after.Ledger);
+        }
+
+        return after with { Settled = draft?.Build() ?? settled, Runs = after.Runs.Map(MarkRepetition) };
+
+        OpenRun MarkRepetition(OpenRun run)
+        {
+            var isNew = before.Runs.Find(run.Sequence) is null;
+            var repeatsSuccess = isNew && !run.HasOwnBody && settled.IsDone(run.ScheduledMs);
+            return repeatsSuccess ? run with { Marks = run.Marks | RunMarks.RepeatsSuccess } : run;
+        }
     }
 
-    /// <summary>Stores the dismissal of runs that have ended. The ledger lacks those without a debt.</summary>
+    /// <summary>
+    /// Stores the dismissal of ended runs between two times. <see cref="Carry"/> finds only the dismissals in the
+    /// ledger, which lacks the runs without a debt.
+    /// </summary>
     public static TaskRecord Dismiss(TaskAccount account, long firstMs, long lastMs)
     {
         if (account.Task.Settled?.ToDraft() is not { } times)
@@ -89,7 +115,9 @@ internal static class SettledRules
         return account.Task with { Settled = times.Build() };
     }
 
-    /// <summary>Stores the past times whose debts an until has just ended. Some have had no run.</summary>
+    /// <summary>
+    /// After a dismissal with until, stores the past times whose debts it has ended, even without a run.
+    /// </summary>
     public static TaskRecord DismissDebts(TaskRecord before, TaskRecord after, long nowMs)
     {
         var times = after.Settled!.ToDraft();
@@ -99,11 +127,11 @@ internal static class SettledRules
                 times.Dismiss(debt.ScheduledMs);
         }
 
-        return times.Build() is var settled && settled.Bytes.SequenceEqual(after.Settled.Bytes)
-            ? after
-            : after with { Settled = settled };
+        var settled = times.Build();
+        return settled.Bytes.SequenceEqual(after.Settled.Bytes) ? after : after with { Settled = settled };
     }
 
+    /// <summary>After a clock was ahead, no time later than now counts as done or forgotten.</summary>
     public static SettledTimes? Rewind(SettledTimes? settled, long nowMs)
     {
         var times = settled?.ToDraft();
@@ -111,23 +139,45 @@ internal static class SettledRules
         return times?.Build();
     }
 
-    private static void Note(SettledTimes.Draft times, FinishedRun run, Ledger? owed)
+    private static void Note(SettledTimes.Draft times, FinishedRun run, Ledger? ledger)
     {
-        var timeMs = run.ScheduledMs;
         if (run.HasOwnBody || run.Status == RunStatus.Skipped)
             return;
 
+        var timeMs = run.ScheduledMs;
         if (run.Status == RunStatus.Ok)
-            times.Succeed(timeMs, isExtra: run.Marks.HasFlag(RunMarks.OffSchedule) && owed?.Find(timeMs) is null);
+        {
+            var isExtra = run.Marks.HasFlag(RunMarks.OffSchedule) && ledger?.Find(timeMs) is null;
+            times.Succeed(timeMs, isExtra);
+        }
         else if ((run.Marks & (RunMarks.RepeatsSuccess | RunMarks.Backfill)) != 0)
+        {
+            // A person wanted the work done again, and that has not succeeded. So an earlier success no longer counts.
             times.Undo(timeMs, timeMs);
+        }
+
         if (run.IsDismissed)
             times.Dismiss(timeMs);
     }
 
-    /// <summary>No later time has had a run, unless a clock was ahead.</summary>
-    private static long LastUsedMs(TaskRecord task, TaskRecord first) => first.NextDueMs != 0
-        ? first.NextDueMs - 1
-        : Math.Min(
-            UnixTime.LastMs, Math.Max(task.RunSequence % RunSequences.FirstRepetition, task.Ledger?.ChangedMs ?? 0));
+    /// <summary>The latest time that a backfill may have finished.</summary>
+    private static long LastReachedMs(Backfill backfill)
+    {
+        if (backfill.Times is [var currentMs, ..])
+            return currentMs - 1;
+
+        var hasEndedEarly = backfill.Done < backfill.Total;
+        return hasEndedEarly ? backfill.UntilMs - 1 : backfill.DoneUntilMs;
+    }
+
+    /// <summary>A time after which the task has had no run, unless a clock was ahead.</summary>
+    private static long LastUsedMs(TaskRecord task, TaskRecord firstOfChain)
+    {
+        if (firstOfChain.NextDueMs != 0)
+            return firstOfChain.NextDueMs - 1;
+
+        // The number of a run is a time, plus FirstRepetition if the run is a repetition.
+        var lastRunMs = task.RunSequence % RunSequences.FirstRepetition;
+        return Math.Min(UnixTime.LastMs, Math.Max(lastRunMs, task.Ledger?.ChangedMs ?? 0));
+    }
 }
