@@ -6,27 +6,43 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// What a backfill changes within one task. <c>Backfills</c> moves it from step to step. Pure functions.
+/// What a backfill changes within one task. A backfill sends past times through a chain, one run at a time. Each task
+/// that takes part is a step. For example, a backfill of Monday and Tuesday runs "fetch" and then "book" for Monday,
+/// and then both for Tuesday. With the option again, it repeats times that have succeeded, under new run numbers.
+/// <c>Backfills</c> decides which step has its turn, and calls these pure functions.
 /// </summary>
 internal static class BackfillRules
 {
     public const string NotRepeated = "not started: its backfill was cancelled after the step before it was repeated";
 
-    /// <summary>The number of the runs for its current time. Without again, that is the time itself.</summary>
+    /// <summary>
+    /// The number of the runs for the backfill's current time. Without the option again, FirstSequence is 0, and the
+    /// number is the time itself.
+    /// </summary>
     public static long SequenceOf(Backfill backfill) =>
         backfill.FirstSequence == 0 ? backfill.Times[0] : backfill.FirstSequence + backfill.Done;
 
-    /// <summary>The run of a step that does the work of the current time, or null if it has none yet.</summary>
-    public static RunAccount? FindRun(TaskAccount step, Backfill backfill) => backfill.FirstSequence != 0
-        ? step.FindRun(SequenceOf(backfill))
-        : step.RunsAt(backfill.Times[0]).Where(static run => !run.HasOwnBody)
-            .OrderByDescending(static run => run.IsOpen).FirstOrDefault();
+    /// <summary>The run of a step for the backfill's current time, or null if the step has no such run yet.</summary>
+    public static RunAccount? FindRun(TaskAccount step, Backfill backfill)
+    {
+        var isRepeating = backfill.FirstSequence != 0;
+        if (isRepeating)
+            return step.FindRun(SequenceOf(backfill));
+
+        // Any run for that time counts. An open run is preferred, and then the latest.
+        return step.RunsAt(backfill.Times[0])
+            .Where(static run => !run.HasOwnBody)
+            .OrderByDescending(static run => run.IsOpen)
+            .FirstOrDefault();
+    }
 
     /// <summary>Gives a step its run for the current time. It waits for its turn like a manual run.</summary>
     public static TaskRecord Open(TaskAccount step, long sequence, long timeMs, long nowMs, ClusterVersion version)
     {
         var task = step.Task;
-        var run = OpenRun.New(sequence, timeMs, Math.Max(0, nowMs - timeMs), Math.Max(1, nowMs), version);
+        var delayMs = Math.Max(0, nowMs - timeMs);
+        var startMs = Math.Max(1, nowMs); // 0 would mean that the run has no time to start.
+        var run = OpenRun.New(sequence, timeMs, delayMs, startMs, version);
         run = WorkRules.Begin(step, run) with { IsByHand = true, Marks = RunMarks.Backfill };
         return DueRules.Open(task, run, OwnerSession.None, nowMs) with
         {
@@ -37,15 +53,21 @@ internal static class BackfillRules
         };
     }
 
+    /// <summary>Whether a backfill has opened the run to repeat its time under a new number.</summary>
     public static bool IsRepetition(FinishedRun run) => run.IsOfBackfill && run.Sequence > RunSequences.FirstRepetition;
 
-    /// <summary>Whether a follower was a step of the backfill with this run, and its time is not dismissed.</summary>
+    /// <summary>
+    /// Whether a follower must repeat a time that a backfill has repeated in its predecessor, in the run with this
+    /// number. That is so if the follower took part in the backfill, and has not dismissed the time. It took part if
+    /// its own run numbers have reached that number.
+    /// </summary>
     public static bool MustRepeat(TaskAccount follower, long sequence, long timeMs) =>
         follower.Task.RunSequence >= sequence && follower.At(timeMs).Standing != Standing.Dismissed;
 
     /// <summary>
-    /// The step before it has been repeated, and the backfill is cancelled. So the step owes the time. If it has no run
-    /// yet, it gets one that has failed: a retry then has the right id, even after the history has forgotten it.
+    /// Makes a step owe a time that a cancelled backfill did not get to. For example, the backfill has repeated Monday
+    /// in "fetch", and is cancelled before "book". Then "book" owes Monday. If it has no run yet, it gets a failed run,
+    /// so that a retry has the right id even after the history has forgotten that run.
     /// </summary>
     public static TaskRecord Leave(TaskAccount step, long sequence, long timeMs, long nowMs, ClusterVersion version)
     {
@@ -64,19 +86,19 @@ internal static class BackfillRules
         return DebtRules.OweAgain(task, timeMs, nowMs) with { Revision = step.Task.Revision + 1 };
     }
 
-    /// <summary>
-    /// Takes back the run of a backfill if it has not begun. It can be opened again, with the same id.
-    /// </summary>
-    public static TaskRecord Withdraw(TaskRecord task) =>
-        task.Runs.OfBackfill is not { State: RunState.NotBegun, IsReopened: false } run
-            ? task
-            : RunEnding.Settle(
-                task with
-                {
-                    Runs = task.Runs.Without(run.Sequence), History = RunHistory.AddByHand(task.History, -1),
-                },
-                RunEnding.PhaseAfterSkip(task),
-                expireAtMs: 0);
+    /// <summary>Removes the run of a backfill if it has not begun. It can be opened again, with the same id.</summary>
+    public static TaskRecord Withdraw(TaskRecord task)
+    {
+        if (task.Runs.OfBackfill is not { State: RunState.NotBegun, IsReopened: false } run)
+            return task;
+
+        var without = task with
+        {
+            Runs = task.Runs.Without(run.Sequence),
+            History = RunHistory.AddByHand(task.History, -1),
+        };
+        return RunEnding.Settle(without, RunEnding.PhaseAfterSkip(task), expireAtMs: 0);
+    }
 
     /// <summary>Ends the run of a backfill, unless it has an attempt under way.</summary>
     public static TaskRecord EndWaiting(TaskRecord task, long nowMs) =>
@@ -84,29 +106,41 @@ internal static class BackfillRules
             ? RunEnding.End(task, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs), expireAtMs: 0)
             : task;
 
-    /// <summary>Returns the task with its active backfill stopped. An earlier cause stays.</summary>
+    /// <summary>Stops the task's active backfill. A backfill that is already stopped keeps its first cause.</summary>
     public static TaskRecord Stop(TaskRecord task, string cause) => task.Backfill is { Active.StoppedBy: "" } state
         ? task with { Backfill = state.WithLast(backfill => backfill.StoppedBy = cause) }
         : task;
 
     /// <summary>
-    /// When an attempt of a backfill ends, this notes that the times which came meanwhile had to wait.
+    /// Runs after every change. When an attempt of a backfill ends, this notes that the times which came meanwhile had
+    /// to wait. For example, Tuesday is due while the backfill sends Monday. Tuesday is then not skipped for being
+    /// late.
     /// </summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after)
     {
-        if (before.Runs.OfBackfill is not { IsUnderWay: true } attempt
-            || after.Runs.OfBackfill is { IsUnderWay: true } || after.Phase != TaskPhase.Scheduled)
+        if (before.Runs.OfBackfill is not { IsUnderWay: true } attempt)
+            return after;
+        if (after.Runs.OfBackfill is { IsUnderWay: true } || after.Phase != TaskPhase.Scheduled)
             return after;
 
-        // A time that was late before the attempt began is late for another reason, such as an outage.
-        var endMs = (after.Runs.OfBackfill?.LastAttempt ?? after.JustEnded.LastOrDefault())?.EndMs ?? 0;
-        var dueMs = after.NextDueMs;
-        var hasWaited = dueMs != 0 && dueMs <= endMs
-            ? after.NextRunMs >= attempt.ClaimedMs || after.IsDelayedByBackfill(dueMs)
-            : after.QueuedDueMs != 0 || after.Runs.FindWaitingOfChain() is not null;
+        var result = after.Runs.OfBackfill?.LastAttempt ?? after.JustEnded.LastOrDefault();
+        var endMs = result?.EndMs ?? 0;
+        if (!HasTimeWaited(after, attempt.ClaimedMs, endMs))
+            return after;
+
         var state = after.Backfill ?? BackfillState.None;
-        return hasWaited
-            ? after with { Backfill = state with { DelayedUntilMs = Math.Max(state.DelayedUntilMs, endMs) } }
-            : after;
+        return after with { Backfill = state with { DelayedUntilMs = Math.Max(state.DelayedUntilMs, endMs) } };
+    }
+
+    /// <summary>Whether a time of the task had to wait for the backfill's attempt with this start and end.</summary>
+    private static bool HasTimeWaited(TaskRecord task, long startMs, long endMs)
+    {
+        var hasNextTimeCome = task.NextDueMs != 0 && task.NextDueMs <= endMs;
+        if (!hasNextTimeCome)
+            return task.QueuedDueMs != 0 || task.Runs.FindWaitingOfChain() is not null;
+
+        // A time that was late before the attempt began is late for another reason, such as an outage, unless it
+        // has waited for an earlier attempt of the backfill.
+        return task.NextRunMs >= startMs || task.IsDelayedByBackfill(task.NextDueMs);
     }
 }

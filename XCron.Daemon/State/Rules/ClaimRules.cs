@@ -6,9 +6,11 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Computes the record after a claim, or null if the claim is not granted. Pure functions. A claim is never granted
-/// before its time by the claimer's clock, and no due time is granted twice, because each claim of a due time moves the
-/// task to a later one (<see cref="DueRules"/>).
+/// Decides whether a claim is granted, and computes the task's record after it. In a claim, the owner of a task asks
+/// the log for one step, such as "start Monday's run" or "retry it". <c>ClaimHandler</c> calls <see cref="Grant"/>,
+/// which picks the rule for that step. Each rule returns null if the claim is not granted. A claim is never granted
+/// before its time by the claimer's clock. No due time is granted twice, because each claim of a due time moves the
+/// task to a later time (<see cref="DueRules"/>). Pure functions.
 /// </summary>
 internal static class ClaimRules
 {
@@ -34,18 +36,29 @@ internal static class ClaimRules
         action is ClaimAction.Start or ClaimAction.StartBeside or ClaimAction.Queue or ClaimAction.SkipDue
             or ClaimAction.StartQueued or ClaimAction.SkipQueued;
 
-    /// <summary>An attempt of a lost owner still has its place in its queue. One that was given back has not.</summary>
+    /// <summary>
+    /// Whether the claimed attempt already has a slot in its queue. The attempt of a lost owner keeps its slot. An
+    /// attempt that was given back has released its slot.
+    /// </summary>
     public static bool HasPlace(TaskRecord record, ClaimRun claim) =>
         claim.Action == ClaimAction.Reclaim && RunOf(record, claim)?.State != RunState.GivenBack;
 
+    /// <summary>Whether a finished task has been kept long enough, and may be removed.</summary>
     public static bool MaySweep(TaskRecord record, long nowMs) =>
         record.IsFinished && record.Runs.IsEmpty && record.ExpireAtMs != 0 && record.ExpireAtMs <= nowMs
         && !record.IsNeverSwept;
 
     /// <summary>Whether the next attempt of a run is due, and would be made if no pause held it back.</summary>
-    public static bool IsSentNow(TaskRecord record, OpenRun run, long nowMs) =>
-        run.WaitsForSending(nowMs) && (run.State != RunState.GivenBack || MaySendAgain(record, run))
-        && !(record.RetriesForTime && RetryWindow.LastStartMs(record, run, ClusterVersions.Newest) < nowMs);
+    public static bool IsSentNow(TaskRecord record, OpenRun run, long nowMs)
+    {
+        if (!run.WaitsForSending(nowMs))
+            return false;
+        if (run.State == RunState.GivenBack && !MaySendAgain(record, run))
+            return false;
+
+        var isTooLate = record.RetriesForTime && RetryWindow.LastStartMs(record, run, ClusterVersions.Newest) < nowMs;
+        return !isTooLate;
+    }
 
     /// <summary>
     /// Whether a run can be sent again after its sender was lost. The outcome of the last attempt will never be known.
@@ -73,28 +86,43 @@ internal static class ClaimRules
             ClaimAction.Finish => FollowerRules.Finish(record, nowMs, claim.ExpireAtMs),
             ClaimAction.SkipWaiting => SkipWaiting(record, claim, session, nowMs),
             ClaimAction.EndRetries => RetryWindow.End(record, claim, owners, nowMs, version),
-            ClaimAction.KeepFailed => record.IsUnrepairedOneTime && MaySweep(record, nowMs)
-                ? record with { Revision = record.Revision + 1, KeptUntilMs = claim.ExpireAtMs }
-                : null,
+            ClaimAction.KeepFailed => KeepFailed(record, claim, nowMs),
             _ => throw new UnreachableException($"{claim.Action} is no claim that changes a record."),
         };
 
-    private static TaskRecord? Retry(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs) =>
-        RunOf(record, claim) is { IsUnderWay: false } run && run.RetryAtMs <= nowMs
-        && !run.IsHeldBy(record.Phase == TaskPhase.Paused)
-        && (record.Runs.CountUnderWay() == 0 || record.Definition.Overlap == Overlap.Allow)
-            ? NextAttempt(record, run, session, nowMs)
+    /// <summary>Keeps a failed one-time task beyond its usual removal, so that a person can still retry it.</summary>
+    private static TaskRecord? KeepFailed(TaskRecord record, ClaimRun claim, long nowMs) =>
+        record.IsUnrepairedOneTime && MaySweep(record, nowMs)
+            ? record with { Revision = record.Revision + 1, KeptUntilMs = claim.ExpireAtMs }
             : null;
 
-    /// <summary>The task may have stopped being a follower while the run waited. It can then finish here.</summary>
-    private static TaskRecord? SkipWaiting(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs) =>
-        RunOf(record, claim) is { State: RunState.NotBegun, IsByHand: false } run
-            ? RunEnding.Settle(
-                RunEnding.Skip(record, run, claim.Reason, nowMs, session.Node.Value),
-                RunEnding.PhaseAfterSkip(record),
-                claim.ExpireAtMs)
-            : null;
+    /// <summary>
+    /// Starts the next attempt of a waiting run. That is a retry, or the first attempt of a manual run or of a
+    /// follower's run.
+    /// </summary>
+    private static TaskRecord? Retry(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs)
+    {
+        if (RunOf(record, claim) is not { IsUnderWay: false } run || run.RetryAtMs > nowMs)
+            return null;
+        if (run.IsHeldBy(isPaused: record.Phase == TaskPhase.Paused))
+            return null;
 
+        var mustWaitForOtherRun = record.Runs.CountUnderWay() != 0 && record.Definition.Overlap != Overlap.Allow;
+        return mustWaitForOtherRun ? null : NextAttempt(record, run, session, nowMs);
+    }
+
+    /// <summary>Skips a follower's run that has not begun.</summary>
+    private static TaskRecord? SkipWaiting(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs)
+    {
+        if (RunOf(record, claim) is not { State: RunState.NotBegun, IsByHand: false } run)
+            return null;
+
+        // The task may have stopped being a follower while the run waited. The task can then finish here.
+        var after = RunEnding.Skip(record, run, claim.Reason, nowMs, session.Node.Value);
+        return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
+    }
+
+    /// <summary>Starts another attempt in place of an attempt that will never get a result.</summary>
     private static TaskRecord? Reclaim(
         TaskRecord record, ClaimRun claim, OwnerSession session, Ownership owners, long nowMs) =>
         LostRunOf(record, claim, owners, nowMs) is { IsHeld: false } run && MaySendAgain(record, run)
@@ -102,27 +130,34 @@ internal static class ClaimRules
             : null;
 
     /// <summary>
-    /// The run may have been sent and must not be sent twice, so it has failed. A long job waits for a report instead.
-    /// A run that a pause holds only frees its slot, and is decided after the resume.
+    /// Handles a lost attempt that cannot be sent again now. For example, a node dies while it sends Monday's run, and
+    /// the task has max_attempts 1. The service may have got the request, so Monday's run fails.
     /// </summary>
     private static TaskRecord? GiveUp(TaskRecord record, ClaimRun claim, Ownership owners, long nowMs)
     {
-        if (LostRunOf(record, claim, owners, nowMs) is not { } run || (!run.IsHeld && MaySendAgain(record, run)))
+        if (LostRunOf(record, claim, owners, nowMs) is not { } run)
             return null;
+
+        var canBeReclaimed = !run.IsHeld && MaySendAgain(record, run);
+        if (canBeReclaimed)
+            return null;
+
+        // A run that a pause holds only frees its slot. The owner decides about the run after the resume.
         if (run is { IsHeld: true, MayBeAtWork: false })
             return record.WithRun(run with { State = RunState.GivenBack, ClaimedBy = OwnerSession.None });
 
-        return run.Job is { IsRevoked: false }
-            ? JobRules.Accept(record, run, nowMs)
-            : RunEnding.End(
-                record,
-                run.EndedAs(RunStatus.Failed, nowMs) with { Error = MayHaveBeenSent, Work = Work.InDoubt },
-                claim.ExpireAtMs);
+        // A worker may have the long job, so the run waits for a report.
+        if (run.Job is { IsRevoked: false })
+            return JobRules.Accept(record, run, nowMs);
+
+        var failure = run.EndedAs(RunStatus.Failed, nowMs) with { Error = MayHaveBeenSent, Work = Work.InDoubt };
+        return RunEnding.End(record, failure, claim.ExpireAtMs);
     }
 
     private static OpenRun? LostRunOf(TaskRecord record, ClaimRun claim, Ownership owners, long nowMs) =>
         RunOf(record, claim) is { } run && run.IsLost(owners, nowMs) ? run : null;
 
+    /// <summary>The run that a claim is about. The sequence 0 means the run that was claimed last.</summary>
     private static OpenRun? RunOf(TaskRecord record, ClaimRun claim) =>
         claim.RunSequence == 0 ? record.Run : record.Runs.Find(claim.RunSequence);
 

@@ -6,50 +6,66 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Reduces two definitions of a task to what the journal keeps: the fields that differ, the beginnings of long values,
-/// and no value of a header. Pure functions.
+/// Reduces a task's definitions before and after a change to what the journal keeps. The journal is the cluster's
+/// record of who has changed what. It keeps the fields that differ, only the beginning of a long value, and never the
+/// value of a header, which can be a secret. <c>ChangeRecorder</c> calls these pure functions.
 /// </summary>
 internal static class DefinitionChanges
 {
     private const int MaxValueBytes = 512;
     private const int MaxLongCharacters = 200;
 
-    /// <summary>These are kept although they are the same, because they say how other fields are shown.</summary>
-    private static readonly int[] Context =
+    /// <summary>A protobuf tag has the wire type in its lowest bits, and the field number above them.</summary>
+    private const int WireTypeBits = 3;
+
+    /// <summary>
+    /// These fields are kept even if they are unchanged, because they say how other fields are shown.
+    /// </summary>
+    private static readonly int[] ContextFields =
         [TaskDefinition.TypeFieldNumber, TaskDefinition.MethodFieldNumber, TaskDefinition.CalendarFieldNumber];
 
-    /// <param name="entry">Gets the values.</param>
-    /// <param name="before">Null if the task is new.</param>
-    /// <param name="after">Null if it is deleted.</param>
+    /// <summary>
+    /// Writes the difference into the entry. <paramref name="before"/> is null for a new task, and
+    /// <paramref name="after"/> is null for a deleted task.
+    /// </summary>
     public static void Describe(ChangeEntry entry, byte[]? before, byte[]? after)
     {
         if (before is null && after is null)
             return;
-        if (new EncodedDefinition(before).Name is var formerName && formerName != entry.Name)
+        var formerName = new EncodedDefinition(before).Name;
+        if (formerName != entry.Name)
             entry.FormerName = formerName;
 
-        var old = Split(before);
-        var now = Split(after);
-        var changed = old.Except(now).Concat(now.Except(old));
+        var oldValues = Split(before);
+        var newValues = Split(after);
+        var changed = oldValues.Except(newValues).Concat(newValues.Except(oldValues));
         var longFields = changed.Where(IsLong).Select(static value => value.Field).Distinct().Order().ToList();
-        entry.Before = Reduce(old, now, longFields, headerValue: "0");
-        entry.After = Reduce(now, old, longFields, headerValue: "1");
+
+        // The two placeholders differ, so that the journal still shows that a header has changed.
+        entry.Before = Reduce(oldValues, newValues, longFields, headerPlaceholder: "0");
+        entry.After = Reduce(newValues, oldValues, longFields, headerPlaceholder: "1");
         entry.LongValues.Add(longFields.Select(field => new LongValue
         {
-            Field = field, Before = BeginningOf(old, field), After = BeginningOf(now, field),
+            Field = field,
+            Before = BeginningOf(oldValues, field),
+            After = BeginningOf(newValues, field),
         }));
     }
 
     private static bool IsLong(Value value) => value.Encoded.Length > MaxValueBytes
         && value.Field is not (TaskDefinition.HeadersFieldNumber or TaskDefinition.TagsFieldNumber);
 
-    /// <summary>A header that has changed gets different values on the two sides, and neither is its own.</summary>
-    private static ByteString Reduce(List<Value> values, List<Value> others, List<int> longFields, string headerValue)
+    /// <summary>Encodes the values of one side that the other side lacks, and the context fields.</summary>
+    private static ByteString Reduce(
+        List<Value> values, List<Value> otherSide, List<int> longFields, string headerPlaceholder)
     {
         List<byte> kept = [];
-        foreach (var value in values.Where(value => !longFields.Contains(value.Field)
-            && (!others.Contains(value) || Context.Contains(value.Field))))
+        foreach (var value in values)
         {
+            var isWorthKeeping = !otherSide.Contains(value) || ContextFields.Contains(value.Field);
+            if (!isWorthKeeping || longFields.Contains(value.Field))
+                continue;
+
             if (value.Field != TaskDefinition.HeadersFieldNumber)
             {
                 kept.AddRange(value.Encoded.Span);
@@ -57,7 +73,7 @@ internal static class DefinitionChanges
             }
 
             var masked = TaskDefinition.Parser.ParseFrom(value.Encoded);
-            masked.Headers[0].Value = headerValue;
+            masked.Headers[0].Value = headerPlaceholder;
             kept.AddRange(masked.ToByteArray());
         }
 
@@ -77,17 +93,19 @@ internal static class DefinitionChanges
     private static List<Value> Split(EncodedDefinition definition)
     {
         List<Value> values = [];
-        for (var reader = new WireReader(definition.Bytes); !reader.AtEnd;)
+        var reader = new WireReader(definition.Bytes);
+        while (!reader.AtEnd)
         {
-            var rest = reader.Rest;
+            var fromField = reader.Rest;
             var tag = reader.ReadTag();
             reader.Skip(tag);
-            values.Add(new Value((int)(tag >> 3), ByteString.CopyFrom(rest[..^reader.Rest.Length])));
+            var encoded = fromField[..^reader.Rest.Length];
+            values.Add(new Value((int)(tag >> WireTypeBits), ByteString.CopyFrom(encoded)));
         }
 
         return values;
     }
 
-    /// <summary>A field with its tag. Each header and each tag of the task is one.</summary>
+    /// <summary>One encoded protobuf field. Each header and each of the task's tags is a value of its own.</summary>
     private sealed record Value(int Field, ByteString Encoded);
 }

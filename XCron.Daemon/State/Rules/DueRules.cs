@@ -5,28 +5,31 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Rules for due times. Each due time is used once: it starts a run, waits, or is skipped. Then the task moves to a
-/// later one. Pure functions, which return null if the claim is not granted.
+/// The rules for claims about due times, which <see cref="ClaimRules.Grant"/> calls. Each due time is used once: it
+/// starts a run, is queued, or is skipped. Then the task moves on to a later time. For example, Monday's attempt is
+/// still in progress on Tuesday. Tuesday then starts beside it, is queued until Monday ends, or is skipped. At most one
+/// due time is queued, and a time of 0 means none. Pure functions, which return null if the claim is not granted.
 /// </summary>
 internal static class DueRules
 {
     public static TaskRecord? Start(
         TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs, ClusterVersion version)
     {
-        // The waiting due time is older, so START_QUEUED comes first. If an attempt is in progress, the new due time
-        // has to wait (QUEUE).
+        // A queued due time is older, so it starts first. While an attempt is in progress, the owner must claim
+        // StartBeside, Queue or SkipDue instead.
         if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0 || record.Runs.CountUnderWay() > 0)
             return null;
         return Consume(record, claim, session, nowMs, version);
     }
 
-    /// <summary>Open runs with attempts in progress continue in parallel to the new one.</summary>
+    /// <summary>Starts a run in parallel to attempts that are in progress, if the task allows overlap.</summary>
     public static TaskRecord? StartBeside(
         TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs, ClusterVersion version)
     {
         if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0)
             return null;
-        if (record.Runs.CountUnderWay() is not (>= 1 and < OpenRuns.Most))
+        var underWay = record.Runs.CountUnderWay();
+        if (underWay == 0 || underWay >= OpenRuns.Most)
             return null;
         return record.Definition.Overlap == Overlap.Allow
             ? Consume(record, claim, session, nowMs, version)
@@ -53,7 +56,8 @@ internal static class DueRules
             return null;
 
         // The next run is due, so waiting runs are not retried.
-        return Pass(RunEnding.EndWaitingRetries(record, nowMs, 0), claim, SkipReason.Superseded, nowMs, 0) with
+        var withoutRetries = RunEnding.EndWaitingRetries(record, nowMs, RunEnding.NoNode);
+        return MovePastMissed(withoutRetries, claim, SkipReason.Superseded, nowMs, RunEnding.NoNode) with
         {
             Revision = record.Revision + 1,
             QueuedDueMs = claim.ScheduledMs,
@@ -65,25 +69,26 @@ internal static class DueRules
         if (!ConsumesDue(record, claim, nowMs))
             return null;
 
-        // Before the cluster version 0.4, a claim does not say which times it skips.
+        // MovePastMissed writes the row for the skipped times if the claim says which they are. Claims before the
+        // cluster version 0.4 do not say that, so their row is written here.
         var node = session.Node.Value;
         var before = claim.MissedUntilMs != 0
             ? record
             : record.WithEnded(RunEnding.Skipped(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, node));
-        var after = Pass(before, claim, claim.Reason, nowMs, node) with { Revision = record.Revision + 1 };
+        var after = MovePastMissed(before, claim, claim.Reason, nowMs, node) with { Revision = record.Revision + 1 };
         return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
     }
 
     /// <summary>
-    /// Skips the waiting due time, because it could not start in time. If it was the last of max_runs, a later one
-    /// replaces it.
+    /// Skips the queued due time, because it could not start in time. If it was the last time that max_runs allows, a
+    /// later due time replaces it.
     /// </summary>
     public static TaskRecord? SkipQueued(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs)
     {
         if (!MayServeQueued(record) || claim.NextDelayMs is < 0 or > int.MaxValue)
             return null;
 
-        var skipped = RunEnding.Skipped(record.QueuedDueMs, claim.Reason, 1, nowMs, session.Node.Value);
+        var skipped = RunEnding.Skipped(record.QueuedDueMs, claim.Reason, count: 1, nowMs, session.Node.Value);
         var after = record.WithEnded(skipped) with
         {
             Revision = record.Revision + 1,
@@ -99,7 +104,8 @@ internal static class DueRules
     /// </summary>
     public static TaskRecord? Replan(TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs)
     {
-        if (record.Plan is null || !DueChange.IsValid(claim.NextDueMs, claim.NextDelayMs, 0) || claim.Missed < 0)
+        var isValid = DueChange.IsValid(claim.NextDueMs, claim.NextDelayMs, afterMs: 0) && claim.Missed >= 0;
+        if (record.Plan is null || !isValid)
             return null;
 
         var after = Advance(record, claim) with
@@ -132,37 +138,43 @@ internal static class DueRules
         };
     }
 
-    /// <summary>In order, the repair of a later time can be open, and waits for this one. So can a backfill.</summary>
-    private static bool MayServeQueued(TaskRecord record) =>
-        record is { QueuedDueMs: not 0, Phase: TaskPhase.Scheduled }
-        && (record.Runs.IsEmpty || record.Runs.IdleBackfill is not null
-            || (record.Ordering.WaitsForEarlierTimes && record.Runs.CountUnderWay() == 0));
+    /// <summary>Whether the queued due time has its turn, so that it can start or be skipped.</summary>
+    private static bool MayServeQueued(TaskRecord record)
+    {
+        if (record.QueuedDueMs == 0 || record.Phase != TaskPhase.Scheduled)
+            return false;
+        if (record.Runs.IsEmpty || record.Runs.IdleBackfill is not null)
+            return true;
 
-    /// <summary>The retries of a run end when the next one is due.</summary>
+        // In order, a retry of Tuesday can be open and wait for the queued Monday. Monday must not wait for it.
+        return record.Ordering.WaitsForEarlierTimes && record.Runs.CountUnderWay() == 0;
+    }
+
+    /// <summary>Opens the run of the claimed due time. Earlier runs that wait for a retry end now.</summary>
     private static TaskRecord? Consume(
         TaskRecord record, ClaimRun claim, OwnerSession session, long nowMs, ClusterVersion version)
     {
-        var alone = RunEnding.EndWaitingRetries(record, nowMs, session.Node.Value);
-        if (alone.Runs.Count >= OpenRuns.Most)
+        var node = session.Node.Value;
+        var after = RunEnding.EndWaitingRetries(record, nowMs, node);
+        if (after.Runs.Count >= OpenRuns.Most)
             return null;
 
         // A manual run can have exactly this time. It is then the run of the due time, and its id is not used twice.
-        var sequence = RunSequences.Next(alone, claim.ScheduledMs, nowMs, version);
-        if (alone.Runs.Find(sequence) is not null)
-            return PassSuperseded(alone);
+        var sequence = RunSequences.Next(after, claim.ScheduledMs, nowMs, version);
+        if (after.Runs.Find(sequence) is null)
+        {
+            var run = OpenRun.New(sequence, claim.ScheduledMs, DelayOf(record, claim), nowMs, version);
+            after = Open(after, run, session, nowMs);
+            if (claim.Sending)
+                after = after with { Runs = after.Runs.With(after.Run!.Announce()) };
+        }
 
-        var run = OpenRun.New(sequence, claim.ScheduledMs, DelayOf(record, claim), nowMs, version);
-        var opened = Open(alone, run, session, nowMs);
-        if (claim.Sending)
-            opened = opened with { Runs = opened.Runs.With(opened.Run!.Announce()) };
-        return PassSuperseded(opened);
-
-        TaskRecord PassSuperseded(TaskRecord task) =>
-            Pass(task, claim, SkipReason.Superseded, nowMs, session.Node.Value) with { Revision = record.Revision + 1 };
+        return MovePastMissed(after, claim, SkipReason.Superseded, nowMs, node) with { Revision = record.Revision + 1 };
     }
 
     /// <summary>Moves to the next due time of the claim, and records the times that it has missed.</summary>
-    private static TaskRecord Pass(TaskRecord record, ClaimRun claim, SkipReason reason, long nowMs, ulong node)
+    private static TaskRecord MovePastMissed(
+        TaskRecord record, ClaimRun claim, SkipReason reason, long nowMs, ulong node)
     {
         if (claim.MissedUntilMs == 0)
             return Advance(record, claim);
@@ -185,26 +197,33 @@ internal static class DueRules
     };
 
     /// <summary>
-    /// The claimed due time can be later than the next one, because the misfire setting can skip some.
+    /// Whether the claim may use a due time now. That time can be later than the task's next one: after an outage from
+    /// Monday to Tuesday, the misfire setting can make the owner skip Monday and claim Tuesday.
     /// </summary>
-    private static bool ConsumesDue(TaskRecord record, ClaimRun claim, long nowMs) =>
-        record.NextDueMs != 0 && (record.Phase == TaskPhase.Scheduled || claim.Reason == SkipReason.Dismissed)
-        && record.NextDueMs <= claim.ScheduledMs && record.NextRunMs <= nowMs
-        && claim.ScheduledMs <= nowMs && DelayOf(record, claim) <= nowMs - claim.ScheduledMs
-        && (claim.NextDueMs == 0 || claim.NextDueMs > claim.ScheduledMs) && claim.Missed >= 0
-        && claim.NextDelayMs is >= 0 and <= int.MaxValue;
+    private static bool ConsumesDue(TaskRecord record, ClaimRun claim, long nowMs)
+    {
+        // Even a paused task skips a dismissed time.
+        var isActive = record.Phase == TaskPhase.Scheduled || claim.Reason == SkipReason.Dismissed;
+        var isUnused = record.NextDueMs != 0 && record.NextDueMs <= claim.ScheduledMs;
+        var hasCome = record.NextRunMs <= nowMs && claim.ScheduledMs <= nowMs;
+        var isJitterOver = DelayOf(record, claim) <= nowMs - claim.ScheduledMs;
+        var movesForward = DueChange.IsValid(claim.NextDueMs, claim.NextDelayMs, afterMs: claim.ScheduledMs);
+        return isActive && isUnused && hasCome && isJitterOver && movesForward && claim.Missed >= 0;
+    }
 
-    /// <summary>The record contains the jitter of the next due time. The claim contains that of a later one.</summary>
+    /// <summary>
+    /// The jitter of the claimed time. The record has it for the next due time, and the claim for a later one.
+    /// </summary>
     private static long DelayOf(TaskRecord record, ClaimRun claim) =>
         claim.ScheduledMs == record.NextDueMs ? record.NextDelayMs : Math.Max(0, claim.DelayMs);
 }
 
-/// <summary>Replaces the due time of a record.</summary>
+/// <summary>Checks the due time that a command wants to give a task.</summary>
 internal static class DueChange
 {
-    /// <param name="nextDueMs">The new due time, or 0.</param>
-    /// <param name="nextDelayMs">The jitter of its run.</param>
-    /// <param name="afterMs">The time after which it must be.</param>
+    /// <summary>
+    /// Whether the new due time is 0 (none) or after <paramref name="afterMs"/>, and its jitter fits the record.
+    /// </summary>
     public static bool IsValid(long nextDueMs, long nextDelayMs, long afterMs) =>
         (nextDueMs == 0 || nextDueMs > afterMs) && nextDelayMs is >= 0 and <= int.MaxValue;
 }

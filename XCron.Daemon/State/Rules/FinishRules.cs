@@ -7,113 +7,163 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Computes the record after the result of an attempt, or null if the result is outdated. Pure functions.
+/// Decides what the result of an attempt does to its run: the run ends, waits for a retry, waits for the worker of a
+/// long job, or goes back to the owner unsent. <c>FinishHandler</c> calls <see cref="Record"/>. Pure functions.
 /// </summary>
 internal static class FinishRules
 {
+    /// <summary>The HTTP status of an attempt that got no response.</summary>
+    private const int NoResponse = 0;
+
     public static void RequireKnown(AttemptOutcome outcome)
     {
         if (outcome is < AttemptOutcome.Succeeded or > AttemptOutcome.Accepted)
             throw new InvalidDataException($"This version does not know the outcome {(int)outcome} of an attempt.");
     }
 
+    /// <summary>Returns the record after the result, or null if the result is outdated.</summary>
     public static TaskRecord? Record(
         TaskRecord record, FinishAttempt attempt, OwnerSession session, ClusterVersion version)
     {
         if (record.Runs.Find(attempt.RunSequence) is not { } run || run.Attempt != attempt.Attempt)
             return null;
 
-        // If a report has overtaken the 202, the address is all that is new.
+        // A worker's report can reach the log before the 202 response does. Then only the address is new.
         var addsAddress = attempt.Address.Length > 0 && run.Job is { Address: "" };
         if (addsAddress)
             run = JobRules.WithAddress(run, attempt.Address);
         if (!run.IsAttempt(attempt.Attempt, session))
             return addsAddress ? record.WithRun(run) : null;
 
-        // A run that has ended once cannot count as skipped, so it is only given back.
-        if (attempt.Outcome == AttemptOutcome.Skipped && !run.IsReopened)
-            return Skip(record, run, attempt, session);
-        if (attempt.Outcome == AttemptOutcome.Sending)
-            return record.WithRun(run.Announce());
-        if (attempt.Outcome is AttemptOutcome.Returned or AttemptOutcome.Skipped)
-            return record.WithRun(run.GiveBack(record.Definition.IsSentAtMostOnce));
-        if (attempt.Outcome == AttemptOutcome.Accepted)
-            return run.Job is { IsRevoked: false } ? JobRules.Accept(record, run, attempt.EndMs) : null;
-
-        var report = new FinishedRun
+        return attempt.Outcome switch
         {
-            Sequence = run.Sequence,
-            ScheduledMs = run.ScheduledMs,
-            Attempt = run.Attempt,
-            Status = attempt.Outcome == AttemptOutcome.Succeeded ? RunStatus.Ok : RunStatus.Failed,
-            HttpStatus = attempt.HttpStatus,
-            Error = RunEnding.Cut(attempt.Error, RunEnding.MostErrorCharacters),
-            Address = attempt.Address,
-            Answer = KeepsAnswer(record, attempt, version)
-                ? RunEnding.Cut(attempt.Answer, RunEnding.MostAnswerCharacters)
-                : "",
-            StartMs = attempt.StartMs,
-            EndMs = attempt.EndMs,
-            NodeId = session.Node.Value,
-            HasHungUp = attempt.HungUp,
-            Work = attempt.Work != 0 ? WorkWords.Read(attempt.Work)
-                : attempt.Outcome == AttemptOutcome.Succeeded ? Work.None
-                : Work.Unknown,
+            // A run that has ended once cannot count as skipped, so it is only given back.
+            AttemptOutcome.Skipped when run.IsReopened => GiveBack(record, run),
+            AttemptOutcome.Skipped => Skip(record, run, attempt, session),
+            AttemptOutcome.Sending => record.WithRun(run.Announce()),
+            AttemptOutcome.Returned => GiveBack(record, run),
+            AttemptOutcome.Accepted when run.Job is { IsRevoked: false } => JobRules.Accept(record, run, attempt.EndMs),
+            AttemptOutcome.Accepted => null,
+            _ => RecordSuccessOrFailure(record, run, attempt, session, version),
         };
+    }
 
-        var isRetried = attempt is { Outcome: AttemptOutcome.Failed, Pause: false } && attempt.RetryAtMs != 0
-            && !RunEnding.HasNextCome(record, run, version);
+    private static TaskRecord GiveBack(TaskRecord record, OpenRun run) =>
+        record.WithRun(run.GiveBack(record.Definition.IsSentAtMostOnce));
 
-        // With must_report, a 2xx is no word of a worker: it may be from a login filter, or a report may be on its way.
+    private static TaskRecord RecordSuccessOrFailure(
+        TaskRecord record, OpenRun run, FinishAttempt attempt, OwnerSession session, ClusterVersion version)
+    {
+        var result = ResultOf(record, run, attempt, session, version);
+        var asksForRetry = attempt is { Outcome: AttemptOutcome.Failed, Pause: false, RetryAtMs: not 0 };
+        var isRetried = asksForRetry && !RunEnding.HasNextCome(record, run, version);
+
+        // With must_report, a bare 2xx proves nothing. It may come from a login page, or a report may be on its way.
         var isUnreported = version.Has(Rule.ManualTasks)
             && attempt is { HttpStatus: >= 200 and < 300, Work: (int)Work.Unknown };
 
-        // A worker may have the job, so it keeps its slot and no other run starts beside it.
-        if (run.Job is { IsRevoked: false } job
-            && (attempt.InDoubt || (job.IsInDoubt && (isUnreported || !IsFromService(attempt)))))
-        {
-            // After max_attempts it is left to expire, so that a run in order does not keep its slot for ever.
-            isRetried &= !record.Ordering.HasEndlessRetries || run.Failures + 1 < record.Definition.MaxAttempts;
-            var presumed = WorkRules.Fail(run, report).Accept(attempt.EndMs, record.Queue?.Name ?? "");
-            return record.WithRun(presumed with { RetryAtMs = isRetried ? attempt.RetryAtMs : 0 });
-        }
+        if (MayWorkerHaveJob(run, attempt, isUnreported))
+            return AwaitWorker(record, run, result, attempt, isRetried);
+        if (!isRetried)
+            return End(record, result, attempt, version);
 
-        var mayBeAccepted = attempt.HttpStatus == 0 || isUnreported;
-        return isRetried
-            ? record.WithRun(WorkRules.Fail(run, report).AwaitRetry(attempt.RetryAtMs, mayBeAccepted))
-            : End(record, report, attempt, version);
+        var mayBeAccepted = attempt.HttpStatus == NoResponse || isUnreported;
+        return record.WithRun(WorkRules.Fail(run, result).AwaitRetry(attempt.RetryAtMs, mayBeAccepted));
     }
 
-    /// <summary>There are millions of one-time tasks, so their successes keep none.</summary>
-    private static bool KeepsAnswer(TaskRecord record, FinishAttempt attempt, ClusterVersion version) =>
-        attempt is not { Outcome: AttemptOutcome.Succeeded, Answer: not "" } || !version.Has(Rule.RunDetails)
-        || record.Definition.Type == TaskType.Periodic;
-
-    /// <summary>Without a status, or with that of a gateway, a failure says nothing about an earlier attempt.</summary>
-    private static bool IsFromService(FinishAttempt attempt) => attempt.HttpStatus is not (0 or 502 or 503 or 504);
-
-    private static TaskRecord End(TaskRecord record, FinishedRun report, FinishAttempt attempt, ClusterVersion version)
+    private static FinishedRun ResultOf(
+        TaskRecord record, OpenRun run, FinishAttempt attempt, OwnerSession session, ClusterVersion version) => new()
     {
-        // For a run with its own body, 410 is about what that body names.
-        var isPaused = report.Status == RunStatus.Failed && attempt.Pause && record.Phase == TaskPhase.Scheduled
-            && record.HasFuture && record.Definition.Type == TaskType.Periodic
-            && !record.Runs.Find(report.Sequence)!.HasOwnBody;
-        if (isPaused)
-        {
-            record = record with
-            {
-                Phase = TaskPhase.Paused,
-                Pause = !version.Has(Rule.Journal)
-                    ? null
-                    : new PauseMessage { By = TaskWords.PausedBy410, TimeMs = report.EndMs },
-            };
-        }
+        Sequence = run.Sequence,
+        ScheduledMs = run.ScheduledMs,
+        Attempt = run.Attempt,
+        Status = attempt.Outcome == AttemptOutcome.Succeeded ? RunStatus.Ok : RunStatus.Failed,
+        HttpStatus = attempt.HttpStatus,
+        Error = RunEnding.Cut(attempt.Error, RunEnding.MostErrorCharacters),
+        Address = attempt.Address,
+        Answer = KeepsAnswer(record, attempt, version)
+            ? RunEnding.Cut(attempt.Answer, RunEnding.MostAnswerCharacters)
+            : "",
+        StartMs = attempt.StartMs,
+        EndMs = attempt.EndMs,
+        NodeId = session.Node.Value,
+        HasHungUp = attempt.HungUp,
+        Work = WorkOf(attempt),
+    };
 
-        return RunEnding.End(record, report, attempt.ExpireAtMs);
+    private static Work WorkOf(FinishAttempt attempt) => attempt switch
+    {
+        { Work: not (int)Work.None } => WorkWords.Read(attempt.Work),
+        { Outcome: AttemptOutcome.Succeeded } => Work.None,
+        _ => Work.Unknown,
+    };
+
+    /// <summary>
+    /// Whether a worker may have the long job although the attempt has failed. For example, the first attempt of
+    /// Monday's run times out, and a gateway answers the second with 502. The first may still have started a worker.
+    /// </summary>
+    private static bool MayWorkerHaveJob(OpenRun run, FinishAttempt attempt, bool isUnreported)
+    {
+        if (run.Job is not { IsRevoked: false } job)
+            return false;
+        if (attempt.InDoubt)
+            return true;
+
+        var isRefusedByService = !isUnreported && IsFromService(attempt);
+        return job.IsInDoubt && !isRefusedByService;
+    }
+
+    /// <summary>Treats the long job as accepted, so that it keeps its slot and no other run starts beside it.</summary>
+    private static TaskRecord AwaitWorker(
+        TaskRecord record, OpenRun run, FinishedRun result, FinishAttempt attempt, bool isRetried)
+    {
+        // After max_attempts, a run in order is left to expire, so that it does not keep its slot for ever.
+        var isLeftToExpire = record.Ordering.HasEndlessRetries && run.Failures + 1 >= record.Definition.MaxAttempts;
+        var accepted = WorkRules.Fail(run, result).Accept(attempt.EndMs, record.Queue?.Name ?? "");
+        return record.WithRun(accepted with { RetryAtMs = isRetried && !isLeftToExpire ? attempt.RetryAtMs : 0 });
+    }
+
+    /// <summary>There are millions of one-time tasks, so their successes do not store the response body.</summary>
+    private static bool KeepsAnswer(TaskRecord record, FinishAttempt attempt, ClusterVersion version)
+    {
+        var isSuccessWithBody = attempt is { Outcome: AttemptOutcome.Succeeded, Answer: not "" };
+        return !isSuccessWithBody || !version.Has(Rule.RunDetails) || record.Definition.Type == TaskType.Periodic;
     }
 
     /// <summary>
-    /// A run that never started does not count. If it was the last of max_runs, a later due time replaces it.
+    /// Whether the service itself has responded. The statuses 502 to 504 usually come from a gateway.
+    /// </summary>
+    private static bool IsFromService(FinishAttempt attempt) =>
+        attempt.HttpStatus is not (NoResponse or 502 or 503 or 504);
+
+    private static TaskRecord End(TaskRecord record, FinishedRun result, FinishAttempt attempt, ClusterVersion version)
+    {
+        if (PausesTask(record, result, attempt))
+        {
+            var pause = version.Has(Rule.Journal)
+                ? new PauseMessage { By = TaskWords.PausedBy410, TimeMs = result.EndMs }
+                : null;
+            record = record with { Phase = TaskPhase.Paused, Pause = pause };
+        }
+
+        return RunEnding.End(record, result, attempt.ExpireAtMs);
+    }
+
+    /// <summary>A service can pause a periodic task by responding with 410 (Gone).</summary>
+    private static bool PausesTask(TaskRecord record, FinishedRun result, FinishAttempt attempt)
+    {
+        if (result.Status != RunStatus.Failed || !attempt.Pause)
+            return false;
+
+        var canBePaused = record is { Phase: TaskPhase.Scheduled, HasFuture: true, Definition.Type: TaskType.Periodic };
+
+        // For a run with its own body, 410 is about the thing that this body names, and not about the task.
+        return canBePaused && !record.Runs.Find(result.Sequence)!.HasOwnBody;
+    }
+
+    /// <summary>
+    /// Skips a run that was claimed, but not sent before its deadline. It does not count towards max_runs. If it was
+    /// the last run that max_runs allows, a later due time replaces it.
     /// </summary>
     private static TaskRecord Skip(TaskRecord record, OpenRun run, FinishAttempt attempt, OwnerSession session)
     {

@@ -6,10 +6,31 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
 
-/// <summary>What a task with the format @after does when a run of its predecessor has ended. Pure functions.</summary>
+/// <summary>
+/// What a follower does when a run of its predecessor has ended. A follower is a task with the format @after. For
+/// example, "book" follows "fetch". When Monday's run of "fetch" succeeds, "book" gets a run for Monday too. If "fetch"
+/// skips Monday, so does "book". <c>Chains</c> calls these pure functions.
+/// </summary>
 internal static class FollowerRules
 {
-    /// <returns>The follower with a new run or a skip, or null if the run does not concern it.</returns>
+    /// <summary>Which run a follower gets for the time of its predecessor's run.</summary>
+    private enum RunKind
+    {
+        None,
+
+        /// <summary>The run has its scheduled time as its number.</summary>
+        First,
+
+        /// <summary>The follower has or may have had the time before, so the run gets a new number.</summary>
+        Repetition,
+
+        /// <summary>The run continues a backfill's repetition, and has the number of the predecessor's run.</summary>
+        RepetitionOfBackfill,
+    }
+
+    /// <summary>
+    /// Returns the follower with a new run or a skip, or null if the predecessor's run does not concern it.
+    /// </summary>
     public static TaskRecord? Follow(TaskRecord follower, AfterSchedule after, FinishedRun run, ClusterVersion version)
     {
         if (!Takes(follower, run.ScheduledMs))
@@ -25,88 +46,150 @@ internal static class FollowerRules
     }
 
     /// <summary>
-    /// A watched follower owes a time if it has a run for it: the one that has just opened, or an earlier one by hand.
+    /// Makes a watched follower owe the time of its predecessor's success. Returns null if the follower has no run
+    /// for that time: neither a run that has just opened, nor an earlier manual run.
     /// </summary>
-    /// <param name="follower">As it is stored.</param>
+    /// <param name="follower">The follower as it is stored.</param>
     /// <param name="followed">What <see cref="Follow"/> has returned.</param>
-    /// <param name="run">The success of its predecessor.</param>
-    /// <param name="deadlineMs">That of the debt which the success has paid.</param>
-    public static TaskRecord? Owe(TaskRecord follower, TaskRecord? followed, FinishedRun run, long deadlineMs) =>
-        followed is null && !new RecordAccount(follower).Remembers(run.ScheduledMs)
-            ? null
-            : (followed ?? follower) with
-            {
-                Revision = follower.Revision + 1,
-                Ledger = DebtRules.PassOn(follower with { Ledger = (followed ?? follower).Ledger }, run, deadlineMs),
-            };
-
-    /// <summary>Whether a time is within its start_at, end_at and max_runs. In order, it may come late.</summary>
-    public static bool Takes(TaskRecord follower, long timeMs)
+    /// <param name="run">The success of the predecessor.</param>
+    /// <param name="deadlineMs">The deadline of the debt that the success has paid.</param>
+    public static TaskRecord? Owe(TaskRecord follower, TaskRecord? followed, FinishedRun run, long deadlineMs)
     {
-        var terms = follower.Definition.Terms;
-        return (!follower.IsFinished || follower.Ordering.SendsEveryTime) && timeMs >= terms.StartAtMs
-            && follower.FollowerEndMs(terms) is var endMs && (endMs == 0 || timeMs <= endMs);
+        if (followed is null && !new RecordAccount(follower).Remembers(run.ScheduledMs))
+            return null;
+
+        var after = followed ?? follower;
+        var ledger = DebtRules.PassOn(follower with { Ledger = after.Ledger }, run, deadlineMs);
+        return after with { Revision = follower.Revision + 1, Ledger = ledger };
     }
 
-    /// <summary>Finishes a follower whose end has come. Returns null if it has not.</summary>
-    public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs) =>
-        follower is { IsFollower: true, Runs.IsEmpty: true, Phase: TaskPhase.Scheduled }
-        && follower.FollowerEndMs(follower.Definition.Terms) is not 0 and var endMs
-        && endMs <= nowMs
-            ? follower with
-            {
-                Revision = follower.Revision + 1,
-                Phase = RunEnding.PhaseAfterSkip(follower),
-                ExpireAtMs = expireAtMs,
-            }
-            : null;
+    /// <summary>Whether a time is within the follower's start_at, end_at and max_runs.</summary>
+    public static bool Takes(TaskRecord follower, long timeMs)
+    {
+        // In order, even a finished follower takes a time from before its end that comes late.
+        if (follower.IsFinished && !follower.Ordering.SendsEveryTime)
+            return false;
+
+        var terms = follower.Definition.Terms;
+        var endMs = follower.FollowerEndMs(terms);
+        return timeMs >= terms.StartAtMs && (endMs == 0 || timeMs <= endMs);
+    }
+
+    /// <summary>Finishes a follower that has reached its end_at or max_runs. Otherwise returns null.</summary>
+    public static TaskRecord? Finish(TaskRecord follower, long nowMs, long expireAtMs)
+    {
+        if (follower is not { IsFollower: true, Runs.IsEmpty: true, Phase: TaskPhase.Scheduled })
+            return null;
+
+        var endMs = follower.FollowerEndMs(follower.Definition.Terms);
+        if (endMs == 0 || endMs > nowMs)
+            return null;
+
+        return follower with
+        {
+            Revision = follower.Revision + 1,
+            Phase = RunEnding.PhaseAfterSkip(follower),
+            ExpireAtMs = expireAtMs,
+        };
+    }
 
     private static TaskRecord? Open(TaskRecord follower, AfterSchedule after, FinishedRun ended, ClusterVersion version)
     {
         var account = TaskAccount.WithoutFailureLog(follower);
-        var hasRun = account.Remembers(ended.ScheduledMs) || follower.IsTaken(ended.ScheduledMs)
-            || follower.Settled?.IsDone(ended.ScheduledMs) == true;
-        var repeats = after.When == AfterWhen.Succeeds && ended.Marks.HasFlag(RunMarks.RepeatsSteps)
-            && BackfillRules.MustRepeat(account, ended.Sequence, ended.ScheduledMs)
-            && account.FindRun(ended.Sequence) is null && follower.Runs.FindAt(ended.ScheduledMs) is null;
-        if (hasRun && after.When == AfterWhen.Succeeds && !repeats)
+        var hasHadTime = HasHad(account, ended.ScheduledMs);
+        var kind = KindOfRun(account, after, ended, hasHadTime);
+        if (kind == RunKind.None)
             return null;
-
         if (follower.Skips(ended.ScheduledMs))
-            return Skip(follower, ended, RunEnding.WhySkipped(SkipReason.Dismissed, 1));
+            return Skip(follower, ended, RunEnding.WhySkipped(SkipReason.Dismissed, count: 1));
+
         if (follower.IsFinished)
             follower = follower with { Phase = TaskPhase.Scheduled, ExpireAtMs = 0 };
-
-        // If a follower of successes has forgotten its run, it sends the same id again, and the receiver knows it.
-        var isRepetition = hasRun || (after.When != AfterWhen.Succeeds
-            && ended.Sequence > RunSequences.FirstRepetition && account.ForgottenUntilMs >= ended.ScheduledMs);
-        var scheduledMs = ended.ScheduledMs;
         var nowMs = Math.Max(ended.EndMs, ended.ScheduledMs);
-        var sequence = repeats ? ended.Sequence
-            : isRepetition ? RunSequences.OfRepetition(follower, scheduledMs, nowMs, Rule.IdsOfTimes.Since)
-            : scheduledMs;
-        var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, version);
-        run = WorkRules.Begin(account, run) with { AfterRun = RunId.Format(follower.Predecessor, ended.Sequence) };
+        var run = NewRun(account, kind, ended, nowMs, version);
         if (version.Has(Rule.SettledTimes))
-        {
-            var isDone = isRepetition && account.At(scheduledMs).Standing == Standing.Succeeded;
-            run = run with
-            {
-                Marks = (ended.Marks & RunMarks.OffSchedule) | (repeats ? RunMarks.RepeatsSteps : RunMarks.None)
-                    | (isDone ? RunMarks.RepeatsSuccess : RunMarks.None),
-            };
-        }
-
-        var others = follower.Runs.Without(follower.Runs.OfBackfill?.Sequence ?? 0);
-        var hasRoom = others.CountNotBegun() < OpenRuns.MaxWaiting && others.Count < OpenRuns.MostOfFollower;
+            run = run with { Marks = MarksOf(account, kind, ended, hasHadTime) };
         var opened = DueRules.Open(follower, run, OwnerSession.None, nowMs) with { Revision = follower.Revision + 1 };
-        opened = repeats ? DebtRules.OweAgain(opened, scheduledMs, nowMs) : opened;
-        if (hasRoom)
+        if (kind == RunKind.RepetitionOfBackfill)
+            opened = DebtRules.OweAgain(opened, ended.ScheduledMs, nowMs);
+        if (HasRoom(follower))
             return opened;
 
         var error =
             $"not started: {OpenRuns.MaxWaiting} earlier runs are still waiting, because the task is paused or busy";
         return RunEnding.Finish(opened, run.EndedAs(RunStatus.Failed, ended.EndMs) with { Error = error });
+    }
+
+    /// <summary>
+    /// For example, Monday's run of the predecessor ends a second time, after a retry. A follower of successes that has
+    /// had Monday does not run again. A follower that also follows failures runs again, under a new number.
+    /// </summary>
+    private static RunKind KindOfRun(TaskAccount follower, AfterSchedule after, FinishedRun ended, bool hasHadTime)
+    {
+        if (after.When == AfterWhen.Succeeds)
+        {
+            if (ContinuesBackfill(follower, ended))
+                return RunKind.RepetitionOfBackfill;
+
+            // If the follower has forgotten its run, it sends the same id again, and the receiver recognises it.
+            return hasHadTime ? RunKind.None : RunKind.First;
+        }
+
+        if (hasHadTime)
+            return RunKind.Repetition;
+
+        var mayHaveForgottenRun =
+            ended.Sequence > RunSequences.FirstRepetition && follower.ForgottenUntilMs >= ended.ScheduledMs;
+        return mayHaveForgottenRun ? RunKind.Repetition : RunKind.First;
+    }
+
+    /// <summary>
+    /// Whether the follower, or a task that it has replaced in a restore, is known to have run a time.
+    /// </summary>
+    private static bool HasHad(TaskAccount follower, long timeMs) =>
+        follower.Remembers(timeMs) || follower.Task.IsTaken(timeMs) || follower.Task.Settled?.IsDone(timeMs) == true;
+
+    /// <summary>
+    /// Whether the predecessor has repeated a time for a backfill, and the follower has yet to do so.
+    /// </summary>
+    private static bool ContinuesBackfill(TaskAccount follower, FinishedRun ended) =>
+        ended.Marks.HasFlag(RunMarks.RepeatsSteps)
+        && BackfillRules.MustRepeat(follower, ended.Sequence, ended.ScheduledMs)
+        && follower.FindRun(ended.Sequence) is null
+        && follower.Task.Runs.FindAt(ended.ScheduledMs) is null;
+
+    private static OpenRun NewRun(
+        TaskAccount follower, RunKind kind, FinishedRun ended, long nowMs, ClusterVersion version)
+    {
+        var timeMs = ended.ScheduledMs;
+        var sequence = kind switch
+        {
+            RunKind.RepetitionOfBackfill => ended.Sequence,
+            RunKind.Repetition => RunSequences.OfRepetition(follower.Task, timeMs, nowMs, Rule.IdsOfTimes.Since),
+            _ => timeMs,
+        };
+        var run = OpenRun.New(sequence, timeMs, delayMs: nowMs - timeMs, nowMs, version);
+        var afterRun = RunId.Format(follower.Task.Predecessor, ended.Sequence);
+        return WorkRules.Begin(follower, run) with { AfterRun = afterRun };
+    }
+
+    private static RunMarks MarksOf(TaskAccount follower, RunKind kind, FinishedRun ended, bool hasHadTime)
+    {
+        var marks = ended.Marks & RunMarks.OffSchedule;
+        if (kind == RunKind.RepetitionOfBackfill)
+            marks |= RunMarks.RepeatsSteps;
+
+        var isRepetition = hasHadTime || kind == RunKind.Repetition;
+        if (isRepetition && follower.At(ended.ScheduledMs).Standing == Standing.Succeeded)
+            marks |= RunMarks.RepeatsSuccess;
+        return marks;
+    }
+
+    /// <summary>Whether the follower can take another run. The run of a backfill does not count.</summary>
+    private static bool HasRoom(TaskRecord follower)
+    {
+        var runs = follower.Runs.Without(follower.Runs.OfBackfill?.Sequence ?? 0);
+        return runs.CountNotBegun() < OpenRuns.MaxWaiting && runs.Count < OpenRuns.MostOfFollower;
     }
 
     private static TaskRecord Skip(TaskRecord follower, FinishedRun ended, string why)

@@ -9,12 +9,15 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// The rules of long jobs that do not depend on a report: tokens, acceptance, failure and expiry. An accepted run
-/// belongs to no session, so nothing that happens to a node sends it again. Pure functions.
+/// The rules for long jobs: tokens, acceptance, failure and expiry. In a long job, the service accepts a run with 202,
+/// and its worker reports later with a token. An accepted run belongs to no session, so the loss of a node does not
+/// send it again. The rules for claims, results and reports (<see cref="ReportRules"/>) call these pure functions.
 /// </summary>
 internal static class JobRules
 {
-    /// <summary>A run without a limit of attempts keeps its first token and the latest ones.</summary>
+    /// <summary>
+    /// A run without a limit of attempts keeps the secrets of 100 tokens: the first and the latest 99.
+    /// </summary>
     public const int MaxSecretsBytes = 100 * ReportToken.SecretBytes;
 
     /// <summary>Gives the attempt that was just claimed its token, which is new unless a worker may have one.</summary>
@@ -30,14 +33,7 @@ internal static class JobRules
         var (timeoutMs, heartbeatMs) = record.Definition.AsyncLimits;
         var job = new LongJob
         {
-            Secrets = run.Job switch
-            {
-                null => secret,
-                { IsRevoked: true } earlier =>
-                    Append(
-                        earlier.Secrets.Span, secret.Span, record.Ordering.HasEndlessRetries || record.RetriesForTime),
-                var same => same.Secrets,
-            },
+            Secrets = SecretsAfterClaim(record, run.Job, secret),
             TimeoutMs = timeoutMs,
             HeartbeatMs = heartbeatMs,
             NodeId = run.ClaimedBy.Node.Value,
@@ -46,7 +42,7 @@ internal static class JobRules
         return record with { Runs = record.Runs.With(run with { Job = job }) };
     }
 
-    /// <summary>A worker has the run, or may have it.</summary>
+    /// <summary>Records that a worker has the run, or may have it.</summary>
     public static TaskRecord Accept(TaskRecord record, OpenRun run, long nowMs) =>
         record.WithRun(run.Accept(nowMs, record.Queue?.Name ?? ""));
 
@@ -59,14 +55,18 @@ internal static class JobRules
             : run.LastAttempt,
     };
 
-    /// <summary>The worker is silent or has used up its time. Returns null if this is not so.</summary>
+    /// <summary>Fails the attempt of a worker that is silent or has used up its time. Otherwise returns null.</summary>
     public static TaskRecord? Expire(
         TaskRecord record, OpenRun? run, long nowMs, long expireAtMs, ClusterVersion version)
     {
-        if (run is not { Job: { } job } || !(run.CanExpire || (run.IsHeldInDoubt && version.Has(Rule.HeldJobsExpire)))
-            || job.ExpiryMs(outageEndMs: 0) > nowMs)
+        if (run is not { Job: { } job })
             return null;
 
+        var canExpire = run.CanExpire || (run.IsHeldInDoubt && version.Has(Rule.HeldJobsExpire));
+        if (!canExpire || job.ExpiryMs(outageEndMs: 0) > nowMs)
+            return null;
+
+        // The error names the limit that was reached first.
         var isSilent = job.HeartbeatMs != 0 && job.SilentSinceMs + job.HeartbeatMs < job.AcceptedMs + job.TimeoutMs;
         var since = DateTimeOffset.FromUnixTimeMilliseconds(job.SilentSinceMs).UtcDateTime;
         var error = isSilent
@@ -75,7 +75,10 @@ internal static class JobRules
         return Fail(record, run, error, Work.InDoubt, MayRetry(record, run, version), nowMs, expireAtMs);
     }
 
-    /// <summary>Ends the attempt of a worker. A run that was cancelled ends as that.</summary>
+    /// <summary>
+    /// Ends a worker's attempt as failed, and plans a retry if there is one left. If a person has cancelled the job,
+    /// the run ends as cancelled.
+    /// </summary>
     public static TaskRecord Fail(
         TaskRecord record, OpenRun run, string error, Work work, bool mayRetry, long nowMs, long expireAtMs)
     {
@@ -90,13 +93,7 @@ internal static class JobRules
             ProgressMillionths = (int)Math.Round((run.Job.Progress ?? 0) * FinishedRun.Whole),
         };
 
-        // The state has no random numbers, so the jitter follows from the run.
-        const int Steps = 1000;
-        var chance = (double)Jitter.DelayMs(record.Id.Value, nowMs, Steps) / Steps;
-        var retryAtMs = mayRetry
-            ? RetryTime.Of(
-                EncodedDefinition.Decode(record.DefinitionBytes), record, run, new(run.ClaimedMs, nowMs), chance)
-            : 0;
+        var retryAtMs = mayRetry ? PlanRetry(record, run, nowMs) : 0;
         return retryAtMs != 0
             ? record.WithRun(WorkRules.Fail(run, failure).AwaitRetry(retryAtMs, mayBeAccepted: false))
             : RunEnding.End(record, failure, expireAtMs);
@@ -105,14 +102,40 @@ internal static class JobRules
     /// <summary>A run is not retried after a later due time has come.</summary>
     public static bool MayRetry(TaskRecord record, OpenRun run, ClusterVersion version) =>
         !RunEnding.HasNextCome(record, run, version)
-        && (version.Has(Rule.OvertakenRuns) || !HasLaterOneEnded(record, run));
+        && (version.Has(Rule.OvertakenRuns) || !HasLaterRunEnded(record, run));
 
-    private static ByteString Append(ReadOnlySpan<byte> secrets, ReadOnlySpan<byte> secret, bool isLimited) =>
-        ByteString.CopyFrom(isLimited && secrets.Length >= MaxSecretsBytes
-            ? [.. secrets[..secret.Length], .. secrets[^(MaxSecretsBytes - (2 * secret.Length))..], .. secret]
-            : [.. secrets, .. secret]);
+    /// <summary>The time of the next attempt, or 0 if there is none.</summary>
+    private static long PlanRetry(TaskRecord record, OpenRun run, long nowMs)
+    {
+        // The state has no random numbers, so the jitter is derived from the task's id and the time.
+        const int Steps = 1000;
+        var chance = (double)Jitter.DelayMs(record.Id.Value, nowMs, Steps) / Steps;
+        var failed = new RetryTime.Attempt(StartMs: run.ClaimedMs, EndMs: nowMs);
+        return RetryTime.Of(EncodedDefinition.Decode(record.DefinitionBytes), record, run, failed, chance);
+    }
 
-    /// <summary>The rule of 0.3, which takes a manual run for a due time.</summary>
-    private static bool HasLaterOneEnded(TaskRecord record, OpenRun run) =>
+    /// <summary>The secrets of all tokens of a run, oldest first, after another attempt was claimed.</summary>
+    private static ByteString SecretsAfterClaim(TaskRecord record, LongJob? earlier, ByteString newSecret)
+    {
+        if (earlier is null)
+            return newSecret;
+
+        // A worker may have the newest token, so this attempt sends the same token again.
+        if (!earlier.IsRevoked)
+            return earlier.Secrets;
+
+        var secrets = earlier.Secrets.Span;
+        var hasUnlimitedAttempts = record.Ordering.HasEndlessRetries || record.RetriesForTime;
+        if (!hasUnlimitedAttempts || secrets.Length < MaxSecretsBytes)
+            return ByteString.CopyFrom([.. secrets, .. newSecret.Span]);
+
+        // The second oldest secret makes room.
+        var first = secrets[..ReportToken.SecretBytes];
+        var latest = secrets[^(MaxSecretsBytes - (2 * ReportToken.SecretBytes))..];
+        return ByteString.CopyFrom([.. first, .. latest, .. newSecret.Span]);
+    }
+
+    /// <summary>The rule of release 0.3, which mistakes a later manual run for a later due time.</summary>
+    private static bool HasLaterRunEnded(TaskRecord record, OpenRun run) =>
         run.IsFromSchedule && new RecordAccount(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
 }

@@ -5,9 +5,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Short cuts for the usual run: a one-time task starts on time and succeeds at once. Every node applies both steps of
-/// every run, and the general rules copy the record many times for them. Each method returns null for any other case.
-/// Invariant: a result has the same bytes as that of the general rules.
+/// The fast path for the usual run: a one-time task starts on time and succeeds at once. Every node applies both steps
+/// of every run, and the general rules would copy the record many times. <c>ClaimHandler</c> and <c>FinishHandler</c>
+/// try these methods first, and use the general rules if they return null. Invariant: a result has the same bytes as
+/// the result of the general rules.
 /// </summary>
 internal static class OneTimeRules
 {
@@ -15,10 +16,16 @@ internal static class OneTimeRules
     public static TaskRecord? Start(
         TaskRecord task, ClaimRun claim, OwnerSession session, long nowMs, ClusterVersion version)
     {
-        var isUsual = task is { IsNew: true, Phase: TaskPhase.Scheduled, NextDueMs: not 0, NextDelayMs: 0 }
-            && claim is { Action: ClaimAction.Start, NextDueMs: 0, NextDelayMs: 0, Missed: 0, MissedUntilMs: 0 }
-            && claim.ScheduledMs == task.NextDueMs && task.NextDueMs <= nowMs && !session.IsNone && IsOneTime(task);
-        return !isUsual ? null : task with
+        if (task is not { IsNew: true, Phase: TaskPhase.Scheduled, NextDueMs: not 0, NextDelayMs: 0 })
+            return null;
+        if (claim is not { Action: ClaimAction.Start, NextDueMs: 0, NextDelayMs: 0, Missed: 0, MissedUntilMs: 0 })
+            return null;
+
+        var isDue = claim.ScheduledMs == task.NextDueMs && task.NextDueMs <= nowMs;
+        if (!isDue || session.IsNone || !IsOneTime(task))
+            return null;
+
+        return task with
         {
             Revision = task.Revision + 1,
             NextDueMs = 0,
@@ -40,10 +47,16 @@ internal static class OneTimeRules
     /// <summary>The short cut for <see cref="FinishRules.Record"/>.</summary>
     public static TaskRecord? Succeed(TaskRecord task, FinishAttempt attempt, OwnerSession session)
     {
-        if (attempt is not { Outcome: AttemptOutcome.Succeeded, Work: 0, Error: "", Answer: "", Address: "" }
-            || task is not { Phase: TaskPhase.Scheduled, NextDueMs: 0, QueuedDueMs: 0, History: null, Links: null }
-            || task is not { Runs.Count: 1, Run: { Job: null, AfterRun: "", IsUrlChanged: false, Marks: 0 } open }
-            || open.Sequence != attempt.RunSequence || !open.IsAttempt(attempt.Attempt, session) || !IsOneTime(task))
+        // The success has nothing to store, and the task has nothing but this one plain run.
+        if (attempt is not { Outcome: AttemptOutcome.Succeeded, Work: 0, Error: "", Answer: "", Address: "" })
+            return null;
+        if (task is not { Phase: TaskPhase.Scheduled, NextDueMs: 0, QueuedDueMs: 0, History: null, Links: null })
+            return null;
+        if (task is not { Runs.Count: 1, Run: { Job: null, AfterRun: "", IsUrlChanged: false, Marks: 0 } open })
+            return null;
+
+        var isCurrentAttempt = open.Sequence == attempt.RunSequence && open.IsAttempt(attempt.Attempt, session);
+        if (!isCurrentAttempt || !IsOneTime(task))
             return null;
 
         var run = new FinishedRun

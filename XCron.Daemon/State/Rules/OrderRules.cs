@@ -5,93 +5,139 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
 
-/// <summary>What in_order changes within one task. <c>Order</c> says what a time waits for. Pure functions.</summary>
+/// <summary>
+/// What the option in_order changes in a task's record. In order, Tuesday does not start until Monday has succeeded or
+/// is dismissed, and Monday is retried even after max_attempts. <c>Order</c> says what a time waits for. The handlers
+/// for retries, dismissals and updates call these pure functions, and so does <c>RecordChange</c>.
+/// </summary>
 internal static class OrderRules
 {
-    /// <summary>After any change: a pause holds the runs that go on for ever, and their failures count.</summary>
+    /// <summary>
+    /// Runs after every change. A run in order never ends by failing, so two things need doing here: the task counts as
+    /// failing once the run has used up max_attempts, and a pause holds the run.
+    /// </summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after) =>
         after is { Runs.IsEmpty: false, Ordering.HasEndlessRetries: true } ? CarryInOrder(before, after) : after;
 
     private static TaskRecord CarryInOrder(TaskRecord before, TaskRecord after)
     {
-        // A run that a person has asked for during the pause gets one attempt.
-        var wasHolding = before is { Phase: TaskPhase.Paused, Ordering.HasEndlessRetries: true };
+        var isPaused = after.Phase == TaskPhase.Paused;
+        var wasPaused = before is { Phase: TaskPhase.Paused, Ordering.HasEndlessRetries: true };
         var failure = FindFailure(before, after);
         return after with
         {
             KeptFailure = failure is null ? after.KeptFailure : failure with { Message = "" },
-            Runs = after.Runs.Map(run => !after.Ordering.RetriesUntilDone(run) ? run : run with
-            {
-                IsHeld = run.IsHeld
-                    || (after.Phase == TaskPhase.Paused && (!wasHolding || run.State == RunState.Claimed)),
-                Marks = run.Marks | (run.Sequence == failure?.Sequence ? RunMarks.HadFailed : RunMarks.None),
-            }),
+            Runs = after.Runs.Map(run => after.Ordering.RetriesUntilDone(run) ? HoldAndMark(run) : run),
         };
+
+        OpenRun HoldAndMark(OpenRun run)
+        {
+            // A new pause holds every run. A run that a person asks for during the pause gets one attempt, so it is
+            // held only once that attempt is claimed.
+            var becomesHeld = isPaused && (!wasPaused || run.State == RunState.Claimed);
+            var hasJustFailed = run.Sequence == failure?.Sequence;
+            return run with
+            {
+                IsHeld = run.IsHeld || becomesHeld,
+                Marks = hasJustFailed ? run.Marks | RunMarks.HadFailed : run.Marks,
+            };
+        }
     }
 
-    /// <summary>The result that a run would just have ended with if it were not in order; otherwise null.</summary>
-    public static FinishedRun? FindFailure(TaskRecord before, TaskRecord after) =>
-        after.Run is { Failures: > 0, LastAttempt: { } attempt } run && after.Ordering.RetriesUntilDone(run)
-        && run.Failures >= after.Definition.MaxAttempts
-        && attempt != before.Runs.Find(run.Sequence)?.LastAttempt
-            ? WorkRules.End(run, attempt)
-            : null;
+    /// <summary>The failure with which a run would just have ended if it were not in order. Otherwise null.</summary>
+    public static FinishedRun? FindFailure(TaskRecord before, TaskRecord after)
+    {
+        if (after.Run is not { Failures: > 0, LastAttempt: { } attempt } run)
+            return null;
+        if (!after.Ordering.RetriesUntilDone(run) || run.Failures < after.Definition.MaxAttempts)
+            return null;
 
-    /// <summary>Whether a run would send a body for ever that an update has replaced. retryRun mends that.</summary>
+        var hasJustFailed = attempt != before.Runs.Find(run.Sequence)?.LastAttempt;
+        return hasJustFailed ? WorkRules.End(run, attempt) : null;
+    }
+
+    /// <summary>
+    /// Whether a run keeps retrying with a body that an update has since replaced. Only retryRun gives it the new body.
+    /// </summary>
     public static bool HasFormerBody(TaskRecord task, OpenRun run) =>
         run.Body is { } kept && task.Ordering.RetriesUntilDone(run) && !task.Definition.Body.SequenceEqual(kept);
 
-    /// <summary>Whether retryRun can bring the next attempt of an open run forward, or give it a new body.</summary>
-    public static bool CanHasten(TaskRecord task, OpenRun run, ClusterVersion version) =>
-        (task.Ordering.RetriesUntilDone(run) || task.RetriesForTime)
-        && (run.IsHeldBy(task.Phase == TaskPhase.Paused) || run is { RetryAtMs: not 0, State: not RunState.NotBegun }
-            || (task.RetriesForTime && run.IsRetrying)
-            || (version.Has(Rule.RetriesTakeNewBodies) && HasFormerBody(task, run)));
+    /// <summary>
+    /// Whether retryRun can bring the next attempt of an open run forward, or give it a new body. This also applies to
+    /// a task with retry.for.
+    /// </summary>
+    public static bool CanHasten(TaskRecord task, OpenRun run, ClusterVersion version)
+    {
+        if (!task.Ordering.RetriesUntilDone(run) && !task.RetriesForTime)
+            return false;
+        if (run.IsHeldBy(isPaused: task.Phase == TaskPhase.Paused))
+            return true;
+
+        var hasRetryTime = run is { RetryAtMs: not 0, State: not RunState.NotBegun };
+        if (hasRetryTime || (task.RetriesForTime && run.IsRetrying))
+            return true;
+        return version.Has(Rule.RetriesTakeNewBodies) && HasFormerBody(task, run);
+    }
 
     /// <summary>
-    /// Whether a time can get a run although <see cref="OpenRuns.Most"/> are open. That holds for the oldest debt,
-    /// because the others wait for it and would never make room.
+    /// Whether a time can get a run although <see cref="OpenRuns.Most"/> runs are open. Only the oldest debt can. For
+    /// example, Monday has no open run, and the runs of later days fill the task. They all wait for Monday, and would
+    /// never make room for it.
     /// </summary>
-    public static bool HasSpareRoom(TaskRecord task, long timeMs, ClusterVersion version) =>
-        version.Has(Rule.SpareRoom) && task.Ordering.WaitsForEarlierTimes
-        && task.Ledger?.Owes(timeMs) == true && new RecordAccount(task).FirstUnsettledMs == timeMs
-        && task.Runs.Count < MostOfFollower(version)
-        && task.Runs.Count(static run => run.AfterRun.Length == 0) < OpenRuns.MostInOrder;
+    public static bool HasSpareRoom(TaskRecord task, long timeMs, ClusterVersion version)
+    {
+        if (!version.Has(Rule.SpareRoom) || !task.Ordering.WaitsForEarlierTimes)
+            return false;
 
+        var isOldestDebt = task.Ledger?.Owes(timeMs) == true && new RecordAccount(task).FirstUnsettledMs == timeMs;
+        if (!isOldestDebt)
+            return false;
+
+        var runsNotFromPredecessor = task.Runs.Count(static run => run.AfterRun.Length == 0);
+        return task.Runs.Count < MostOfFollower(version) && runsNotFromPredecessor < OpenRuns.MostInOrder;
+    }
+
+    /// <summary>The most open runs that a follower in order can have.</summary>
     public static int MostOfFollower(ClusterVersion version) =>
         version.Has(Rule.SpareRoomOfFollowers) ? OpenRuns.MostOfFollowerInOrder : OpenRuns.MostOfFollower;
 
-    public static TaskRecord Hasten(
-        TaskRecord task, OpenRun run, long nowMs, ClusterVersion version) => task.WithRun(run with
+    /// <summary>
+    /// Makes the next attempt of an open run due now, because a person has asked for it with retryRun.
+    /// </summary>
+    public static TaskRecord Hasten(TaskRecord task, OpenRun run, long nowMs, ClusterVersion version)
     {
-        Body = version.Has(Rule.RetriesTakeNewBodies) ? null : run.Body,
-        IsHeld = false,
-        RetryAtMs = Math.Min(run.RetryAtMs, nowMs),
-        RetrySinceMs = 0,
-
-        // A pause also holds the runs of a follower that nobody has asked for.
-        IsByHand = run.IsByHand || run.State == RunState.NotBegun,
-        IsReopened = run.IsReopened || run is { State: RunState.NotBegun, IsByHand: false },
-    });
+        // A pause holds a follower's run that has not begun, unless the run is manual. So the run becomes manual.
+        // It is marked as reopened, because it has already been counted.
+        var becomesManual = run is { State: RunState.NotBegun, IsByHand: false };
+        return task.WithRun(run with
+        {
+            Body = version.Has(Rule.RetriesTakeNewBodies) ? null : run.Body,
+            IsHeld = false,
+            RetryAtMs = Math.Min(run.RetryAtMs, nowMs),
+            RetrySinceMs = 0,
+            IsByHand = run.IsByHand || becomesManual,
+            IsReopened = run.IsReopened || becomesManual,
+        });
+    }
 
     /// <summary>Ends the dismissed runs and the dismissed queued time, so that nothing more is sent for them.</summary>
     public static TaskRecord EndDismissed(TaskRecord task, DismissRun command)
     {
+        var lastDismissedMs = Math.Max(command.ScheduledMs, command.UntilMs);
         foreach (var run in task.Runs)
         {
-            if (run.ScheduledMs < command.ScheduledMs
-                || run.ScheduledMs > Math.Max(command.ScheduledMs, command.UntilMs))
+            if (run.ScheduledMs < command.ScheduledMs || run.ScheduledMs > lastDismissedMs)
                 continue;
 
-            var result = run.LastAttempt
-                ?? WorkRules.AsCancelled(run, command.NowMs);
+            var result = run.LastAttempt ?? WorkRules.AsCancelled(run, command.NowMs);
             task = RunEnding.Finish(task, result with { Attempt = run.Attempt, EndMs = command.NowMs });
         }
 
         if (task.Skips(task.QueuedDueMs))
         {
             var queued = new SkippedTimes { FirstMs = task.QueuedDueMs, LastMs = task.QueuedDueMs, Count = 1 };
-            task = RunEnding.Miss(task, queued, SkipReason.Dismissed, command.NowMs, 0) with { QueuedDueMs = 0 };
+            task = RunEnding.Miss(task, queued, SkipReason.Dismissed, command.NowMs, RunEnding.NoNode);
+            task = task with { QueuedDueMs = 0 };
         }
 
         return RunEnding.Settle(task, RunEnding.PhaseAfterSkip(task), command.ExpireAtMs);
@@ -105,19 +151,31 @@ internal static class OrderRules
         if (after.IsInOrder)
             return before.IsWatched ? ListOldest(after, ledger) : OweAll(after, ledger);
 
-        var last = ledger.Debts.LastOrDefault(static debt => debt.State == DebtState.Dismissed);
-        var untilMs = Math.Max(ledger.DismissedUntilMs, last.ScheduledMs);
+        // Times that were dismissed while the task was in order must still not be sent.
+        var lastDismissed = ledger.Debts.LastOrDefault(static debt => debt.State == DebtState.Dismissed);
+        var untilMs = Math.Max(ledger.DismissedUntilMs, lastDismissed.ScheduledMs);
         return after with { Ledger = ledger with { NextOwedMs = 0, LaterCount = 0, SkipUntilMs = untilMs } };
     }
 
-    /// <summary>Whether a time that the ledger takes for settled would still be sent, which in_order forbids.</summary>
-    public static bool SendsSettledTime(TaskRecord task) => task.Ledger is { } ledger
-        && (((long[])[task.QueuedDueMs, task.NextDueMs])
-                .Any(timeMs => timeMs != 0 && timeMs <= ledger.SettledUntilMs && !task.Skips(timeMs))
-            || ledger.Debts.Any(debt => debt.State == DebtState.Dismissed && !task.Skips(debt.ScheduledMs))
-            || task.Runs.Any(static run => run.Marks.HasFlag(RunMarks.Dismissed)));
+    /// <summary>
+    /// Whether the task would still send a time that its ledger counts as settled. in_order forbids that.
+    /// </summary>
+    public static bool SendsSettledTime(TaskRecord task)
+    {
+        if (task.Ledger is not { } ledger)
+            return false;
 
-    /// <summary>A watch that begins in order also covers the times that are open or wait already.</summary>
+        return IsSettledAndSent(task.QueuedDueMs)
+            || IsSettledAndSent(task.NextDueMs)
+            || ledger.Debts.Any(debt => debt.State == DebtState.Dismissed && !task.Skips(debt.ScheduledMs))
+            || task.Runs.Any(static run => run.Marks.HasFlag(RunMarks.Dismissed));
+
+        bool IsSettledAndSent(long timeMs) => timeMs != 0 && timeMs <= ledger.SettledUntilMs && !task.Skips(timeMs);
+    }
+
+    /// <summary>
+    /// A task that gets done_within and in_order together also owes the times that are open or queued.
+    /// </summary>
     private static TaskRecord OweAll(TaskRecord task, Ledger ledger)
     {
         var times = task.Runs.Where(static run => !run.IsByHand)
@@ -126,20 +184,23 @@ internal static class OrderRules
         return DebtRules.Name(task with { Ledger = ledger with { FreeUntilMs = 0 } }, owed);
     }
 
-    /// <summary>If waiting times were only counted, they are named again from the oldest on.</summary>
+    /// <summary>
+    /// In order, the ledger must list the oldest waiting times. If it has only counted some of them, this drops its
+    /// later entries, so that the waiting times are named again from the oldest on.
+    /// </summary>
     private static TaskRecord ListOldest(TaskRecord task, Ledger ledger)
     {
         if (task.NextDueMs == 0 || ledger.OlderUntilMs < task.NextDueMs)
             return task;
 
-        var hasEnded = ledger.Debts[0].ScheduledMs < task.NextDueMs;
+        var countsPassedTimes = ledger.Debts[0].ScheduledMs < task.NextDueMs;
         return task with
         {
             Ledger = ledger with
             {
                 Debts = ledger.Debts[..1],
-                OlderCount = hasEnded ? ledger.OlderCount : 0,
-                OlderUntilMs = hasEnded ? task.NextDueMs - 1 : 0,
+                OlderCount = countsPassedTimes ? ledger.OlderCount : 0,
+                OlderUntilMs = countsPassedTimes ? task.NextDueMs - 1 : 0,
                 NextOwedMs = 0,
             },
         };

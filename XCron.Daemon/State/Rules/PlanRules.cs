@@ -2,9 +2,12 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
 
-/// <summary>What the applier can do with the plan of a task that has a calendar. It cannot compute one.</summary>
+/// <summary>
+/// A task with a calendar has a plan, which says by which calendar its due times were computed. The applier cannot
+/// compute a plan, because that needs time zones. It can only mark the plan as outdated.
+/// </summary>
 internal static class PlanRules
 {
-    /// <summary>Returns a plan that makes the owner plan the task again.</summary>
+    /// <summary>Clears the hash of the calendar, so that the owner sees a mismatch and plans the task again.</summary>
     public static CalendarPlan? Outdate(CalendarPlan? plan) => plan is null ? null : new(plan) { CalendarHash = 0 };
 }

@@ -6,47 +6,24 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Moves a failed or cancelled run from the history back to the open runs. It keeps its id, so the service recognises
-/// it, and it will have one row in the history again. Pure functions.
+/// Moves a failed or cancelled run from the history back to the open runs, for retryRun or a resumed backfill. For
+/// example, Monday's run has failed, and a person retries it on Tuesday. The run keeps its id, so the service
+/// recognises it, and it will again have a single row in the history. Pure functions.
 /// </summary>
 internal static class ReopenRules
 {
     public static TaskRecord Reopen(TaskRecord record, FinishedRun ended, long nowMs, ClusterVersion version)
     {
-        var staysFailed = ended.IsFailure && version.Has(Rule.FailuresOutlastRetries);
-
-        // Unless a backfill waits for the run, its success starts the followers like that of any other.
-        var isAwaited = record.Backfill?.StoppedRun?.Sequence == ended.Sequence;
-        var marks = isAwaited ? ended.Marks | RunMarks.Backfill : ended.Marks & ~RunMarks.Backfill;
-        if (!isAwaited && BackfillRules.IsRepetition(ended) && version.Has(Rule.OwedRepetitions))
-            marks |= RunMarks.RepeatsSteps;
-        var delayMs = Math.Max(0, nowMs - ended.ScheduledMs);
-        var run = OpenRun.New(ended.Sequence, ended.ScheduledMs, delayMs, nowMs, version) with
-        {
-            Attempt = ended.Attempt,
-            IsByHand = true,
-            IsReopened = true,
-            IsUrlChanged = ended.IsUrlChanged,
-            AfterRun = ended.AfterRun,
-            LastAttempt = ended.Attempt == 0 ? null : LastAttemptOf(ended),
-            Work = ended.Work,
-            Marks = marks | (staysFailed ? RunMarks.HadFailed : RunMarks.None),
-            DecidingAttempt = ended.DecidingAttempt,
-
-            // The earlier tokens still count for ok, and the next claim adds a new one.
-            Job = ended.Secrets.IsEmpty ? null : new() { Secrets = ended.Secrets, IsRevoked = true, TimeoutMs = 0 },
-        };
+        var isAwaited = HasStoppedBackfill(record, ended);
         var reopened = record with
         {
             Revision = record.Revision + 1,
             Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
             ExpireAtMs = 0,
-            Runs = record.Runs.With(run),
+            Runs = record.Runs.With(OpenRunOf(record, ended, nowMs, version)),
             History = record.History?.Without(ended),
             Backfill = isAwaited ? record.Backfill! with { StoppedRun = null } : record.Backfill,
-            KeptFailure = staysFailed && record.ScheduledFailure is { } open && open.Sequence == ended.Sequence ? open
-                : record.KeptFailure?.Sequence == ended.Sequence ? null
-                : record.KeptFailure,
+            KeptFailure = KeptFailureDuringRetry(record, ended, version),
 
             // The log of failures can have a run that is newer than the backup from which its task was restored.
             RunSequence = Math.Max(record.RunSequence, ended.Sequence),
@@ -56,9 +33,60 @@ internal static class ReopenRules
         return version.Has(Rule.KeptCounts) ? CountRemembered(reopened) : reopened;
     }
 
+    private static OpenRun OpenRunOf(TaskRecord record, FinishedRun ended, long nowMs, ClusterVersion version)
+    {
+        var delayMs = Math.Max(0, nowMs - ended.ScheduledMs);
+        return OpenRun.New(ended.Sequence, ended.ScheduledMs, delayMs, nowMs, version) with
+        {
+            Attempt = ended.Attempt,
+            IsByHand = true,
+            IsReopened = true,
+            IsUrlChanged = ended.IsUrlChanged,
+            AfterRun = ended.AfterRun,
+            LastAttempt = ended.Attempt == 0 ? null : LastAttemptOf(ended),
+            Work = ended.Work,
+            Marks = MarksOf(record, ended, version),
+            DecidingAttempt = ended.DecidingAttempt,
+
+            // Workers can still report success with the earlier tokens. The next claim adds a new token.
+            Job = ended.Secrets.IsEmpty ? null : new() { Secrets = ended.Secrets, IsRevoked = true, TimeoutMs = 0 },
+        };
+    }
+
+    private static RunMarks MarksOf(TaskRecord record, FinishedRun ended, ClusterVersion version)
+    {
+        var marks = StaysFailed(ended, version) ? ended.Marks | RunMarks.HadFailed : ended.Marks;
+        if (HasStoppedBackfill(record, ended))
+            return marks | RunMarks.Backfill;
+
+        // No backfill waits for the run, so its success starts the followers like any other success.
+        marks &= ~RunMarks.Backfill;
+        var mustFollowersRepeat = BackfillRules.IsRepetition(ended) && version.Has(Rule.OwedRepetitions);
+        return mustFollowersRepeat ? marks | RunMarks.RepeatsSteps : marks;
+    }
+
     /// <summary>
-    /// A restored task has never counted a run that is newer than its backup. Taking that run off must not take off
-    /// another one, because nothing looks for failures in a task that counts none.
+    /// The run leaves the history. If it is the task's open failure, the record must keep it instead.
+    /// </summary>
+    private static FinishedRun? KeptFailureDuringRetry(TaskRecord record, FinishedRun ended, ClusterVersion version)
+    {
+        if (StaysFailed(ended, version) && record.ScheduledFailure is { } open && open.Sequence == ended.Sequence)
+            return open;
+        return record.KeptFailure?.Sequence == ended.Sequence ? null : record.KeptFailure;
+    }
+
+    /// <summary>Whether the run still counts as failed while it is retried.</summary>
+    private static bool StaysFailed(FinishedRun ended, ClusterVersion version) =>
+        ended.IsFailure && version.Has(Rule.FailuresOutlastRetries);
+
+    /// <summary>Whether a backfill has stopped at this run, and waits for its success.</summary>
+    private static bool HasStoppedBackfill(TaskRecord record, FinishedRun ended) =>
+        record.Backfill?.StoppedRun?.Sequence == ended.Sequence;
+
+    /// <summary>
+    /// Raises the counts to the runs that the task still remembers. For example, Monday's backup has one failure, and
+    /// after a restore a person retries Tuesday's failure, which the restored task never counted. FailCount must not
+    /// fall to 0, because nothing searches for failures in a task that counts none.
     /// </summary>
     private static TaskRecord CountRemembered(TaskRecord task)
     {
@@ -72,7 +100,10 @@ internal static class ReopenRules
         };
     }
 
-    /// <summary>If an earlier attempt has decided the work of the run, that of the last one is not stored.</summary>
+    /// <summary>
+    /// Rebuilds the last attempt from the row of a run. If the row's <see cref="Work"/> comes from an earlier attempt,
+    /// the work of the last attempt is not known.
+    /// </summary>
     private static FinishedRun LastAttemptOf(FinishedRun ended) =>
         (ended.DecidingAttempt is null ? ended : WorkRules.WithoutWork(ended)) with
         {

@@ -7,8 +7,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Decides what a report changes. Pure functions, so the API also uses them to answer a report that changes nothing
-/// without writing it to the log.
+/// Decides what the report of a long job's worker changes. The report's token identifies the run and the attempt. A
+/// success counts with the token of any attempt, even after the run has ended. Other reports count only from the
+/// current attempt, and any other worker is asked to stop. <c>ReportHandler</c> applies the result. The functions are
+/// pure, so the API also uses them to answer a report that changes nothing without writing it to the log.
 /// </summary>
 internal static class ReportRules
 {
@@ -19,16 +21,29 @@ internal static class ReportRules
     /// <returns>A <see cref="ResultCode"/>, and the task after the report, or null if it changes nothing.</returns>
     public static (int Code, TaskRecord? After) Judge(TaskRecord? record, ReportRun report, ClusterVersion version)
     {
-        foreach (var run in record?.Runs ?? default)
+        if (record is null)
+            return (ResultCode.UnknownRun, null);
+
+        foreach (var run in record.Runs)
         {
             if (run.Job is { } job && ReportToken.IsAmong(report.Secret.Span, job.Secrets.Span))
-                return OfOpen(record!, run, job, report, version);
+                return OfOpen(record, run, job, report, version);
         }
 
-        var ended = record?.History is null ? null : new RecordAccount(record).Rows.Append(record.KeptFailure)
-            .Concat(record.OwnBodies?.Failures ?? []).Append(record.Backfill?.StoppedRun)
+        return FindEnded(record, report) is { } ended ? OfEnded(record, ended, report) : (ResultCode.UnknownRun, null);
+    }
+
+    /// <summary>The ended run that has the report's token, in the history or among the runs kept beside it.</summary>
+    private static FinishedRun? FindEnded(TaskRecord record, ReportRun report)
+    {
+        if (record.History is null)
+            return null;
+
+        return new RecordAccount(record).Rows
+            .Append(record.KeptFailure)
+            .Concat(record.OwnBodies?.Failures ?? [])
+            .Append(record.Backfill?.StoppedRun)
             .FirstOrDefault(run => run is not null && ReportToken.IsAmong(report.Secret.Span, run.Secrets.Span));
-        return ended is null ? (ResultCode.UnknownRun, null) : OfEnded(record!, ended, report);
     }
 
     private static (int, TaskRecord?) OfOpen(
@@ -37,14 +52,15 @@ internal static class ReportRules
         var message = report.HasMessage ? ReportToken.Mask(report.Message, job.Secrets.Span) : null;
         var isNewest = ReportToken.IsAmong(report.Secret.Span, job.NewestSecret);
 
-        // The success of an earlier worker must not get the name or the log of the current one.
+        // The success of an earlier worker must not get the name or the log of the current worker.
+        var knownWorker = isNewest ? job.Worker : "";
+        var knownLog = isNewest ? job.Log : "";
         run = run with
         {
             Job = job with
             {
-                Worker = report.HasWorker ? ReportToken.Mask(report.Worker, job.Secrets.Span)
-                    : isNewest ? job.Worker : "",
-                Log = report.HasLog ? ReportToken.Mask(report.Log, job.Secrets.Span) : isNewest ? job.Log : "",
+                Worker = report.HasWorker ? ReportToken.Mask(report.Worker, job.Secrets.Span) : knownWorker,
+                Log = report.HasLog ? ReportToken.Mask(report.Log, job.Secrets.Span) : knownLog,
             },
         };
         if (report.Status == ReportStatus.Ok)
@@ -56,7 +72,7 @@ internal static class ReportRules
         if (job.IsRevoked || !isNewest)
             return (ResultCode.Stop, null);
 
-        // The report may have overtaken the 202, or the 202 was lost.
+        // The report may have reached the log before the 202 response, or that response was lost.
         if (!run.IsWithWorker)
             run = run.Accept(report.NowMs, record.Queue?.Name ?? "");
         run = run.Hear(report.NowMs, report.HasProgress ? report.Progress : null, message);
@@ -78,10 +94,14 @@ internal static class ReportRules
             _ => (ResultCode.Stop, null),
         };
 
-    /// <summary>The work is done after all. The run ends a second time, as the newest one.</summary>
+    /// <summary>
+    /// Corrects a run that has ended without success. For example, Monday's worker is silent, its run fails, and the
+    /// worker then reports success. The failed row leaves the history, and the success becomes the newest row.
+    /// </summary>
     private static TaskRecord Succeed(TaskRecord record, FinishedRun ended, ReportRun report)
     {
         var isNewest = ReportToken.IsAmong(report.Secret.Span, ended.Secrets.Span[^ReportToken.SecretBytes..]);
+        var knownWorker = isNewest ? ended.Worker : "";
         var success = WorkRules.WithoutWork(ended) with
         {
             Status = RunStatus.Ok,
@@ -91,8 +111,7 @@ internal static class ReportRules
             Message = ReportToken.Mask(report.Message, ended.Secrets.Span),
             EndMs = report.NowMs,
             Marks = ended.Marks & StoredMarks.KeptBySuccess,
-            Worker = report.HasWorker ? ReportToken.Mask(report.Worker, ended.Secrets.Span)
-                : isNewest ? ended.Worker : "",
+            Worker = report.HasWorker ? ReportToken.Mask(report.Worker, ended.Secrets.Span) : knownWorker,
             Log = ReportToken.Mask(report.Log, ended.Secrets.Span),
         };
         var without = record with

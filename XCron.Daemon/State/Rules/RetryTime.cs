@@ -4,52 +4,56 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
 
-/// <summary>The time of the next attempt, with jitter. A pure function.</summary>
+/// <summary>
+/// Computes when a failed run gets its next attempt. Usually the wait doubles with each failure, up to a maximum. With
+/// retry.for, the wait is a share of how long the run has been failing. Each wait varies by up to 20 percent. The
+/// owner's <c>RetryPolicy</c> calls this pure function for requests, and <see cref="JobRules"/> for long jobs.
+/// </summary>
 internal static class RetryTime
 {
     private const double Jitter = 0.2;
 
-    // With retry.for, a run waits this share of its age, within these limits.
+    // With retry.for, a run that has failed often for 100 s waits 10 s. The wait stays within these limits.
     private const double ShareOfAge = 0.1;
     private const long MinWaitMs = 1000;
     private const long MaxWaitMs = 300_000;
 
     /// <summary>
-    /// The wait is at most this times the square of the failures. That limits only a run that has grown old while it
-    /// waited for its budget. Its backlog would otherwise end minutes later, because of one refusal.
+    /// With retry.for, the wait is also at most this value times the square of the failures. This matters for a run
+    /// that has had few attempts in a long time, because it waited for the node's budget for retries. One more failure
+    /// would otherwise delay it by minutes.
     /// </summary>
     private const double MsPerSquaredFailure = 100;
 
-    /// <summary>An attempt within retry.for is planned at least this long before its end, so that it can begin.
+    /// <summary>
+    /// The last attempt is planned at least this long before retry.for ends, so that it begins in time.
     /// </summary>
     private const long LastAttemptLeadMs = 250;
 
-    /// <param name="definition">The task's.</param>
-    /// <param name="record">The current record of the task.</param>
-    /// <param name="run">The run whose attempt has failed.</param>
-    /// <param name="failed">That attempt.</param>
-    /// <param name="chance">From 0 to 1: selects the jitter.</param>
-    /// <returns>0 if no attempt is left, or if the next due time comes first.</returns>
+    /// <summary>
+    /// The time of the next attempt. It is 0 if no attempt is left, or if the next due time comes first.
+    /// <paramref name="chance"/> is from 0 to 1, and selects the jitter.
+    /// </summary>
     public static long Of(TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed, double chance)
     {
         var retryAtMs = definition.RetryForMs != 0
             ? WithinWindow(record, run, failed, chance)
             : ByBackoff(definition, record, run, failed, chance);
 
-        // The next due time of a paused task starts no run, and that of a task in order waits. A backfill goes on
+        // The next due time of a paused task starts no run, and in order it waits for this run. A backfill goes on
         // beside the schedule.
-        var nextRunMs = record.Phase == TaskPhase.Paused || record.Ordering.RetriesPastNextTime || run.IsOfBackfill
-            ? 0
-            : record.NextRunMs;
-        return nextRunMs != 0 && retryAtMs >= nextRunMs ? 0 : retryAtMs;
+        if (record.Phase == TaskPhase.Paused || record.Ordering.RetriesPastNextTime || run.IsOfBackfill)
+            return retryAtMs;
+
+        var isAfterNextRun = record.NextRunMs != 0 && retryAtMs >= record.NextRunMs;
+        return isAfterNextRun ? 0 : retryAtMs;
     }
 
     private static long ByBackoff(
         TaskDefinition definition, TaskRecord record, OpenRun run, Attempt failed, double chance)
     {
         var failures = run.Failures + 1;
-        if (failures >= definition.MaxAttempts
-            && (definition.MaxAttempts == 1 || !record.Ordering.RetriesUntilDone(run)))
+        if (failures >= definition.MaxAttempts && !IsRetriedWithoutLimit(definition, record, run))
             return 0;
 
         var maxMs = definition.MaxBackoffMs;
@@ -60,6 +64,10 @@ internal static class RetryTime
         return failed.EndMs + Math.Max(1, (long)waitMs);
     }
 
+    /// <summary>A run in order goes on after max_attempts, unless max_attempts 1 forbids sending it twice.</summary>
+    private static bool IsRetriedWithoutLimit(TaskDefinition definition, TaskRecord record, OpenRun run) =>
+        definition.MaxAttempts != 1 && record.Ordering.RetriesUntilDone(run);
+
     private static long WithinWindow(TaskRecord record, OpenRun run, Attempt failed, double chance)
     {
         var sinceMs = run.RetrySinceMs != 0 ? run.RetrySinceMs : failed.StartMs;
@@ -67,9 +75,10 @@ internal static class RetryTime
         var usualMs = Math.Min(ShareOfAge * (failed.EndMs - sinceMs), MsPerSquaredFailure * failures * failures);
         var waitMs = Vary(Math.Max(MinWaitMs, usualMs), MaxWaitMs, chance);
         var leftMs = RetryWindow.LastStartMs(record, run, sinceMs) - LastAttemptLeadMs - failed.EndMs;
-        return leftMs < Math.Max(failed.RetryAfterMs, MinWaitMs / 2)
-            ? 0
-            : failed.EndMs + Math.Clamp((long)waitMs, failed.RetryAfterMs, leftMs);
+        var shortestWaitMs = Math.Max(failed.RetryAfterMs, MinWaitMs / 2);
+        if (leftMs < shortestWaitMs)
+            return 0;
+        return failed.EndMs + Math.Clamp((long)waitMs, failed.RetryAfterMs, leftMs);
     }
 
     /// <summary>Even the longest wait varies, so that runs that failed together are not retried together.</summary>

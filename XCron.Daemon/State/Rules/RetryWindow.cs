@@ -6,49 +6,56 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// What retry.for changes in a task: until when its run gets attempts, and how the run ends afterwards. The budget of
-/// its retries is no part of the state. Pure functions.
+/// The rules for a one-time task with retry.for, which is retried for a duration and not a number of attempts. For
+/// example, with retry.for of one day and a first failure on Monday at noon, no attempt begins after Tuesday at noon.
+/// The task's deadline can end this window earlier. The owner then claims the end of the retries, and the run fails. In
+/// this file, long.MaxValue means no limit. The node's budget for retries is not part of the state. Pure functions.
 /// </summary>
 internal static class RetryWindow
 {
-    /// <summary>Each response that must_report refuses may have done the work, so only this many are risked.</summary>
+    /// <summary>
+    /// With must_report, a 2xx response without a report counts as a failure, although the service may have done the
+    /// work. The owner stops retrying after this many such responses.
+    /// </summary>
     public const int MaxUnreported = 5;
 
     public static readonly string NeverSent = RunErrors.NeverSent.English;
 
-    /// <summary>The last time at which an attempt of the run may begin. The maximum if there is none.</summary>
-    /// <param name="task">A task with retry.for.</param>
-    /// <param name="run">One of its runs.</param>
-    /// <param name="version">The one in force.</param>
+    /// <summary>The last time at which an attempt of the run may begin. The task must have retry.for.</summary>
     public static long LastStartMs(TaskRecord task, OpenRun run, ClusterVersion version)
     {
         var lastMs = LastStartMs(task, run, run.RetrySinceMs);
         if (!run.IsAskedFor)
             return lastMs;
 
-        // The attempt is due from the time of the person's call, and its claim is no earlier.
-        var isAskedLate = Math.Max(run.RetryAtMs, run.ClaimedMs) > lastMs && !run.Marks.HasFlag(RunMarks.Dismissed);
+        // If a person asks for an attempt when the limit has already passed, that attempt is sent anyway.
+        // RetryAtMs has the time of the person's call, and ClaimedMs is no earlier than that call.
+        var askedMs = Math.Max(run.RetryAtMs, run.ClaimedMs);
+        var isAskedLate = askedMs > lastMs && !run.Marks.HasFlag(RunMarks.Dismissed);
         return isAskedLate || !version.Has(Rule.BoundedRetries) ? long.MaxValue : lastMs;
     }
 
-    /// <summary>The same for automatic attempts, if retry.for counts from this time. 0 if it does not count yet.
+    /// <summary>
+    /// The last time at which an automatic attempt may begin, if retry.for counts from <paramref name="sinceMs"/>. Pass
+    /// 0 if it does not count yet. For a dismissed run the result is 0, so any time is too late.
     /// </summary>
-    public static long LastStartMs(TaskRecord task, OpenRun run, long sinceMs) =>
-        run.Marks.HasFlag(RunMarks.Dismissed) ? 0 : Math.Min(
-            sinceMs == 0 ? long.MaxValue : sinceMs + task.Definition.RetryForMs,
-            DeadlineOf(task, run));
+    public static long LastStartMs(TaskRecord task, OpenRun run, long sinceMs)
+    {
+        if (run.Marks.HasFlag(RunMarks.Dismissed))
+            return 0;
 
-    /// <summary>The maximum if the task has no deadline.</summary>
+        var windowEndMs = sinceMs == 0 ? long.MaxValue : sinceMs + task.Definition.RetryForMs;
+        return Math.Min(windowEndMs, DeadlineOf(task, run));
+    }
+
+    /// <summary>When the task's deadline passes for this run, or long.MaxValue if the task has no deadline.</summary>
     public static long DeadlineOf(TaskRecord task, OpenRun run) =>
         DeadlineOf(task, run.IsByHand ? run.ScheduledMs : run.NotBeforeMs);
 
     /// <summary>
-    /// Notes how a person has retried the run of a one-time task. It is wanted again, so a dismissal ends. In bulk,
-    /// retry.for counts from now, which makes the next attempt an ordinary retry.
+    /// Notes that a person has retried the run of a one-time task, which has just been reopened or brought forward. The
+    /// person wants the run again, so its dismissal ends.
     /// </summary>
-    /// <param name="task">Its run has just been opened again, or brought forward.</param>
-    /// <param name="command">The retry.</param>
-    /// <param name="version">The one in force.</param>
     public static TaskRecord Retry(TaskRecord task, RetryRun command, ClusterVersion version)
     {
         if (task.Definition.Type != TaskType.OneShot || !version.Has(Rule.BoundedRetries))
@@ -57,44 +64,64 @@ internal static class RetryWindow
         var run = task.Runs.Find(command.RunSequence)!;
         run = run with { Marks = run.Marks & ~RunMarks.Dismissed };
         if (command.InBulk && task.RetriesForTime)
+        {
+            // After a retry of many runs at once, retry.for counts from now. The next attempt is an ordinary retry.
             run = run with { RetrySinceMs = command.NowMs };
+        }
         else if (command.NowMs > DeadlineOf(task, run))
+        {
+            // LastStartMs sees from this time that the person has asked after the deadline.
             run = run.RetryAtMs != 0 ? run with { RetryAtMs = command.NowMs } : run with { ClaimedMs = command.NowMs };
+        }
+
         return task with { Runs = task.Runs.With(run) };
     }
 
-    /// <summary>From when it is too late for what the task waits to send. The maximum for never.</summary>
+    /// <summary>The first time at which it is too late to send the task's waiting run or due time.</summary>
     public static long EndMs(TaskRecord task, OwnerSession owner, ClusterVersion version)
     {
-        var lastMs = !task.RetriesForTime ? long.MaxValue
-            : FindWaiting(task, owner) is { } run ? LastStartMs(task, run, version)
-            : task is { Runs.IsEmpty: true, NextDueMs: not 0, Phase: TaskPhase.Scheduled }
-                ? DeadlineOf(task, task.NextRunMs)
-            : long.MaxValue;
-        return lastMs == long.MaxValue ? lastMs : lastMs + 1;
+        if (!task.RetriesForTime)
+            return long.MaxValue;
+        if (FindWaiting(task, owner) is { } run)
+            return JustAfter(LastStartMs(task, run, version));
+        if (task is { Runs.IsEmpty: true, NextDueMs: not 0, Phase: TaskPhase.Scheduled })
+            return JustAfter(DeadlineOf(task, task.NextRunMs));
+        return long.MaxValue;
+
+        static long JustAfter(long timeMs) => timeMs == long.MaxValue ? timeMs : timeMs + 1;
     }
 
-    /// <summary>The run whose next attempt the owner has to claim, unless another living session has it.</summary>
+    /// <summary>
+    /// A run that waits for an attempt, or whose attempt another session has claimed and may have lost. Null if there
+    /// is none. Runs that a pause holds do not count.
+    /// </summary>
     public static OpenRun? FindWaiting(TaskRecord task, OwnerSession owner)
     {
         foreach (var run in task.Runs)
         {
-            if (!run.IsHeld && (run.State == RunState.Claimed ? run.ClaimedBy != owner : run.HasAttemptToCome))
+            var needsOwner = run.State == RunState.Claimed ? run.ClaimedBy != owner : run.HasAttemptToCome;
+            if (needsOwner && !run.IsHeld)
                 return run;
         }
 
         return null;
     }
 
-    /// <summary>Lets a run fail that may get no further attempt. Null if that is not so.</summary>
+    /// <summary>Fails a run whose window has ended. Returns null if the claim is not granted.</summary>
     public static TaskRecord? End(
         TaskRecord task, ClaimRun claim, Ownership owners, long nowMs, ClusterVersion version)
     {
-        if (claim.RunSequence == 0 && task.Runs.IsEmpty && EndMs(task, OwnerSession.None, version) <= nowMs)
+        // If the deadline has passed before the first attempt, the due time gets a run, so that this run can fail.
+        var isAboutDueTime = claim.RunSequence == 0 && task.Runs.IsEmpty;
+        if (isAboutDueTime && EndMs(task, OwnerSession.None, version) <= nowMs)
             task = OpenDue(task, nowMs, version);
+
         var run = claim.RunSequence == 0 ? task.Run : task.Runs.Find(claim.RunSequence);
-        if (run is not { IsHeld: false } || !(run.HasAttemptToCome || run.IsLost(owners, nowMs))
-            || !task.RetriesForTime || LastStartMs(task, run, version) >= nowMs)
+        if (run is not { IsHeld: false })
+            return null;
+
+        var needsAttempt = run.HasAttemptToCome || run.IsLost(owners, nowMs);
+        if (!needsAttempt || !task.RetriesForTime || LastStartMs(task, run, version) >= nowMs)
             return null;
 
         // A worker may have the job. Its report or its silence ends the run.
@@ -103,7 +130,9 @@ internal static class RetryWindow
         return RunEnding.End(task, FailureOf(run, nowMs), claim.ExpireAtMs);
     }
 
-    /// <summary>Ends the runs that wait. One with an attempt in progress gets no further one.</summary>
+    /// <summary>
+    /// Ends the dismissed runs that wait for an attempt. An attempt in progress goes on, but is the last.
+    /// </summary>
     public static TaskRecord EndDismissed(TaskRecord task, DismissRun command)
     {
         foreach (var run in task.Runs)
@@ -122,40 +151,55 @@ internal static class RetryWindow
     /// <summary>After any change: notes the first failure of a one-time task, and lets a pause hold its run.</summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after, ClusterVersion version)
     {
-        if (after.Runs.IsEmpty || after is { Runs.Count: 1, Run.LastAttempt: null, Phase: not TaskPhase.Paused }
-            || !version.Has(Rule.RetryWindows) || after.Definition.Type != TaskType.OneShot)
+        if (after.Runs.IsEmpty)
+            return after;
+
+        // This is the usual case: a single run that has not failed, in a task that is not paused.
+        if (after is { Runs.Count: 1, Run.LastAttempt: null, Phase: not TaskPhase.Paused })
+            return after;
+        if (!version.Has(Rule.RetryWindows) || after.Definition.Type != TaskType.OneShot)
             return after;
         return CarryRuns(before, after);
     }
 
     private static TaskRecord CarryRuns(TaskRecord before, TaskRecord after)
     {
-        // A run that a person has asked for during the pause gets one attempt.
-        var holds = after is { Phase: TaskPhase.Paused, RetriesForTime: true };
-        var wasHolding = before is { Phase: TaskPhase.Paused, RetriesForTime: true };
-        return after with
+        var isPaused = after is { Phase: TaskPhase.Paused, RetriesForTime: true };
+        var wasPaused = before is { Phase: TaskPhase.Paused, RetriesForTime: true };
+        return after with { Runs = after.Runs.Map(CarryRun) };
+
+        OpenRun CarryRun(OpenRun run)
         {
-            Runs = after.Runs.Map(run => NoteFailure(before.Runs.Find(run.Sequence), run) with
-            {
-                IsHeld = run.IsHeld || (holds && (!wasHolding || run.State == RunState.Claimed)),
-            }),
-        };
+            // A new pause holds every run. A run that a person asks for during the pause gets one attempt, so it is
+            // held only once that attempt is claimed.
+            var becomesHeld = isPaused && (!wasPaused || run.State == RunState.Claimed);
+            return NoteFailure(before.Runs.Find(run.Sequence), run) with { IsHeld = run.IsHeld || becomesHeld };
+        }
     }
 
     private static OpenRun NoteFailure(OpenRun? before, OpenRun run)
     {
-        if (before is null || run.LastAttempt is not { } failed || failed.Attempt == before.LastAttempt?.Attempt)
+        if (before is null || run.LastAttempt is not { } failed)
             return run;
+
+        var hasJustFailed = failed.Attempt != before.LastAttempt?.Attempt;
+        if (!hasJustFailed)
+            return run;
+
+        var isUnreported = failed is { HttpStatus: >= 200 and < 300, Work: Work.Unknown };
         return run with
         {
             FailingSinceMs = run.FailingSinceMs != 0 ? run.FailingSinceMs : failed.StartMs,
             RetrySinceMs = run.RetrySinceMs != 0 ? run.RetrySinceMs : failed.StartMs,
-            Unreported = run.Unreported + (failed is { HttpStatus: >= 200 and < 300, Work: Work.Unknown } ? 1 : 0),
+            Unreported = run.Unreported + (isUnreported ? 1 : 0),
         };
     }
 
-    private static long DeadlineOf(TaskRecord task, long dueMs) =>
-        task.Definition.DeadlineMs is not 0 and var deadlineMs ? dueMs + deadlineMs : long.MaxValue;
+    private static long DeadlineOf(TaskRecord task, long dueMs)
+    {
+        var deadlineMs = task.Definition.DeadlineMs;
+        return deadlineMs == 0 ? long.MaxValue : dueMs + deadlineMs;
+    }
 
     private static TaskRecord OpenDue(TaskRecord task, long nowMs, ClusterVersion version)
     {
@@ -167,8 +211,14 @@ internal static class RetryWindow
         };
     }
 
-    private static FinishedRun FailureOf(OpenRun run, long nowMs) =>
-        WorkRules.OfAbandoned(run) != Work.NotStarted ? WorkRules.LostAttemptOf(run, nowMs)
-        : run.LastAttempt is { } last ? last with { Attempt = run.Attempt, EndMs = nowMs }
-        : run.EndedAs(RunStatus.Failed, nowMs) with { Error = NeverSent, Work = Work.NotStarted, StartMs = 0 };
+    /// <summary>The result of a run that gets no further attempt.</summary>
+    private static FinishedRun FailureOf(OpenRun run, long nowMs)
+    {
+        var mayHaveBeenSent = WorkRules.OfAbandoned(run) != Work.NotStarted;
+        if (mayHaveBeenSent)
+            return WorkRules.LostAttemptOf(run, nowMs);
+        if (run.LastAttempt is { } last)
+            return last with { Attempt = run.Attempt, EndMs = nowMs };
+        return run.EndedAs(RunStatus.Failed, nowMs) with { Error = NeverSent, Work = Work.NotStarted, StartMs = 0 };
+    }
 }

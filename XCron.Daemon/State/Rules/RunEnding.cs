@@ -6,7 +6,11 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Rules;
 
-/// <summary>Computes the record after the end of a run, or after a due time was skipped. Pure functions.</summary>
+/// <summary>
+/// The steps that other rules share when a run ends or a due time is skipped. <see cref="Finish"/> moves a run into the
+/// history, <see cref="Settle"/> finishes a task that has nothing left to do, and <see cref="End"/> does both. An
+/// <c>expireAtMs</c> says when the task is removed if the step finishes it. Pure functions.
+/// </summary>
 internal static class RunEnding
 {
     /// <summary>Longer texts are cut, so that targets cannot make the history grow.</summary>
@@ -14,22 +18,16 @@ internal static class RunEnding
 
     public const int MostAnswerCharacters = 1024;
 
-    private static readonly string Expiry = RunErrors.Deadline.English;
+    /// <summary>The node id in a row of the history that no node is responsible for.</summary>
+    public const ulong NoNode = 0;
 
-    /// <summary>A run has ended.</summary>
+    private static readonly string DeadlineError = RunErrors.Deadline.English;
+
+    /// <summary>Moves a run from the open runs into the history, and counts it. The revision stays as it is.</summary>
     public static TaskRecord Finish(TaskRecord record, FinishedRun run)
     {
-        var open = record.Runs.Find(run.Sequence);
-        if (open is not null)
-            run = WorkRules.End(open, run);
-        if (open is { Job: not null } or { AfterRun: not "" })
-            run = run with { Secrets = open.Job?.Secrets ?? run.Secrets, AfterRun = open.AfterRun };
-        if (open is { IsUrlChanged: true })
-            run = run with { IsUrlChanged = true };
-        if (open is { Marks: not RunMarks.None } && run.Status != RunStatus.Ok)
-            run = WithMarks(run, open);
-        else if (open is not null && (open.Marks & StoredMarks.KeptBySuccess) != 0)
-            run = run with { Marks = open.Marks & StoredMarks.KeptBySuccess };
+        if (record.Runs.Find(run.Sequence) is { } open)
+            run = WithFactsOf(open, run);
         return record.WithEnded(run) with
         {
             Runs = record.Runs.Without(run.Sequence),
@@ -44,7 +42,7 @@ internal static class RunEnding
         run.Status == RunStatus.Ok ? TaskPhase.Completed : TaskPhase.Failed,
         expireAtMs);
 
-    /// <summary>The row of a run that ends now without a result, as if it were cancelled.</summary>
+    /// <summary>The row that an open run would get in the history if it were cancelled now.</summary>
     public static FinishedRun Abandon(TaskRecord record, OpenRun run, long nowMs)
     {
         // Not every command has a time.
@@ -56,7 +54,7 @@ internal static class RunEnding
     /// <summary>Ends a run that was never sent, in a new revision. It counts as a skipped due time.</summary>
     public static TaskRecord Skip(TaskRecord record, OpenRun run, SkipReason reason, long nowMs, ulong node)
     {
-        var skipped = Skipped(run.ScheduledMs, reason, 1, nowMs, node) with
+        var skipped = Skipped(run.ScheduledMs, reason, count: 1, nowMs, node) with
         {
             Sequence = run.Sequence,
             Attempt = run.Attempt,
@@ -74,7 +72,9 @@ internal static class RunEnding
         };
     }
 
-    /// <summary>This due time is being used, so the open runs of earlier ones get no further retry.</summary>
+    /// <summary>
+    /// Notes that a due time is being used. The open runs of earlier due times then get no further retry.
+    /// </summary>
     public static TaskRecord Overtake(TaskRecord record, long dueMs, ClusterVersion version)
     {
         // Usually the run of this due time is the only one.
@@ -112,8 +112,9 @@ internal static class RunEnding
     }
 
     /// <summary>
-    /// Whether a later due time has come during an attempt of the run. It is then waiting, has started in parallel, or
-    /// was skipped. The run is not retried in this case.
+    /// Whether a later due time has come during an attempt of the run, so that the run is not retried. For example, an
+    /// attempt for Monday is still in progress when Tuesday is due. Tuesday is then queued, starts in parallel or is
+    /// skipped. In each case, that attempt is Monday's last.
     /// </summary>
     public static bool HasNextCome(TaskRecord record, OpenRun run, ClusterVersion version)
     {
@@ -129,41 +130,46 @@ internal static class RunEnding
                 return true;
         }
 
-        // 0.3 asks the history, which cannot tell a due time from a manual run.
+        // Release 0.3 looks for a later skip in the history, which cannot distinguish a due time from a manual run.
         return !version.Has(Rule.OvertakenRuns)
             && record.LastRun is { Status: RunStatus.Skipped } last && last.ScheduledMs > run.ScheduledMs;
     }
 
     /// <summary>
-    /// A due time that counted for max_runs got no run. If no other one is left, a later due time replaces it.
+    /// Replaces a skipped due time of a task that has no next one. For example, max_runs makes Monday the last time,
+    /// and Monday is skipped. A skip does not count as a run, so the task becomes due on Tuesday.
     /// </summary>
-    public static TaskRecord MakeUp(TaskRecord record, long afterMs, long nextDueMs, long nextDelayMs) =>
-        record.NextDueMs == 0 && nextDueMs > afterMs && nextDelayMs is >= 0 and <= int.MaxValue
-            ? record with
-            {
-                NextDueMs = nextDueMs, NextDelayMs = (int)nextDelayMs, Plan = PlanRules.Outdate(record.Plan),
-            }
-            : record;
-
-    /// <summary>
-    /// Finishes a task that has nothing left to do. A paused task waits until it is resumed, and a follower for its
-    /// predecessor. A task with the format @delay gets its next due time here.
-    /// </summary>
-    /// <param name="record">The task after its last run or due time was removed.</param>
-    /// <param name="phase">The new phase.</param>
-    /// <param name="expireAtMs">When it is then swept.</param>
-    public static TaskRecord Settle(TaskRecord record, TaskPhase phase, long expireAtMs)
+    public static TaskRecord MakeUp(TaskRecord record, long afterMs, long nextDueMs, long nextDelayMs)
     {
-        // A delay does not wait for runs with their own body.
-        if (record is { NextDueMs: 0, QueuedDueMs: 0, Phase: TaskPhase.Scheduled, Runs.HaveAllOwnBodies: true })
-            return AfterDelay(record) ?? record;
-        if (record is not { Runs.IsEmpty: true, NextDueMs: 0, QueuedDueMs: 0, IsFollower: false }
-            || record.Definition.IsManual)
+        var isValidReplacement = nextDueMs > afterMs && nextDelayMs is >= 0 and <= int.MaxValue;
+        if (record.NextDueMs != 0 || !isValidReplacement)
             return record;
 
-        // A one-time task that was restored paused during its run has nothing to resume.
-        if (record.Phase != TaskPhase.Scheduled
-            && (record.Pause is null || record.Definition.Type == TaskType.Periodic))
+        return record with
+        {
+            NextDueMs = nextDueMs,
+            NextDelayMs = (int)nextDelayMs,
+            Plan = PlanRules.Outdate(record.Plan),
+        };
+    }
+
+    /// <summary>
+    /// Finishes a task that has nothing left to do, in the given phase. Call this after a run or a due time was
+    /// removed. A task with the format @delay gets its next due time here instead.
+    /// </summary>
+    public static TaskRecord Settle(TaskRecord record, TaskPhase phase, long expireAtMs)
+    {
+        if (record.NextDueMs != 0 || record.QueuedDueMs != 0)
+            return record;
+
+        // The next time of @delay does not wait for runs with their own body.
+        if (record is { Phase: TaskPhase.Scheduled, Runs.HaveAllOwnBodies: true })
+            return AfterDelay(record) ?? record;
+
+        // A follower waits for its predecessor, and a task with @manual waits for a person.
+        if (!record.Runs.IsEmpty || record.IsFollower || record.Definition.IsManual)
+            return record;
+        if (!MayFinish(record))
             return record;
         return AfterDelay(record) ?? record with { Phase = phase, ExpireAtMs = expireAtMs };
     }
@@ -194,7 +200,7 @@ internal static class RunEnding
     /// <summary>Adds one entry for due times that were missed together, and counts them.</summary>
     public static TaskRecord Miss(TaskRecord record, SkippedTimes times, SkipReason reason, long nowMs, ulong node)
     {
-        var skipped = Skipped(times.FirstMs, reason, 1, nowMs, node);
+        var skipped = Skipped(times.FirstMs, reason, count: 1, nowMs, node);
         skipped = skipped with
         {
             Error = skipped.Error + (times.Count > 1 ? FormattableString.Invariant($"; {times.Count} due times") : ""),
@@ -226,8 +232,9 @@ internal static class RunEnding
 
     /// <summary>Whether it is a skip at the deadline. The history stores the reason only as this fixed text.</summary>
     public static bool IsExpiry(FinishedRun run) =>
-        run.Status == RunStatus.Skipped && run.Error.StartsWith(Expiry, StringComparison.Ordinal);
+        run.Status == RunStatus.Skipped && run.Error.StartsWith(DeadlineError, StringComparison.Ordinal);
 
+    /// <summary>Shortens a text without splitting a surrogate pair.</summary>
     public static string Cut(string text, int mostCharacters)
     {
         if (text.Length <= mostCharacters)
@@ -236,27 +243,66 @@ internal static class RunEnding
         return text[..(isPair ? mostCharacters - 1 : mostCharacters)];
     }
 
-    /// <summary>If the retry of a failed run is cancelled, the run keeps its error.</summary>
-    private static FinishedRun WithMarks(FinishedRun run, OpenRun open) =>
-        run.Status == RunStatus.Cancelled && open.Marks.HasFlag(RunMarks.HadFailed)
-        && (open.LastAttempt ?? run) is var last
-            ? run with
-            {
-                Marks = open.Marks, Error = last.Error, HttpStatus = last.HttpStatus, Answer = last.Answer,
-                Address = last.Address, Worker = last.Worker, Log = last.Log,
-            }
-            : run with { Marks = open.Marks & ~RunMarks.HadFailed };
+    /// <summary>
+    /// A paused task waits for its resume. The exception is a one-time task that was restored paused during its run,
+    /// because it has nothing to resume.
+    /// </summary>
+    private static bool MayFinish(TaskRecord record) =>
+        record.Phase == TaskPhase.Scheduled
+        || (record.Pause is not null && record.Definition.Type != TaskType.Periodic);
 
-    /// <summary>Returns null unless the format is @delay and another run is allowed.</summary>
+    /// <summary>Adds to a result what the history must keep of the open run.</summary>
+    private static FinishedRun WithFactsOf(OpenRun open, FinishedRun result)
+    {
+        result = WorkRules.End(open, result);
+        if (open.Job is not null || open.AfterRun != "")
+            result = result with { Secrets = open.Job?.Secrets ?? result.Secrets, AfterRun = open.AfterRun };
+        if (open.IsUrlChanged)
+            result = result with { IsUrlChanged = true };
+        return open.Marks == RunMarks.None ? result : WithMarksOf(open, result);
+    }
+
+    private static FinishedRun WithMarksOf(OpenRun open, FinishedRun result)
+    {
+        if (result.Status == RunStatus.Ok)
+        {
+            var keptMarks = open.Marks & StoredMarks.KeptBySuccess;
+            return keptMarks == RunMarks.None ? result : result with { Marks = keptMarks };
+        }
+
+        var isCancelledRetry = result.Status == RunStatus.Cancelled && open.Marks.HasFlag(RunMarks.HadFailed);
+        if (!isCancelledRetry)
+            return result with { Marks = open.Marks & ~RunMarks.HadFailed };
+
+        // Cancelling the retry of a failed run does not undo the failure, so the run keeps its error.
+        var failure = open.LastAttempt ?? result;
+        return result with
+        {
+            Marks = open.Marks,
+            Error = failure.Error,
+            HttpStatus = failure.HttpStatus,
+            Answer = failure.Answer,
+            Address = failure.Address,
+            Worker = failure.Worker,
+            Log = failure.Log,
+        };
+    }
+
+    /// <summary>
+    /// Gives a task with the format @delay its next due time, counted from the end of its last run. Returns null for
+    /// other formats, and if max_runs or end_at allows no further run.
+    /// </summary>
     private static TaskRecord? AfterDelay(TaskRecord record)
     {
-        if (record.Definition.DelayMs is not (not 0 and var delayMs))
+        var delayMs = record.Definition.DelayMs;
+        if (delayMs == 0)
             return null;
 
         var terms = record.Definition.Terms;
         var dueMs = Math.Max(record.LastRun?.EndMs ?? record.CreateTimeMs, terms.StartAtMs) + delayMs;
-        if ((terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns)
-            || (terms.EndAtMs != 0 && dueMs > terms.EndAtMs))
+        var hasHadMaxRuns = terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns;
+        var isAfterEnd = terms.EndAtMs != 0 && dueMs > terms.EndAtMs;
+        if (hasHadMaxRuns || isAfterEnd)
             return null;
         var mostJitterMs = terms.EndAtMs == 0 ? terms.JitterMs : Math.Min(terms.JitterMs, terms.EndAtMs - dueMs);
         return record with

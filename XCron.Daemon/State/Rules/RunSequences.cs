@@ -5,9 +5,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Chooses the number in the id of a new run. Receivers recognise a run by its id, and a task forgets runs, also
-/// through the restore of a backup. So a periodic task does not count its runs: the number is the scheduled time. Pure
-/// functions.
+/// Chooses the sequence of a new run, which is the number in its id. Receivers recognise a run by its id, and a task
+/// forgets runs, also through the restore of a backup. So a periodic task does not count its runs: Monday's run has
+/// Monday's scheduled time as its number. If a person repeats Monday, that run gets a number above
+/// <see cref="FirstRepetition"/>. A one-time task counts 1, 2, 3. Pure functions.
 /// </summary>
 internal static class RunSequences
 {
@@ -16,35 +17,56 @@ internal static class RunSequences
     /// </summary>
     public const long FirstRepetition = 1_000_000_000_000_000;
 
+    /// <summary>The number for the run of a due time.</summary>
     public static long Next(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version)
     {
         var next = record.RunSequence + 1;
         if (record.Definition.Type != TaskType.Periodic)
-            return next > FirstRepetition ? AfterRunsByHand(new RecordAccount(record)) ?? next : next;
+        {
+            var hasHadManualRun = next > FirstRepetition;
+            if (!hasHadManualRun)
+                return next;
+            return NextIgnoringManualRuns(new RecordAccount(record)) ?? next;
+        }
 
-        // In 0.2, the numbers of a task always rise.
-        return version.Has(Rule.IdsOfTimes) || scheduledMs >= next ? scheduledMs : Math.Max(next, nowMs);
+        if (version.Has(Rule.IdsOfTimes))
+            return scheduledMs;
+
+        // In release 0.2, the numbers of a task always rise.
+        return scheduledMs >= next ? scheduledMs : Math.Max(next, nowMs);
     }
 
-    /// <summary>A restored one-time task uses earlier numbers again, so its runs by hand do not count.</summary>
+    /// <summary>
+    /// The number for a manual run. A restored one-time task counts from an earlier number again, so its manual runs
+    /// get numbers that counting never reaches.
+    /// </summary>
     public static long OfRunByHand(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version) =>
         record.Definition.Type != TaskType.Periodic && version.Has(Rule.UniqueRunsByHand)
             ? AboveAll(record, nowMs)
             : Next(record, scheduledMs, nowMs, version);
 
-    /// <summary>For another run of a time that has had one. Its number is higher than all earlier ones.</summary>
+    /// <summary>
+    /// The number for another run of a time that has already had a run. It is above all earlier numbers.
+    /// </summary>
     public static long OfRepetition(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version) =>
         version.Has(Rule.IdsOfTimes) && record.Definition.Type == TaskType.Periodic
             ? AboveAll(record, nowMs)
             : OfRunByHand(record, scheduledMs, nowMs, version);
 
     /// <summary>
-    /// The number that the run has without them, and so after a restore. Null if a forgotten run may have had it.
+    /// The number that a one-time task would reach without its manual runs, and so also after a restore. Null if a
+    /// forgotten run may have had that number.
     /// </summary>
-    private static long? AfterRunsByHand(RecordAccount account) => account.ForgottenUntilMs != 0
-        ? null
-        : account.Runs.Select(static run => run.Sequence).Concat(account.Rows.Select(static row => row.Sequence))
-            .Where(static number => number < FirstRepetition).DefaultIfEmpty().Max() + 1;
+    private static long? NextIgnoringManualRuns(RecordAccount account)
+    {
+        if (account.ForgottenUntilMs != 0)
+            return null;
+
+        var counted = account.Runs.Select(static run => run.Sequence)
+            .Concat(account.Rows.Select(static row => row.Sequence))
+            .Where(static number => number < FirstRepetition);
+        return counted.DefaultIfEmpty().Max() + 1;
+    }
 
     private static long AboveAll(TaskRecord record, long nowMs) =>
         Math.Max(FirstRepetition + nowMs, record.RunSequence + 1);

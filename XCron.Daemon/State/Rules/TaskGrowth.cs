@@ -7,8 +7,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// The additional memory that a task will need later, for its timer and its history. It is reserved from the beginning.
-/// Otherwise, xcron would accept more tasks than fit into memory after they have run.
+/// Estimates the bytes that a task will need later, for its timer, its history and its ledger. The state reserves them
+/// from the beginning, and the API counts them before it accepts a task. Otherwise, xcron would accept more tasks than
+/// fit into memory after they have run. All constants and results are in bytes.
 /// </summary>
 internal static class TaskGrowth
 {
@@ -18,13 +19,22 @@ internal static class TaskGrowth
     /// <summary>An entry in the index of pauses that end.</summary>
     public const int PauseEnd = 64;
 
+    /// <summary>The first row in a history.</summary>
     private const int FirstRun = 128;
-    private const int EarlierRun = 37;
-    private const int Token = 18;
-    private const int AfterRun = 36;
-    private const int LongTag = 3;
 
-    /// <summary>A run that waits in a follower, with its share of the old frames in its page.</summary>
+    /// <summary>Each further row in a history.</summary>
+    private const int EarlierRun = 37;
+
+    /// <summary>What the token of a long job adds to a row.</summary>
+    private const int Token = 18;
+
+    /// <summary>What the id of the predecessor's run adds to a follower's row.</summary>
+    private const int AfterRun = 36;
+
+    /// <summary>The tag and the length in front of an optional field of a record.</summary>
+    private const int FieldHeader = 3;
+
+    /// <summary>A run that waits in a follower, with its share of the outdated copies of the record.</summary>
     private const int WaitingRun = 100;
 
     /// <summary>An entry among the tasks of a calendar or a set, in a table that doubles when it is full.</summary>
@@ -36,56 +46,62 @@ internal static class TaskGrowth
     /// <summary>The ledger of a watched task without its debts, and its entry in the table of debts.</summary>
     private const int EmptyLedger = 160;
 
-    /// <summary>The settled times of a schedule with one rhythm. More rows are counted when they come.</summary>
+    /// <summary>The settled times of an evenly spaced schedule. More rows are counted when they come.</summary>
     private const int FirstSettled = 64;
 
     private const int OneDebt = 8;
     private const int OneNeed = 512;
 
+    /// <summary>What must still be reserved for a stored task.</summary>
     public static long Of(TaskRecord record)
     {
-        var bytes = Timer + (record.LastRun is null ? FirstRun : 0L) + (record.Plan is null ? 0 : TableEntry);
+        long bytes = Timer;
+        if (record.LastRun is null)
+            bytes += FirstRun;
+        if (record.Plan is not null)
+            bytes += TableEntry;
 
         // If the worker fails or goes silent, its last texts are stored with the failed attempt too.
         foreach (var run in record.Runs)
-            bytes += run.IsWithWorker ? BytesOfTexts(run.Job!) : 0;
+        {
+            if (run.IsWithWorker)
+                bytes += BytesOfTexts(run.Job!);
+        }
 
-        // A run with a long error must not use up what is reserved for the runs after it.
-        var earlierRuns = Math.Max(0, record.RunCount + record.MissedCount - 1);
-        var earlierBytes = record.History?.Earlier.Length ?? 0;
-        var later = OfPeriodic(
-            record.Definition, record.IsFollower, earlierRuns, earlierBytes, record.Ledger?.Terms,
-            record.Ledger?.Debts.Length ?? 0);
-        bytes += Math.Max(0, later - (record.IsFollower ? WaitingRun * record.Runs.Count : 0));
+        bytes += OfLaterRuns(record);
 
-        bytes -= record is { Ledger: not null, Settled: { } settled }
-            ? Math.Min(FirstSettled, settled.Bytes.Length + LongTag)
-            : 0;
+        // Settled times that are stored already have used their part of the reserve.
+        if (record is { Ledger: not null, Settled: { } settled })
+            bytes -= Math.Min(FirstSettled, settled.Bytes.Length + FieldHeader);
 
-        // Its entry among the tasks that give way when their queue is deleted.
-        bytes += record is { KeptUntilMs: not 0, Queue: not null } ? TableEntry : 0;
+        // A failed task that is kept longer is listed with its queue, so that deleting the queue can remove it.
+        if (record is { KeptUntilMs: not 0, Queue: not null })
+            bytes += TableEntry;
 
-        // A pause works when memory is full. It lives on what is reserved for the runs that it holds back.
-        return record.Pause is { } pause
-            ? Math.Max(Timer, bytes - pause.CalculateSize() - LongTag) + (pause.UntilMs == 0 ? 0 : PauseEnd)
-            : bytes;
+        if (record.Pause is not { } pause)
+            return bytes;
+
+        // Pausing must work when memory is full, so a pause uses the reserve of the runs that it holds back.
+        var leftBytes = Math.Max(Timer, bytes - pause.CalculateSize() - FieldHeader);
+        return pause.UntilMs == 0 ? leftBytes : leftBytes + PauseEnd;
     }
 
     /// <summary>For a task that <see cref="TaskRecord.IsNew"/>.</summary>
     public static long OfNew(EncodedDefinition definition) =>
         Timer + FirstRun + OfPeriodic(definition, isFollower: false, earlierRuns: 0, earlierBytes: 0);
 
-    /// <summary>About all the memory that a task with this definition will count for; 0 for an empty one.</summary>
-    /// <param name="definition">The definition.</param>
-    /// <param name="inherited">The watch that it has from its predecessor, if it is a follower.</param>
+    /// <summary>
+    /// Roughly all the memory that a new task with this definition will count for, or 0 for an empty definition.
+    /// <paramref name="inherited"/> is the watch of its predecessor, if the task is a follower.
+    /// </summary>
     public static long WithTask(EncodedDefinition definition, WatchTerms inherited = default)
     {
         if (definition.IsEmpty)
             return 0;
-        var isFollower = definition.Type == TaskType.Periodic
-            && definition.After is not null;
-        return NewRecord + definition.Bytes.Length + Timer + FirstRun
-            + OfPeriodic(definition, isFollower, earlierRuns: 0, earlierBytes: 0, isFollower ? inherited : null);
+        var isFollower = definition.Type == TaskType.Periodic && definition.After is not null;
+        var laterBytes = OfPeriodic(
+            definition, isFollower, earlierRuns: 0, earlierBytes: 0, watchInForce: isFollower ? inherited : null);
+        return NewRecord + definition.Bytes.Length + Timer + FirstRun + laterBytes;
     }
 
     /// <summary>After an update, each run that has begun keeps the old body beside the new one.</summary>
@@ -96,47 +112,102 @@ internal static class TaskGrowth
         if (before is null || before.Runs.IsEmpty || definition.IsEmpty)
             return 0;
 
-        var bytes = 0L;
         var body = before.Definition.Body;
-        foreach (var run in body.SequenceEqual(definition.Body) ? default : before.Runs)
-            bytes += run is { Body: null, IsUntouched: false, HasOwnBody: false } ? body.Length : 0;
+        if (body.SequenceEqual(definition.Body))
+            return 0;
+
+        var bytes = 0L;
+        foreach (var run in before.Runs)
+        {
+            if (run is { Body: null, IsUntouched: false, HasOwnBody: false })
+                bytes += body.Length;
+        }
+
         return bytes;
     }
 
     private static int BytesOfTexts(LongJob job) => Encoding.UTF8.GetByteCount(job.Message)
         + Encoding.UTF8.GetByteCount(job.Worker) + Encoding.UTF8.GetByteCount(job.Log);
 
+    private static long OfLaterRuns(TaskRecord record)
+    {
+        var bytes = OfPeriodic(
+            record.Definition,
+            record.IsFollower,
+            earlierRuns: Math.Max(0, record.RunCount + record.MissedCount - 1),
+            earlierBytes: record.History?.Earlier.Length ?? 0,
+            watchInForce: record.Ledger?.Terms,
+            debts: record.Ledger?.Debts.Length ?? 0);
+
+        // The open runs of a follower have used their part of the reserve.
+        var usedBytes = record.IsFollower ? WaitingRun * record.Runs.Count : 0;
+        return Math.Max(0, bytes - usedBytes);
+    }
+
+    /// <summary>
+    /// The reserve for the history and the ledger of a periodic task. The earlier runs are all but the latest. Without
+    /// <paramref name="watchInForce"/>, the definition says whether the task is watched.
+    /// </summary>
     private static long OfPeriodic(
-        EncodedDefinition definition, bool isFollower, long earlierRuns, int earlierBytes, WatchTerms? inForce = null,
-        int debts = 0)
+        EncodedDefinition definition, bool isFollower, long earlierRuns, int earlierBytes,
+        WatchTerms? watchInForce = null, int debts = 0)
     {
         if (definition.Type != TaskType.Periodic)
             return 0;
 
-        // Twice the size, because a task that changes often has old frames that are not removed yet.
         var isAsync = definition.IsAsync;
-        var watch = inForce ?? definition.Watch;
-        var run = EarlierRun + (isAsync ? Token : 0) + (isFollower ? AfterRun : 0)
-            + (isAsync && watch.WithinMs != 0 ? Ledger.MaxMessageBytes : 0);
-        var room = definition.KeptRuns - 1;
-        var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, room) * run);
+        var watch = watchInForce ?? definition.Watch;
+        var isWatched = watch.WithinMs != 0;
+        var rowBytes = BytesOfRow(isAsync, isFollower, isWatched);
+        var maxRows = definition.KeptRuns - 1;
 
-        // A follower cannot refuse the runs of its predecessor. While they wait, they leave the history as it is.
-        return Math.Max(2 * ((room * run) - usedBytes), isFollower ? OpenRuns.MaxWaiting * WaitingRun : 0)
-            + (definition.Set.IsEmpty ? 0 : TableEntry) + OfLedger(watch, debts)
-            + (watch.WithinMs != 0 || isFollower ? OfOrder(definition, isAsync) : 0);
+        // A run with a long error must not use up what is reserved for the runs after it.
+        var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, maxRows) * rowBytes);
+
+        // The size is doubled, because a task that changes often has outdated copies that are not removed yet.
+        var historyBytes = 2 * ((maxRows * rowBytes) - usedBytes);
+
+        // A follower cannot refuse the runs of its predecessor. While they wait, its history does not grow, so the
+        // larger of the two reserves is enough.
+        var waitingBytes = isFollower ? OpenRuns.MaxWaiting * WaitingRun : 0;
+        var bytes = Math.Max(historyBytes, waitingBytes) + OfLedger(watch, debts);
+        if (!definition.Set.IsEmpty)
+            bytes += TableEntry;
+        if (isWatched || isFollower)
+            bytes += OfOrder(definition, isAsync);
+        return bytes;
     }
 
-    /// <summary>The tokens of a run that keeps failing, and the entries in the table of needs.</summary>
+    private static int BytesOfRow(bool isAsync, bool isFollower, bool isWatched)
+    {
+        var bytes = EarlierRun;
+        if (isAsync)
+            bytes += Token;
+        if (isFollower)
+            bytes += AfterRun;
+        if (isAsync && isWatched)
+            bytes += Ledger.MaxMessageBytes;
+        return bytes;
+    }
+
+    /// <summary>With in_order: the tokens of a run that keeps failing, and an entry for each task in needs.</summary>
     private static int OfOrder(EncodedDefinition definition, bool isAsync)
     {
-        return !definition.IsInOrder
-            ? 0
-            : (isAsync ? JobRules.MaxSecretsBytes : 0) + (OneNeed * definition.Needs.Length);
+        if (!definition.IsInOrder)
+            return 0;
+
+        var tokenBytes = isAsync ? JobRules.MaxSecretsBytes : 0;
+        return tokenBytes + (OneNeed * definition.Needs.Length);
     }
 
-    private static int OfLedger(WatchTerms watch, int debts) => watch.WithinMs == 0
-        ? 0
-        : EmptyLedger + (watch.OnlyLatest ? 0 : FirstSettled)
-            + (OneDebt * Math.Max(0, (watch.OnlyLatest ? 2 : Ledger.MaxDebts) - debts));
+    private static int OfLedger(WatchTerms watch, int debts)
+    {
+        if (watch.WithinMs == 0)
+            return 0;
+
+        // With only_latest, a ledger usually lists only its oldest and its newest debt, and no settled times are kept.
+        var maxDebts = watch.OnlyLatest ? 2 : Ledger.MaxDebts;
+        var settledBytes = watch.OnlyLatest ? 0 : FirstSettled;
+        return EmptyLedger + settledBytes + (OneDebt * Math.Max(0, maxDebts - debts));
+    }
 }

@@ -6,23 +6,34 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Keeps track of what a service may have done for a run. An attempt leaves a run in three ways: it fails and the run
-/// stays open, it is lost, or the run ends. Each passes through here. Pure functions.
+/// Keeps track of what a service may have done for a run: its <see cref="Work"/>. A run has the highest value of its
+/// attempts. For example, Monday's first attempt times out (Unknown), and its second cannot connect (NotStarted). The
+/// run's work stays Unknown, and the first attempt is kept as the deciding attempt. The other rules call
+/// <see cref="Fail"/>, <see cref="Lose"/> or <see cref="End"/> whenever an attempt is over. An open run with Work.None
+/// began before release 0.4, and is not tracked. Pure functions.
 /// </summary>
 internal static class WorkRules
 {
     private static readonly string Lost = RunErrors.NodeLost.English;
 
-    /// <summary>A new run gets the id of its scheduled time, which a run that is now forgotten may have had.</summary>
+    /// <summary>
+    /// Raises the work of a new run if a forgotten run may have had the same id. That run's work is in the ledger, or
+    /// else unknown.
+    /// </summary>
     public static OpenRun Begin(TaskAccount account, OpenRun run)
     {
-        if (run.Work == Work.None || run.Sequence != run.ScheduledMs || run.ScheduledMs > account.ForgottenUntilMs)
+        if (run.Work == Work.None)
             return run;
-        var work = account.Task.Ledger?.Find(run.ScheduledMs)?.Work ?? Work.Unknown;
-        return run with { Work = (Work)Math.Max((int)run.Work, (int)work) };
+
+        var mayReuseForgottenId = run.Sequence == run.ScheduledMs && run.ScheduledMs <= account.ForgottenUntilMs;
+        if (!mayReuseForgottenId)
+            return run;
+
+        var earlierWork = account.Task.Ledger?.Find(run.ScheduledMs)?.Work ?? Work.Unknown;
+        return run with { Work = (Work)Math.Max((int)run.Work, (int)earlierWork) };
     }
 
-    /// <summary>Returns the run with this as its last attempt.</summary>
+    /// <summary>Records a failed attempt of a run that stays open.</summary>
     public static OpenRun Fail(OpenRun run, FinishedRun attempt)
     {
         if (run.Work == Work.None)
@@ -35,8 +46,12 @@ internal static class WorkRules
     /// <summary>The current attempt will never get a result, and another one follows.</summary>
     public static OpenRun Lose(OpenRun run, long nowMs)
     {
-        // An accepted run is sent again only after an attempt that has failed without a response.
-        if (run.Work is Work.None or Work.InDoubt || run.IsWithWorker || OfAbandoned(run) == Work.NotStarted)
+        // None is not tracked, and InDoubt is already the highest value.
+        if (run.Work is Work.None or Work.InDoubt)
+            return run;
+
+        // An accepted run is sent again only after a failed attempt, which is already recorded.
+        if (run.IsWithWorker || OfAbandoned(run) == Work.NotStarted)
             return run;
         return run with { Work = Work.Unknown, DecidingAttempt = LostAttemptOf(run, nowMs) };
     }
@@ -56,20 +71,29 @@ internal static class WorkRules
         RunState.Accepted or RunState.Stopping => Work.Unknown,
     };
 
-    /// <summary>Returns the result of a run, given that of its last attempt.</summary>
-    public static FinishedRun End(OpenRun run, FinishedRun last) =>
-        run.Work == Work.None || last.Status == RunStatus.Ok ? WithoutWork(last)
-        : last.Work >= run.Work ? last
-        : last with { Work = run.Work, DecidingAttempt = DeciderOf(run) };
+    /// <summary>Returns the result of a run, given the result of its last attempt.</summary>
+    public static FinishedRun End(OpenRun run, FinishedRun last)
+    {
+        if (run.Work == Work.None || last.Status == RunStatus.Ok)
+            return WithoutWork(last);
+        if (last.Work >= run.Work)
+            return last;
+        return last with { Work = run.Work, DecidingAttempt = DeciderOf(run) };
+    }
 
     public static FinishedRun WithoutWork(FinishedRun run) =>
         run is { Work: Work.None, ProgressMillionths: 0, DecidingAttempt: null }
             ? run
             : run with { Work = Work.None, ProgressMillionths = 0, DecidingAttempt = null };
 
-    /// <summary>It stays in the history, so its texts are as short as an error.</summary>
-    private static FinishedRun? DeciderOf(OpenRun run) =>
-        run.Work == Work.NotStarted || (run.DecidingAttempt ?? run.LastAttempt) is not { } attempt ? null : attempt with
+    /// <summary>The attempt that gave the run its work, or null. The history keeps it, so its texts are cut.</summary>
+    private static FinishedRun? DeciderOf(OpenRun run)
+    {
+        var attempt = run.DecidingAttempt ?? run.LastAttempt;
+        if (run.Work == Work.NotStarted || attempt is null)
+            return null;
+
+        return attempt with
         {
             Answer = RunEnding.Cut(attempt.Answer, RunEnding.MostErrorCharacters),
             Message = RunEnding.Cut(attempt.Message, RunEnding.MostErrorCharacters),
@@ -79,4 +103,5 @@ internal static class WorkRules
             HasHungUp = false,
             DecidingAttempt = null,
         };
+    }
 }
