@@ -8,7 +8,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
-/// <summary>Finds and counts future runs. Thread-safe.</summary>
+/// <summary>
+/// Lists future runs for the API, and counts them for the timeline. It computes the times only once for all tasks that
+/// have the same <see cref="ScheduleKey"/>. Thread-safe.
+/// </summary>
 internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDisposable
 {
     /// <summary>Runs after this time are not counted.</summary>
@@ -17,7 +20,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
     /// <summary>Few tasks are due within this time, so their count is cheap and can be fresh.</summary>
     private static readonly TimeSpan Soon = TimeSpan.FromMinutes(20);
 
-    // Twice as far, because a count is used for a while.
+    // _soon counts twice as far as it is asked, because a count is reused while the time moves on.
     private readonly DueCount _soon = new(tasks, time, Soon * 2);
     private readonly DueCount _all = new(tasks, time, Ahead);
 
@@ -32,6 +35,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
     /// <summary>Returns the next runs, earliest first.</summary>
     public List<TaskRun> Find(DueQuery query)
     {
+        // The times that were missed before nowMs count as one run. With 0, each of these times is listed.
         var nowMs = query.MissesNothing ? 0 : time.GetUtcNow().ToUnixTimeMilliseconds();
         var found = new FirstFew<TaskRun, RunCursor>(query.Most);
         var times = new Dictionary<ScheduleKey, List<long>>();
@@ -41,19 +45,16 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (task.NextDueMs == 0 || task.NextDueMs >= query.UntilMs ||
-                (task.Phase == TaskPhase.Paused && !query.MissesNothing) ||
-                (query.Tasks.Type is { } type && task.Definition.Type != type) ||
-                !Offer(found, query, task, task.NextDueMs) ||
-                ScheduleKey.Of(task, terms, tasks.Calendars) is not { } key)
-            {
+            if (!MayHaveRunsIn(query, task) || !Offer(found, query, task, task.NextDueMs))
                 continue;
-            }
+            if (ScheduleKey.Of(task, terms, tasks.Calendars) is not { } key)
+                continue;
 
             if (!times.TryGetValue(key, out var later))
             {
                 key = key.ToKept();
-                times.Add(key, later = query.TimesAfterFirst(new SharedSchedule(key, task.NextDueMs, nowMs)));
+                later = query.TimesAfterFirst(new SharedSchedule(key, task.NextDueMs, nowMs));
+                times.Add(key, later);
             }
 
             foreach (var afterFirstMs in later)
@@ -72,19 +73,33 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
         _all.Dispose();
     }
 
-    /// <summary>Returns whether a later run of the same task may also be among the first.</summary>
+    private static bool MayHaveRunsIn(DueQuery query, in TaskFrame task)
+    {
+        if (task.NextDueMs == 0 || task.NextDueMs >= query.UntilMs)
+            return false;
+        if (task.Phase == TaskPhase.Paused && !query.MissesNothing)
+            return false;
+        return query.Tasks.Type is not { } type || task.Definition.Type == type;
+    }
+
+    /// <summary>
+    /// Adds a run to the result if it belongs there. Returns whether a later run of the same task can belong there.
+    /// </summary>
     private static bool Offer(FirstFew<TaskRun, RunCursor> found, DueQuery query, in TaskFrame task, long dueMs)
     {
-        var place = RunCursor.OfDue(dueMs, task.Id);
-        if (dueMs < query.SinceMs || query.After is { } after && place.CompareTo(after) <= 0)
+        var cursor = RunCursor.OfDue(dueMs, task.Id);
+        var isOnEarlierPage = query.After is { } after && cursor.CompareTo(after) <= 0;
+        if (dueMs < query.SinceMs || isOnEarlierPage)
             return true;
-        if (dueMs >= query.UntilMs || !found.Wants(place))
+        if (dueMs >= query.UntilMs || !found.Wants(cursor))
             return false;
+
         var run = TaskRun.Due(task, dueMs);
-        if (!run.IsOfTaskIn(query.Tasks)
-            || (query.OnlyWaiting && run.Queue == TaskQueue.Default && !task.Definition.IsInOrder))
+        if (!run.IsOfTaskIn(query.Tasks))
             return false;
-        found.Add(run, place);
+        if (query.OnlyWaiting && run.Queue == TaskQueue.Default && !task.Definition.IsInOrder)
+            return false;
+        found.Add(run, cursor);
         return true;
     }
 }
@@ -104,15 +119,16 @@ internal sealed record DueQuery
     /// <summary>The last run of the previous page.</summary>
     public RunCursor? After { get; init; }
 
-    /// <summary>Its times do not count.</summary>
+    /// <summary>Selects the tasks. The period of this selector is ignored.</summary>
     public required RunSelector Tasks { get; init; }
 
     /// <summary>Only runs that wait for their queue, or for their turn in order.</summary>
     public bool OnlyWaiting { get; init; }
 
-    /// <summary>For one task in order: it also sends each time of an outage or a pause.</summary>
+    /// <summary>Set it for a single task in order, which also sends each time of an outage or a pause.</summary>
     public bool MissesNothing { get; init; }
 
+    /// <summary>The maximum number of runs in the result.</summary>
     public required int Most { get; init; }
 
     /// <summary>
@@ -120,9 +136,12 @@ internal sealed record DueQuery
     /// </summary>
     public List<long> TimesAfterFirst(SharedSchedule schedule)
     {
+        // The cursor of a future run holds its due time as a negative EndMs.
+        var previousPageEndMs = -(After?.EndMs ?? 0);
+
         // Tasks that share an interval differ by up to one step, so include times that are just too early for the first
         // task.
-        var sinceMs = Math.Max(SinceMs, -(After?.EndMs ?? 0)) - DueTable.StepMs;
+        var sinceMs = Math.Max(SinceMs, previousPageEndMs) - DueTable.StepMs;
         var later = new List<long>();
         schedule.SkipTo(sinceMs);
         while (later.Count <= Most && schedule.MoveOn() && schedule.LastMs < UntilMs)
@@ -131,7 +150,7 @@ internal sealed record DueQuery
     }
 }
 
-/// <summary>The times of all tasks that have the same schedule and the same next time.</summary>
+/// <summary>Walks through the times of all tasks that have the same schedule and the same next time.</summary>
 /// <param name="key">What the tasks have in common.</param>
 /// <param name="firstMs">Their next time.</param>
 /// <param name="nowMs">The current time. All times missed before it count as one run.</param>
@@ -141,7 +160,7 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
     /// At most this many times are computed, which is 8 days of a schedule that runs every minute. For faster
     /// schedules, the later times are estimated from the average interval.
     /// </summary>
-    private const int MostComputed = 12_000;
+    private const int MaxComputed = 12_000;
 
     private readonly ISchedule? _schedule = key.Parse(firstMs);
     private long _runsLeft = key.RunsLeft;
@@ -178,17 +197,28 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
     /// <summary>Moves to the next time. Returns false if there is none.</summary>
     public bool MoveOn()
     {
-        var nextMs = --_runsLeft <= 0 || _schedule is null ? 0
-            : _computed < MostComputed ? _schedule.NextAfter(Math.Max(LastMs, nowMs))
-            : LastMs + (_spanMs / _computed);
-        if (_computed < MostComputed)
+        _runsLeft--;
+        var nextMs = FindNextMs();
+        if (_computed < MaxComputed)
         {
             _computed++;
             _spanMs += nextMs - LastMs;
         }
 
-        LastMs = key.EndAtMs != 0 && nextMs > key.EndAtMs ? 0 : nextMs;
+        var isAfterEnd = key.EndAtMs != 0 && nextMs > key.EndAtMs;
+        LastMs = isAfterEnd ? 0 : nextMs;
         return LastMs != 0;
+    }
+
+    private long FindNextMs()
+    {
+        if (_runsLeft <= 0 || _schedule is null)
+            return 0;
+        if (_computed < MaxComputed)
+            return _schedule.NextAfter(Math.Max(LastMs, nowMs));
+
+        var averageIntervalMs = _spanMs / _computed;
+        return LastMs + averageIntervalMs;
     }
 }
 
@@ -197,8 +227,8 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
 /// encoded, because decoding them for each task would be slow.</param>
 /// <param name="Next">The next time. For intervals, whose times differ between tasks, it is rounded to 10
 /// seconds.</param>
-/// <param name="EndAtMs">0 for none.</param>
-/// <param name="RunsLeft">How many runs max_runs still allows.</param>
+/// <param name="EndAtMs">The task's end_at, or 0 if it has none.</param>
+/// <param name="RunsLeft">How many runs max_runs still allows. long.MaxValue means no limit.</param>
 internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Next, long EndAtMs, long RunsLeft)
 {
     /// <summary>Enough for most terms.</summary>
@@ -208,9 +238,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
     public (CalendarTerms Terms, WorkCalendar Days)? Calendar { get; init; }
 
     /// <summary>Returns the key of a task, or null if it runs only once.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="terms">A buffer for the terms. The key is valid until the buffer is used again.</param>
-    /// <param name="calendars">The calendars.</param>
     public static ScheduleKey? Of(in TaskFrame task, byte[] terms, CalendarTable calendars)
     {
         var definition = task.Definition.Bytes;
@@ -248,10 +276,11 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
             }
         }
 
-        var asked = definition[..termsBytes];
+        var encodedTerms = definition[..termsBytes];
+        var mayBeInterval = encodedTerms.ContainsAny("@("u8);
         return new ScheduleKey(
-            asked.TryCopyTo(terms) ? terms.AsMemory(0, termsBytes) : asked.ToArray(),
-            asked.ContainsAny("@("u8) ? task.NextDueMs / DueTable.StepMs : task.NextDueMs,
+            encodedTerms.TryCopyTo(terms) ? terms.AsMemory(0, termsBytes) : encodedTerms.ToArray(),
+            mayBeInterval ? task.NextDueMs / DueTable.StepMs : task.NextDueMs,
             endAtMs,
             runsLeft)
         {
@@ -259,6 +288,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
         };
     }
 
+    /// <summary>Returns a copy that stays valid when the buffer of <see cref="Of"/> is used again.</summary>
     public ScheduleKey ToKept() => this with { Terms = Terms.ToArray() };
 
     public ISchedule? Parse(long startMs)

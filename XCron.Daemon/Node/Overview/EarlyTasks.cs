@@ -7,16 +7,18 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Finds the tasks that a wrong clock has left in the future. That means reading all tasks, so it is done only while a
+/// Finds the tasks for the problem ahead_of_clock. If a clock shows Friday on Monday, a daily task sends Friday's run
+/// and then waits for Saturday, even after the clock is corrected. The search reads all tasks. So it runs only while a
 /// run in the future is known, and so rarely that it uses at most 2 % of a core. Thread-safe.
 /// </summary>
 internal sealed class EarlyTasks(ITaskReader tasks, TimeProvider time)
 {
-    private const int RestsPerWork = 50;
+    /// <summary>A result is used for this many times as long as its search took.</summary>
+    private const int ReuseFactor = 50;
 
     private readonly Lock _lock = new();
     private TaskId[] _found = [];
-    private long _goodUntil = long.MinValue;
+    private long _reuseUntil = long.MinValue;
 
     /// <param name="latestRunMs">The latest scheduled time that any run has had.</param>
     public TaskId[] Find(long latestRunMs)
@@ -26,10 +28,11 @@ internal sealed class EarlyTasks(ITaskReader tasks, TimeProvider time)
             return [];
         lock (_lock)
         {
-            if (time.GetTimestamp() is var started && started >= _goodUntil)
+            var started = time.GetTimestamp();
+            if (started >= _reuseUntil)
             {
                 _found = [.. Scan(nowMs)];
-                _goodUntil = started + ((time.GetTimestamp() - started) * RestsPerWork);
+                _reuseUntil = started + ((time.GetTimestamp() - started) * ReuseFactor);
             }
 
             return Array.FindAll(
@@ -44,8 +47,10 @@ internal sealed class EarlyTasks(ITaskReader tasks, TimeProvider time)
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.Definition.Type == TaskType.Periodic && frame.ToRecord(queue: null) is var task
-                && EarlyRuns.IsAhead(task, tasks.Calendars, nowMs))
+            if (frame.Definition.Type != TaskType.Periodic)
+                continue;
+            var task = frame.ToRecord(queue: null);
+            if (EarlyRuns.IsAhead(task, tasks.Calendars, nowMs))
                 found.Add(task.Id);
         }
 

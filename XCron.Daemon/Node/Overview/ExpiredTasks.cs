@@ -3,7 +3,10 @@ using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Node.Overview;
 
-/// <summary>The tasks that have skipped a run at its deadline, while status may show that. Not thread-safe.</summary>
+/// <summary>
+/// Remembers the tasks that have skipped a run at its deadline, so that status need not read all tasks to find them.
+/// Status shows such a skip for a day, or without a time limit if the task has retry.for. Not thread-safe.
+/// </summary>
 internal sealed class ExpiredTasks
 {
     private readonly Dictionary<TaskId, long> _shownUntilMs = [];

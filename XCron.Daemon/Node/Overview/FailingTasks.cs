@@ -6,7 +6,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// The tasks whose last run failed, each with that failure and the first one after its last success. Not thread-safe.
+/// The tasks whose last run failed, for <see cref="RecentRuns"/>. Each task has the time of that failure, and the time
+/// of the first failure after its last success. Not thread-safe.
 /// </summary>
 internal sealed class FailingTasks
 {
@@ -32,11 +33,13 @@ internal sealed class FailingTasks
         }
     }
 
-    /// <summary>In any order.</summary>
+    /// <summary>Returns the tasks of one type, or all tasks for null, in any order.</summary>
     public FailingTask[] ToArray(TaskType? type) =>
-        [.. _failures.Values.Where(one => (type ?? one.Type) == one.Type)];
+        [.. _failures.Values.Where(task => type is null || task.Type == type)];
 
-    /// <summary>The task failed at these times. They are the same for a run that has just ended.</summary>
+    /// <summary>
+    /// Notes the first and the last failure of a task. They are the same for a run that has just ended.
+    /// </summary>
     public void Add(TaskRecord task, long sinceMs, long lastMs)
     {
         ref var known = ref CollectionsMarshal.GetValueRefOrAddDefault(_failures, task.Id, out var isKnown);

@@ -5,8 +5,10 @@ using XCron.Daemon.State.Encodings;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Sorts one-time tasks into a bounded number of groups. It merges whenever it is full, so a million random ids need
-/// no more room than a thousand. Not thread-safe.
+/// Sorts one-time tasks into a bounded number of groups, usually one for each family. A family is a name with * in
+/// place of each id, such as order/*/cancel. If the ids look like words, each task seems to be a family of its own. So
+/// this class merges such families by <see cref="IdGuess"/> whenever it is full, and a million random ids need no more
+/// room than a thousand. Not thread-safe.
 /// </summary>
 /// <typeparam name="TGroup">What is known of the tasks of one group.</typeparam>
 internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
@@ -14,13 +16,13 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
 {
     private readonly Dictionary<string, Entry> _entries = new(StringComparer.Ordinal);
 
-    // Invariant: the pattern of each is the name of a merged entry, which stays.
-    private readonly HashSet<IdGuess> _ids = [];
+    // The guesses that have merged families. Invariant: _entries keeps an entry for the pattern of each guess.
+    private readonly HashSet<IdGuess> _confirmed = [];
     private readonly byte[] _bytes = new byte[Family.MaxBytes];
     private readonly char[] _letters = new char[Family.MaxBytes];
     private int _addedSinceMerge;
 
-    /// <summary>Null if there is no room. The group is valid until the next call.</summary>
+    /// <summary>Returns the group of a task, or null if there is no room. It is valid until the next call.</summary>
     public TGroup? Find(EncodedDefinition task)
     {
         // A table of unrelated families stays full, and must not be merged again for each further task.
@@ -48,42 +50,51 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
 
     private Entry? Add(string family, EncodedDefinition task)
     {
-        var places = grouping == Grouping.Merged ? IdGuess.AllOf(family, task.Name, task.Url) : [];
-        if (_ids.Count > 0 && places.FirstOrDefault(_ids.Contains).Pattern is { } pattern)
+        var guesses = grouping == Grouping.Merged ? IdGuess.AllOf(family, task.Name, task.Url) : [];
+        if (_confirmed.Count > 0 && guesses.FirstOrDefault(_confirmed.Contains).Pattern is { } pattern)
             return _entries[pattern];
         if (_entries.Count >= maxGroups)
             return null;
 
         _addedSinceMerge++;
-        return _entries[family] = new() { Places = [.. places] };
+        var entry = new Entry { Guesses = [.. guesses] };
+        _entries[family] = entry;
+        return entry;
     }
 
-    /// <summary>The id of a family is the part in which most other families differ from it.</summary>
+    /// <summary>
+    /// Merges each family by the guess that it shares with the most other families. For example, user/alice/remind and
+    /// user/bob/remind become user/*/remind.
+    /// </summary>
     private void Merge()
     {
         _addedSinceMerge = 0;
-        var counts = _entries.Values.SelectMany(static entry => entry.Places).CountBy(static place => place)
+        var counts = _entries.Values.SelectMany(static entry => entry.Guesses).CountBy(static guess => guess)
             .ToDictionary();
-        var jobs = _entries.ToLookup(
-            one => one.Value.Places.Where(place => counts[place] >= place.Needed)
-                .OrderByDescending(place => counts[place]).FirstOrDefault(),
-            static one => one.Key);
-        foreach (var job in jobs.Where(static job => job.Key != default))
+        var familiesByGuess = _entries.ToLookup(pair => BestGuessOf(pair.Value), static pair => pair.Key);
+        foreach (var candidates in familiesByGuess.Where(static candidates => candidates.Key != default))
         {
-            var families = job.Where(family => _entries[family].Places.Length > 0).ToList();
-            if (families.Count < 2 || _ids.Count == maxGroups)
-                continue;
+            var families = candidates.Where(family => _entries[family].Guesses.Length > 0).ToList();
+            if (families.Count >= 2 && _confirmed.Count != maxGroups)
+                MergeInto(candidates.Key, families);
+        }
 
-            _ids.Add(job.Key);
-            _entries.TryAdd(job.Key.Pattern, new());
-            var merged = _entries[job.Key.Pattern];
-            merged.IsPattern = true;
-            merged.Places = [];
-            foreach (var family in families.Where(family => family != job.Key.Pattern))
-            {
-                merged.Group.Add(_entries[family].Group);
-                _entries.Remove(family);
-            }
+        // Returns the default value if no guess is shared by enough families.
+        IdGuess BestGuessOf(Entry entry) => entry.Guesses.Where(guess => counts[guess] >= guess.Needed)
+            .OrderByDescending(guess => counts[guess]).FirstOrDefault();
+    }
+
+    private void MergeInto(IdGuess guess, List<string> families)
+    {
+        _confirmed.Add(guess);
+        _entries.TryAdd(guess.Pattern, new());
+        var merged = _entries[guess.Pattern];
+        merged.IsPattern = true;
+        merged.Guesses = [];
+        foreach (var family in families.Where(family => family != guess.Pattern))
+        {
+            merged.Group.Add(_entries[family].Group);
+            _entries.Remove(family);
         }
     }
 
@@ -93,8 +104,8 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
 
         public bool IsPattern { get; set; }
 
-        /// <summary>Those of its first task. Empty once it is merged.</summary>
-        public IdGuess[] Places { get; set; } = [];
+        /// <summary>The guesses for the first task of the family. Empty once the entry is a merged one.</summary>
+        public IdGuess[] Guesses { get; set; } = [];
     }
 }
 
@@ -107,13 +118,16 @@ internal enum Grouping
 {
     ByFamily,
 
-    /// <summary>Families are one if they differ only in an id that xcron could not guess.</summary>
+    /// <summary>By family, but families are merged if they differ only in a part that seems to be an id.</summary>
     Merged,
 
     ByEndpoint,
 }
 
-/// <summary>The value of the filter family, or that of match if it is a pattern.</summary>
+/// <summary>
+/// The name of a group. A client selects its tasks with the API's filter "match" if the name is a pattern, and
+/// otherwise with the filter "family".
+/// </summary>
 internal readonly record struct FamilyName(string Text, bool IsPattern)
 {
     public string? Family => IsPattern ? null : Text;

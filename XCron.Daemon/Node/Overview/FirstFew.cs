@@ -12,18 +12,18 @@ internal sealed class FirstFew<TItem, TCursor>(int most)
 
     public bool IsFull => _kept.Count == most;
 
-    /// <summary>The place of the last item, if no more fit. Only items before it are wanted.</summary>
+    /// <summary>The cursor of the last kept item, or null while there is room. Only earlier items are wanted.</summary>
     public TCursor? Last { get; private set; }
 
-    /// <summary>Returns whether an item at this place would be among the first found so far.</summary>
-    public bool Wants(in TCursor place) => Last is not { } last || place.CompareTo(last) < 0;
+    /// <summary>Returns whether an item at this cursor would be among the first found so far.</summary>
+    public bool Wants(in TCursor cursor) => Last is not { } last || cursor.CompareTo(last) < 0;
 
-    public void Add(TItem item, in TCursor place)
+    public void Add(TItem item, in TCursor cursor)
     {
         if (!IsFull)
-            _kept.Enqueue(item, place);
-        else if (Wants(place))
-            _kept.DequeueEnqueue(item, place);
+            _kept.Enqueue(item, cursor);
+        else if (Wants(cursor))
+            _kept.DequeueEnqueue(item, cursor);
         if (IsFull && _kept.TryPeek(out _, out var last))
             Last = last;
     }

@@ -4,6 +4,7 @@ using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Node.Overview;
 
+/// <summary>Names a task in a finding, which is a problem or a notice of status.</summary>
 internal static class FoundTasks
 {
     public static FoundTask Of(TaskId id, EncodedDefinition task) => new()

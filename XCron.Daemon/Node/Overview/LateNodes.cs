@@ -9,29 +9,31 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Finds the runs behind runs_late, for one search. The state does not show whether a claimed attempt was sent. It
-/// counts as unsent if its host has no place for it, or if its request would have timed out by now.
+/// Finds the runs that a node with the problem runs_late has not sent. <see cref="UndoneRuns"/> creates one for each
+/// search. The state does not show whether a claimed attempt was sent. So an attempt counts as unsent if the node has
+/// no free slot for its host, or if its request would have timed out by now.
 /// </summary>
 internal sealed class LateNodes
 {
     private readonly ITaskReader _tasks;
     private readonly long _nowMs;
     private readonly long _lateByMs;
-    private readonly HashSet<ulong> _nodes;
-    private readonly HashSet<TaskId> _withoutPlace = [];
+    private readonly HashSet<ulong> _lateNodes;
+    private readonly HashSet<TaskId> _withoutSlot = [];
     private readonly HashSet<uint> _fullHosts = [];
 
-    public LateNodes(ITaskReader tasks, SlotLimits places, long nowMs, long lateByMs)
+    public LateNodes(ITaskReader tasks, SlotLimits slots, long nowMs, long lateByMs)
     {
         _tasks = tasks;
         _nowMs = nowMs;
         _lateByMs = lateByMs;
-        _nodes = [.. IncidentsOf(tasks).Select(static incident => incident.Subject)];
+        _lateNodes = [.. IncidentsOf(tasks).Select(static incident => incident.Subject)];
         foreach (var ((_, host), claims) in ReadClaims())
         {
-            var ofHost = places.OfHost(claims.Max(static claim => claim.QueueSlots));
-            _withoutPlace.UnionWith(claims.Order().Skip(ofHost).Select(static claim => claim.Task));
-            if (claims.Count >= ofHost)
+            // The oldest claims have the slots of the host, and the other claims wait.
+            var hostSlots = slots.OfHost(claims.Max(static claim => claim.QueueSlots));
+            _withoutSlot.UnionWith(claims.Order().Skip(hostSlots).Select(static claim => claim.Task));
+            if (claims.Count >= hostSlots)
                 _fullHosts.Add(host);
         }
     }
@@ -39,35 +41,48 @@ internal sealed class LateNodes
     public static IEnumerable<Incident> IncidentsOf(ITaskReader tasks) =>
         tasks.OpenIncidents.Where(static incident => incident.Kind == IncidentKind.RunsLate);
 
+    /// <summary>Returns the late run of a task, or null if it has none.</summary>
     public UndoneRun? Judge(in TaskFrame task)
     {
-        if ((FindUnclaimedSinceMs(task) ?? FindClaimedSinceMs(task)) is not { } sinceMs || sinceMs > _lateByMs)
+        var unsentSinceMs = FindUnclaimedSinceMs(task) ?? FindClaimedSinceMs(task);
+        if (unsentSinceMs is not { } sinceMs || sinceMs > _lateByMs)
             return null;
         var isHostFull = _fullHosts.Contains(TargetId.OfUrl(task.Definition.Utf8Url).Host);
         return new(sinceMs, IsProblem: true) { Traits = isHostFull ? UndoneTraits.HostIsFull : UndoneTraits.None };
     }
 
-    /// <summary>queue_backlog counts those in a queue, and runs_retrying the retries of one-time tasks.</summary>
+    /// <summary>
+    /// Leaves out the runs in a queue, which queue_backlog counts, and the retries of one-time tasks, which
+    /// runs_retrying counts.
+    /// </summary>
     private long? FindUnclaimedSinceMs(in TaskFrame task)
     {
-        var isOfLateNode = _nodes.Contains(_tasks.Ownership.Of(ShardId.Of(task.Id)).Node.Value);
-        if (!isOfLateNode || !task.Definition.Queue.IsEmpty || WaitingRun.Find(task, _tasks, _nowMs) is not { } run)
+        var isOfLateNode = _lateNodes.Contains(_tasks.Ownership.Of(ShardId.Of(task.Id)).Node.Value);
+        if (!isOfLateNode || !task.Definition.Queue.IsEmpty)
+            return null;
+        if (WaitingRun.Find(task, _tasks, _nowMs) is not { } run)
             return null;
         return run.IsRetry && task.Definition.Type == TaskType.OneShot ? null : run.SinceMs;
     }
 
     private long? FindClaimedSinceMs(in TaskFrame task)
     {
-        if (FindClaimed(task) is not { } run || (run.IsFailing && task.Definition.Type == TaskType.OneShot))
+        if (FindClaimed(task) is not { } run)
             return null;
-        if (!_withoutPlace.Contains(task.Id) && _nowMs - run.ClaimedMs <= task.Definition.TimeoutMs)
+        if (run.IsFailing && task.Definition.Type == TaskType.OneShot)
             return null;
-        return task.ToRecord(queue: null).FreeSinceMs(run);
+
+        var mayBeSent = !_withoutSlot.Contains(task.Id) && _nowMs - run.ClaimedMs <= task.Definition.TimeoutMs;
+        return mayBeSent ? null : task.ToRecord(queue: null).FreeSinceMs(run);
     }
 
-    private OpenRun? FindClaimed(in TaskFrame task) =>
-        task.IsRunning && task.ToRecord(queue: null).Run is { State: RunState.Claimed } run
-        && _nodes.Contains(run.ClaimedBy.Node.Value) ? run : null;
+    /// <summary>Returns the run of a task if a late node has claimed it.</summary>
+    private OpenRun? FindClaimed(in TaskFrame task)
+    {
+        if (!task.IsRunning || task.ToRecord(queue: null).Run is not { State: RunState.Claimed } run)
+            return null;
+        return _lateNodes.Contains(run.ClaimedBy.Node.Value) ? run : null;
+    }
 
     private Dictionary<(ulong Node, uint Host), List<(long AtMs, TaskId Task, int QueueSlots)>> ReadClaims()
     {
@@ -79,7 +94,8 @@ internal sealed class LateNodes
             if (FindClaimed(task) is not { } run)
                 continue;
             var key = (run.ClaimedBy.Node.Value, TargetId.OfUrl(task.Definition.Utf8Url).Host);
-            var claims = CollectionsMarshal.GetValueRefOrAddDefault(all, key, out _) ??= [];
+            ref var claims = ref CollectionsMarshal.GetValueRefOrAddDefault(all, key, out _);
+            claims ??= [];
             claims.Add((run.ClaimedMs, task.Id, _tasks.Queues.Of(task.Definition)?.Limits.MaxConcurrent ?? 0));
         }
 

@@ -33,7 +33,7 @@ internal sealed class OutcomeCounts
     public void Add(long scheduledMs, RunStatus status, bool isLate)
     {
         var step = scheduledMs / StepMs;
-        if (!TryReach(step))
+        if (!TryMakeRoom(step))
             return;
         ref var counts = ref _steps[step % Steps];
         counts.Late += isLate ? 1 : 0;
@@ -56,21 +56,24 @@ internal sealed class OutcomeCounts
         for (var step = Math.Max(0, other._newest - Steps + 1); step <= other._newest; step++)
         {
             var counts = other._steps[step % Steps];
-            if (counts != default && TryReach(step))
+            if (counts != default && TryMakeRoom(step))
                 _steps[step % Steps].Add(counts);
         }
     }
 
-    /// <summary>Adds each count to the step of the given row that contains its start.</summary>
+    /// <summary>
+    /// Adds the counts to the steps of a timeline, which begins at fromMs and has steps of stepMs. Each count of 10
+    /// seconds goes to the step in which these seconds begin.
+    /// </summary>
     public void AddTo(long fromMs, long stepMs, Span<Outcomes> row)
     {
         var first = Math.Max((fromMs + StepMs - 1) / StepMs, Math.Max(0, _newest - Steps + 1));
         for (var step = first; step <= _newest; step++)
         {
-            var place = ((step * StepMs) - fromMs) / stepMs;
-            if (place >= row.Length)
+            var index = ((step * StepMs) - fromMs) / stepMs;
+            if (index >= row.Length)
                 return;
-            row[(int)place].Add(_steps[step % Steps]);
+            row[(int)index].Add(_steps[step % Steps]);
         }
     }
 
@@ -81,7 +84,7 @@ internal sealed class OutcomeCounts
     }
 
     /// <summary>Makes room for a step. Returns false if the step is older than a day.</summary>
-    private bool TryReach(long step)
+    private bool TryMakeRoom(long step)
     {
         if (step <= _newest - Steps || step < 0)
             return false;

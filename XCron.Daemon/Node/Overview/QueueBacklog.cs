@@ -8,15 +8,17 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// The due runs that wait for one queue, and a forecast for them. The forecast needs all of them, but the figures are
-/// only about those that the query wants. Only its search changes it.
+/// The due runs that wait for one queue, and a forecast of when they will start. <see cref="QueueBacklogs"/> fills it
+/// during one search, and status shows it. A run is "wanted" if the query selects its task, for example by team. The
+/// forecast uses all runs, because they share the queue. The counts and times cover only the wanted runs.
 /// </summary>
+/// <param name="lateByMs">A run that has waited since this time or longer is late.</param>
 internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long nowMs, long lateByMs)
 {
     /// <summary>A forecast beyond a year says nothing.</summary>
     private const double MaxForecastMs = 365 * 86_400_000.0;
 
-    private readonly (long Steps, double PerSecond)? _pace = queue.Limits.IsPaused ? null : progress.Read(nowMs);
+    private readonly (long Steps, double PerSecond)? _rate = queue.Limits.IsPaused ? null : progress.Read(nowMs);
     private readonly List<FoundTask> _tasks = [];
 
     // The runs by their age and by the time to their deadline. Both are rounded, so that the groups stay few.
@@ -29,13 +31,16 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
 
     public QueueLimits Limits { get; } = queue.Limits;
 
-    /// <summary>Since when the oldest has waited, also if it is a retry. The maximum if none waits.</summary>
+    /// <summary>Since when the oldest run has waited, even if it is a retry. long.MaxValue if no run waits.</summary>
     public long OldestMs { get; private set; } = long.MaxValue;
 
-    /// <summary>This and the following leave out the retries of one-time tasks, which runs_retrying counts.</summary>
+    /// <summary>
+    /// How many runs wait. This count, SinceMs and Tasks leave out the retries of one-time tasks, because the finding
+    /// runs_retrying counts those retries.
+    /// </summary>
     public long Count { get; private set; }
 
-    /// <summary>Since when the oldest could have gone, but for the limits of the queue.</summary>
+    /// <summary>Since when only the limits of the queue have held the oldest run back.</summary>
     public long SinceMs { get; private set; } = long.MaxValue;
 
     public IReadOnlyList<FoundTask> Tasks => _tasks;
@@ -46,14 +51,20 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
 
     public bool IsLate => SinceMs <= lateByMs;
 
-    public double? PerSecond => _pace?.PerSecond;
+    public double? PerSecond => _rate?.PerSecond;
 
-    /// <summary>When all that wait now will have had their turn. Null if that is not known.</summary>
-    public long? EndMs =>
-        1000 * _waiting / PerSecond is > 0 and < MaxForecastMs and var leftMs ? nowMs + (long)leftMs : null;
+    /// <summary>When all runs that wait now will have started. Null if that is not known.</summary>
+    public long? EndMs
+    {
+        get
+        {
+            var remainingMs = 1000 * _waiting / PerSecond;
+            return remainingMs is > 0 and < MaxForecastMs ? nowMs + (long)remainingMs.Value : null;
+        }
+    }
 
     /// <summary>Whether the slots are mostly spent on attempts that fail, and runs_retrying says so.</summary>
-    public bool IsServiceFailing => _lateRetrying > 0 && 2 * _retrying >= (_pace?.Steps ?? 0);
+    public bool IsServiceFailing => _lateRetrying > 0 && 2 * _retrying >= (_rate?.Steps ?? 0);
 
     /// <summary>Whether the forecast has said for long enough that runs will miss their deadline.</summary>
     public bool IsRunningOut { get; set; }
@@ -67,11 +78,12 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     public void Add(in TaskFrame task, in WaitingRun run, bool isWanted)
     {
         _waiting++;
-        OldestMs = isWanted ? Math.Min(OldestMs, run.SinceMs) : OldestMs;
+        if (isWanted)
+            OldestMs = Math.Min(OldestMs, run.SinceMs);
         if (run.IsRetry && task.Definition.Type == TaskType.OneShot)
             return;
 
-        var key = (Round(nowMs - run.SinceMs), Round(Math.Max(0, run.DeadlineMs - nowMs)));
+        var key = (RoundDuration(nowMs - run.SinceMs), RoundDuration(Math.Max(0, run.DeadlineMs - nowMs)));
         ref var group = ref CollectionsMarshal.GetValueRefOrAddDefault(_groups, key, out _);
         group.All++;
         if (!isWanted)
@@ -91,16 +103,21 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     public void AddRetrying(long failingSinceMs, bool isWanted)
     {
         _retrying++;
-        _lateRetrying += isWanted && failingSinceMs <= lateByMs ? 1 : 0;
+        if (isWanted && failingSinceMs <= lateByMs)
+            _lateRetrying++;
     }
 
-    /// <summary>How many runs will miss their deadline at the recent rate. Null if that rate is not known.</summary>
+    /// <summary>
+    /// Returns how many runs will miss their deadline at the recent rate, or null if that rate is not known. For
+    /// example, a queue starts 2 runs a second, and 100 runs of the same age have 30 seconds left. If 10 older runs
+    /// start first, 50 of the 100 start in time, and 50 are at risk.
+    /// </summary>
     public (long All, long Wanted)? CountAtRisk()
     {
         if (PerSecond is not { } perSecond)
             return null;
 
-        // The oldest go first. Those of the same age are mixed, and one that expires takes no turn.
+        // The oldest runs start first. Runs of the same age start in any order, and a run that expires takes no turn.
         var ahead = 0.0;
         var all = 0.0;
         var wanted = 0.0;
@@ -110,7 +127,8 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
             var expired = 0.0;
             foreach (var ((_, leftMs), runs) in sameAge)
             {
-                var lateShare = 1 - Math.Clamp(((perSecond * leftMs / 1000) - ahead) / together, 0, 1);
+                var turnsInTime = (perSecond * leftMs / 1000) - ahead;
+                var lateShare = 1 - Math.Clamp(turnsInTime / together, 0, 1);
                 expired += lateShare * runs.All;
                 wanted += lateShare * runs.Wanted;
             }
@@ -123,7 +141,7 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     }
 
     /// <summary>Keeps the highest seven bits, which is exact to 2 %.</summary>
-    private static long Round(long ms)
+    private static long RoundDuration(long ms)
     {
         var dropped = Math.Max(0, BitOperations.Log2((ulong)ms) - 6);
         return ms >> dropped << dropped;

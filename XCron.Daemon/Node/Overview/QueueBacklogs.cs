@@ -9,8 +9,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Finds the due runs that wait for their queues. It reads tasks only while an owner reports such runs. Nothing here is
-/// stored: a node that starts learns the rates again, and takes its first verdict from the open alerts. Thread-safe.
+/// Finds the due runs that wait for their queues, for status, alerts and metrics. For each queue it keeps a verdict on
+/// whether the backlog is "running out", which means that runs will miss their deadline. It reads tasks only while an
+/// owner reports waiting runs. Nothing here is stored: a node that starts learns the rates again, and takes its first
+/// verdicts from the open alerts. Thread-safe.
 /// </summary>
 internal sealed class QueueBacklogs
 {
@@ -19,7 +21,7 @@ internal sealed class QueueBacklogs
     private readonly ReusedResults<BacklogQuery, QueueBacklog[]> _results;
     private readonly ConcurrentDictionary<string, QueueProgress> _progress = new(StringComparer.Ordinal);
 
-    // For each queue with a backlog. Only searches use it, and they wait for each other.
+    // The verdict on each queue with a backlog. It needs no lock, because only searches use it, one at a time.
     private Dictionary<string, Verdict> _verdicts = [];
 
     public QueueBacklogs(ITaskReader tasks, TimeProvider time)
@@ -54,7 +56,7 @@ internal sealed class QueueBacklogs
         progress.LastRetrySuccessMs = run.EndMs;
     }
 
-    /// <summary>Queues have new limits, or are gone.</summary>
+    /// <summary>Starts a new measurement for each queue that has new limits, and forgets deleted queues.</summary>
     public void QueuesChanged()
     {
         foreach (var queue in _tasks.Queues.All)
@@ -109,24 +111,33 @@ internal sealed class QueueBacklogs
                 && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
             if (WaitingRun.Find(task, _tasks, nowMs) is { } run)
                 backlog.Add(task, run, isWanted);
-            if (task is { IsRunning: true, Phase: TaskPhase.Scheduled, Definition.Type: TaskType.OneShot }
-                && task.ToRecord(queue: null).Runs.FindFailing() is { } failing
-                && !working.OnlyWaitsForItsTurn(task, failing))
+            if (FindFailingOneTimeRun(task) is { } failing && !working.OnlyWaitsForItsTurn(task, failing))
                 backlog.AddRetrying(failing.FailingSinceMs, isWanted);
         }
     }
 
-    /// <summary>The verdict follows the forecast when that has differed from it for late_after.</summary>
+    private static OpenRun? FindFailingOneTimeRun(in TaskFrame task) =>
+        task is { IsRunning: true, Phase: TaskPhase.Scheduled, Definition.Type: TaskType.OneShot }
+            ? task.ToRecord(queue: null).Runs.FindFailing()
+            : null;
+
+    /// <summary>
+    /// Returns the new verdict on a backlog, and writes it into the backlog. The verdict changes only after the
+    /// forecast has contradicted it for late_after. With a late_after of 60 seconds, a forecast that is bad for 40
+    /// seconds changes nothing.
+    /// </summary>
     private Verdict Judge(QueueBacklog backlog, TimeSpan lateAfter)
     {
         var verdict = _verdicts.GetValueOrDefault(backlog.Name) ?? FirstVerdictOn(backlog.Name);
         var atRisk = backlog.CountAtRisk();
         var isAtRisk = atRisk is null ? verdict.IsRunningOut : atRisk.Value.All > 0;
         var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
-        verdict = isAtRisk == verdict.IsRunningOut || _time.GetElapsedTime(differsSince) >= lateAfter
+        var followsForecast = isAtRisk == verdict.IsRunningOut || _time.GetElapsedTime(differsSince) >= lateAfter;
+        verdict = followsForecast
             ? verdict with { IsRunningOut = isAtRisk, DiffersSince = null }
             : verdict with { DiffersSince = differsSince };
 
+        // The verdict is about the whole queue, but the query may be only about the runs of one team.
         var concernsOnlyOthers = !backlog.HasDeadlines || atRisk is { All: > 0, Wanted: 0 };
         backlog.IsRunningOut = verdict.IsRunningOut && !concernsOnlyOthers;
         backlog.HasLasted = verdict.WasReported || _time.GetElapsedTime(verdict.FirstSeen) >= lateAfter;
@@ -137,7 +148,10 @@ internal sealed class QueueBacklogs
     {
         var alerts = _tasks.OpenIncidents.FindingsOf(FindingKinds.QueueBacklog).Where(found => found.Name == queue)
             .ToList();
-        return new(_time.GetTimestamp(), alerts.Count > 0, alerts.Exists(static found => found.RunningOut));
+        return new(
+            FirstSeen: _time.GetTimestamp(),
+            WasReported: alerts.Count > 0,
+            IsRunningOut: alerts.Exists(static found => found.RunningOut));
     }
 
     /// <param name="FirstSeen">The timestamp at which this node found the backlog.</param>

@@ -3,22 +3,26 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// How fast the backlog of one queue shrinks. A step is a first attempt, or a retry that succeeds. Every node counts
-/// them from the log. Thread-safe.
+/// Measures how fast the backlog of one queue shrinks, for the forecast of <see cref="QueueBacklog"/>. It counts steps:
+/// a step is a first attempt, or a retry that succeeds. The steps of about one second form a sample, and the latest
+/// samples give the rate. Every node counts the steps from the log. Thread-safe.
 /// </summary>
-/// <param name="limits">With other limits, the count begins again.</param>
+/// <param name="limits">The limits under which the rate is measured. New limits need a new instance.</param>
 /// <param name="resumedMs">When the queue's last pause ended, or 0.</param>
 internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
 {
     private const int MaxSamples = 16;
     private const long MinSampleMs = 1000;
 
-    /// <summary>Slots become free in waves. So that the samples span several, each has a part of all slots.</summary>
+    /// <summary>
+    /// Slots often become free together, in waves. A sample stays open until it has a step for a quarter of the slots
+    /// in use, so that the samples together span several waves.
+    /// </summary>
     private const int SamplesPerWave = 4;
 
     private readonly Lock _lock = new();
 
-    // Oldest first. Only the newest grows.
+    // The oldest sample comes first. Only the newest sample gets further steps.
     private readonly List<(long FirstMs, long Steps)> _samples = [];
     private long _lastMs;
 
@@ -34,7 +38,7 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
     }
 
     /// <param name="atMs">The time in the log.</param>
-    /// <param name="waitedSinceMs">Since when its run could have gone.</param>
+    /// <param name="waitedSinceMs">Since when the run of this step has been ready to start.</param>
     /// <param name="running">How many slots are in use.</param>
     public void NoteStep(long atMs, long waitedSinceMs, long running)
     {
@@ -48,8 +52,9 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
             if (wasIdle || isClockSetBack)
                 _samples.Clear();
             _lastMs = atMs;
-            if (_samples is [.., var (firstMs, steps)] && (isInNewest || steps < running / SamplesPerWave))
-                _samples[^1] = (firstMs, steps + 1);
+            var growsNewest = _samples.Count > 0 && (isInNewest || _samples[^1].Steps < running / SamplesPerWave);
+            if (growsNewest)
+                _samples[^1] = (_samples[^1].FirstMs, _samples[^1].Steps + 1);
             else
                 _samples.Add((atMs, 1));
             if (_samples.Count > MaxSamples)
@@ -65,13 +70,15 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
             if (_samples is not [var oldest, ..] || nowMs - oldest.FirstMs < MinSampleMs)
                 return null;
 
-            // The complete samples are exact, but only the time up to now shows that the queue has stalled.
+            // The lower of two rates counts. The rate of the complete samples is exact, but only the rate up to now
+            // shows that the queue has stalled.
             var steps = _samples.Sum(static sample => sample.Steps);
             var newest = _samples[^1];
             var perMs = (double)steps / (nowMs - oldest.FirstMs);
             if (newest.FirstMs > oldest.FirstMs)
                 perMs = Math.Min(perMs, (double)(steps - newest.Steps) / (newest.FirstMs - oldest.FirstMs));
-            return (steps, limits.MaxPerSecond > 0 ? Math.Min(1000 * perMs, limits.MaxPerSecond) : 1000 * perMs);
+            var perSecond = 1000 * perMs;
+            return (steps, limits.MaxPerSecond > 0 ? Math.Min(perSecond, limits.MaxPerSecond) : perSecond);
         }
     }
 }

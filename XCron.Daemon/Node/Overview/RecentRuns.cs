@@ -9,9 +9,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// The recent runs of the whole cluster: the latest runs, the latest failed runs, the current runs, and the number of
-/// runs by outcome for each 10 seconds of the last day. All of this is in memory and has a fixed maximum size. Runs
-/// from before this node started are read from the state. Thread-safe.
+/// The recent runs of the whole cluster: the latest runs, the latest failed runs, the open runs, and the number of runs
+/// by outcome for each 10 seconds of the last day. The applier reports every change to it, and the API reads it. All of
+/// this is in memory and has a fixed maximum size. After a snapshot is loaded, background work "seeds" the lists with
+/// the earlier runs from the histories of the tasks. Thread-safe.
 /// </summary>
 internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRuns
 {
@@ -19,10 +20,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public const int Kept = FailureLog.Kept;
 
     /// <summary>How many tasks with current runs are noted. If there are more, the state still counts them.</summary>
-    private const int MostOpen = 10_000;
+    private const int MaxOpenTasks = 10_000;
 
-    /// <summary>How many of the latest attempts are kept that failed and were to be retried.</summary>
-    private const int AttemptsKept = 5000;
+    /// <summary>How many failed attempts are kept. These are attempts after which a retry was planned.</summary>
+    private const int MaxKeptAttempts = 5000;
 
     /// <summary>A run that starts later than this after its scheduled time counts as late.</summary>
     private const long OnTimeMs = 1000;
@@ -31,20 +32,24 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private readonly Lock _lock = new();
 
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
-    private readonly RunQueue<TaskRun> _latest = new(IdOf);
-    private readonly RunQueue<TaskRun> _failed = new(IdOf);
+    private readonly RunQueue<TaskRun> _latest = new(KeyIfReopenable);
+    private readonly RunQueue<TaskRun> _failed = new(KeyIfReopenable);
     private readonly HashSet<TaskId> _open = [];
     private readonly Queue<(TaskId Task, FinishedRun Attempt)> _attempts = new();
     private readonly FailingTasks _failing = new();
     private readonly ExpiredTasks _expired = new();
     private readonly OutcomeCounts _outcomes = new();
-    private int _replaced;
+
+    // Rises whenever the state is replaced, so that the seeding of an older state is discarded.
+    private int _generation;
+
+    // The latest scheduled time of any run. If it is in the future, a clock was ahead.
     private long _latestScheduledMs;
     private EarlyTasks? _early;
     private UndoneRuns? _undone;
     private QueueBacklogs? _backlogs;
 
-    // The latest end of a run that is not in _latest, and of a failed one that is not in _failed.
+    // The latest end of a run that is not in _latest, and the latest end of a failed run that is not in _failed.
     private long _forgottenUntilMs;
     private long _failedForgottenUntilMs;
 
@@ -70,10 +75,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         Backlogs.RunEnded(before, run);
         _inDoubt.RunEnded(before, run);
         var ended = TaskRun.Of(before, run).Shorten(MostCharacters);
-
-        // Runs that waited for their queue are not late.
-        var isLate = before.Runs.Find(run.Sequence) is { IsFromSchedule: true, Attempt: 1 } open
-            && run.StartMs - (before.Queue is null ? open.NotBeforeMs : open.ClaimedMs) > OnTimeMs;
+        var isLate = HasStartedLate(before, run);
         lock (_lock)
         {
             Keep(_latest, ended, ref _forgottenUntilMs);
@@ -108,7 +110,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         lock (_lock)
         {
-            if (_attempts.Count == AttemptsKept)
+            if (_attempts.Count == MaxKeptAttempts)
                 _attempts.Dequeue();
             _attempts.Enqueue((task, TaskRun.Shorten(attempt, MostCharacters)));
         }
@@ -141,10 +143,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         Backlogs.QueuesChanged();
         _inDoubt.Clear();
-        int replaced;
+        int generation;
         lock (_lock)
         {
-            replaced = ++_replaced;
+            _generation++;
+            generation = _generation;
             _latest.Clear();
             _failed.Clear();
             _open.Clear();
@@ -160,12 +163,12 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         var view = tasks.Freeze();
         var failures = tasks.Failures.Read();
         var counters = tasks.Counters;
-        var before = Seeded;
+        var earlierSeeding = Seeded;
         Seeded = (Start ?? Task.Run)(async () =>
         {
-            await before;
+            await earlierSeeding;
             using (view)
-                Seed(view, failures, counters, replaced);
+                Seed(view, failures, counters, generation);
         });
     }
 
@@ -195,7 +198,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         lock (_lock)
         {
             latestMs = _latestScheduledMs;
-            _early = _early ?? new(tasks, Time);
+            _early ??= new(tasks, Time);
         }
 
         return _early.Find(latestMs);
@@ -222,7 +225,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         }
     }
 
-    /// <summary>The latest scheduled time that a run can have which is not kept; 0 if all are kept.</summary>
+    /// <summary>
+    /// Returns the latest scheduled time that a forgotten run can have. It is 0 if all runs are kept, and long.MaxValue
+    /// until seeding has ended.
+    /// </summary>
     public long ForgottenUntilMs(bool onlyFailed)
     {
         lock (_lock)
@@ -285,11 +291,11 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         }
     }
 
-    /// <summary>Returns the kept attempts of all tasks, and the latest end that any other can have.</summary>
+    /// <summary>Returns the kept attempts of all tasks, and the latest end that a forgotten attempt can have.</summary>
     public ((TaskId Task, FinishedRun Attempt)[] Kept, long ForgottenUntilMs) ReadAllAttempts()
     {
         lock (_lock)
-            return ([.. _attempts], _attempts.Count < AttemptsKept ? 0 : _attempts.Peek().Attempt.EndMs);
+            return ([.. _attempts], _attempts.Count < MaxKeptAttempts ? 0 : _attempts.Peek().Attempt.EndMs);
     }
 
     /// <summary>Adds the outcomes of the runs whose scheduled times are in each of the steps.</summary>
@@ -306,11 +312,26 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         runs.Enqueue(run);
     }
 
-    /// <summary>False for an older end: a restore can reopen a run that had ended.</summary>
+    private static bool HasStartedLate(TaskRecord before, FinishedRun run)
+    {
+        if (before.Runs.Find(run.Sequence) is not { IsFromSchedule: true, Attempt: 1 } open)
+            return false;
+
+        // The time for which a run has waited for its queue does not count.
+        var expectedStartMs = before.Queue is null ? open.NotBeforeMs : open.ClaimedMs;
+        return run.StartMs - expectedStartMs > OnTimeMs;
+    }
+
+    /// <summary>
+    /// Whether an end belongs to an open run with the same number. An end from before the claim does not, because a
+    /// restore can reopen a run that had ended.
+    /// </summary>
     private static bool Ends(TaskRun end, TaskRun open) => end.Ended!.EndMs >= open.Open!.ClaimedMs;
 
-    /// <summary>Only these runs can end a second time.</summary>
-    private static (TaskId, long)? IdOf(TaskRun run) =>
+    /// <summary>
+    /// Only a failed or cancelled run can be reopened, so only such a run needs a key for its removal.
+    /// </summary>
+    private static (TaskId, long)? KeyIfReopenable(TaskRun run) =>
         run.Ended is { Status: RunStatus.Failed or RunStatus.Cancelled } ended ? (run.Task, ended.Sequence) : null;
 
     private QueueBacklogs NewBacklogs() => new(tasks, Time);
@@ -325,7 +346,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
                 : Array.ConvertAll(_failing.ToArray(TaskType.OneShot), static one => one.Task);
         }
 
-        // So all nodes name the same tasks.
+        // The ids are sorted so that all nodes name the same tasks.
         Array.Sort(ids);
         return ids;
     }
@@ -340,87 +361,105 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         if (record is null || record.Runs.IsEmpty)
             _open.Remove(id);
-        else if (_open.Count < MostOpen)
+        else if (_open.Count < MaxOpenTasks)
             _open.Add(id);
     }
 
-    private void Seed(FrozenTasks view, IReadOnlyList<FailedRun> failures, StateCounters counters, int replaced)
+    /// <summary>
+    /// Adds the runs of a loaded state to the lists. It runs in the background, while further runs end.
+    /// </summary>
+    private void Seed(FrozenTasks view, IReadOnlyList<FailedRun> failures, StateCounters counters, int generation)
     {
-        var latest = new FirstFew<TaskRun, RunCursor>(Kept + 1);
-        var failed = new OrderedDictionary<RunCursor, TaskRun>();
+        var stored = new StoredRuns();
         foreach (var run in failures.Reverse().Select(TaskRun.Of))
-            failed[run.Place] = run;
-        var outcomes = new OutcomeCounts();
-        var latestScheduledMs = 0L;
-        var seenRuns = 0L;
-        var seenSkips = 0L;
-        var forgottenUntilMs = 0L;
-        var failedForgottenUntilMs = 0L;
+            stored.Failed[run.Place] = run;
         foreach (var record in view.Tasks(onlyOld: true))
-        {
-            if (!record.Runs.IsEmpty || record.HasFailed)
-                NoteNow(record);
-            var account = new RecordAccount(record);
-            var history = account.Rows;
-            _inDoubt.Seed(account);
-            seenSkips += record.MissedCount;
-            if (record.MissedCount > 0 && history.Find(RunEnding.IsExpiry) is { } expiry)
-                NoteExpiry(record, expiry);
-            forgottenUntilMs = Math.Max(forgottenUntilMs, account.ForgottenUntilMs);
-            foreach (var run in history)
-            {
-                latestScheduledMs = Math.Max(latestScheduledMs, run.LastScheduledMs);
-                seenRuns += run.Status == RunStatus.Skipped ? 0 : 1;
-                outcomes.Add(run.ScheduledMs, run.Status, WasLate(record, run, history));
-                var place = new RunCursor(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
-                var isFailed = failed.ContainsKey(place);
-                if (run.IsFailure && !isFailed)
-                    failedForgottenUntilMs = Math.Max(failedForgottenUntilMs, run.EndMs);
-                if (!latest.Wants(place) && !isFailed)
-                    continue;
-
-                // A history also has the response, and the whole URL unless that has changed.
-                var ended = isFailed && run.IsUrlChanged
-                    ? failed[place]
-                    : TaskRun.Of(record, run).Shorten(MostCharacters);
-                latest.Add(ended, place);
-                if (isFailed)
-                    failed[place] = ended;
-            }
-        }
+            ReadTask(record, stored);
 
         lock (_lock)
         {
-            if (replaced != _replaced)
-                return;
-            PutBefore(_latest, latest.Take(), ref _forgottenUntilMs);
-            PutBefore(_failed, [.. failed.Values], ref _failedForgottenUntilMs);
-            _outcomes.Add(outcomes);
-            _latestScheduledMs = Math.Max(_latestScheduledMs, latestScheduledMs);
-
-            // Only the counters tell of the runs of tasks that are gone.
-            var nowMs = Time.GetUtcNow().ToUnixTimeMilliseconds();
-            var hasAll = seenRuns >= counters.RunsOk + counters.RunsFailed + counters.RunsCancelled
-                && seenSkips >= counters.RunsSkipped;
-            _failedForgottenUntilMs = Math.Max(_failedForgottenUntilMs, failedForgottenUntilMs);
-            forgottenUntilMs = hasAll ? Math.Min(Math.Max(forgottenUntilMs, _failedForgottenUntilMs), nowMs) : nowMs;
-            _forgottenUntilMs = Math.Max(_forgottenUntilMs, forgottenUntilMs);
+            if (generation == _generation)
+                AddStored(stored, counters);
         }
     }
 
-    /// <summary>Estimates from the history. The first comparison spares most runs the decoding of the task.</summary>
-    private static bool WasLate(TaskRecord task, FinishedRun run, List<FinishedRun> history) =>
-        run.Attempt == 1 && run.StartMs - run.ScheduledMs > OnTimeMs
-        && run.StartMs - run.ScheduledMs > OnTimeMs + task.Definition.Terms.JitterMs
-        && task.Queue is null && run.AfterRun.Length == 0
-        && !Repeats(run, history);
+    private void ReadTask(TaskRecord record, StoredRuns stored)
+    {
+        if (!record.Runs.IsEmpty || record.HasFailed)
+            NoteCurrentState(record);
+        var account = new RecordAccount(record);
+        var history = account.Rows;
+        _inDoubt.Seed(account);
+        stored.SkipCount += record.MissedCount;
+        if (record.MissedCount > 0 && history.Find(RunEnding.IsExpiry) is { } expiry)
+            NoteExpiry(record, expiry);
+        stored.ForgottenUntilMs = Math.Max(stored.ForgottenUntilMs, account.ForgottenUntilMs);
+        foreach (var run in history)
+        {
+            stored.LatestScheduledMs = Math.Max(stored.LatestScheduledMs, run.LastScheduledMs);
+            if (run.Status != RunStatus.Skipped)
+                stored.RunCount++;
+            stored.Outcomes.Add(run.ScheduledMs, run.Status, WasLate(record, run, history));
+            ListRun(record, run, stored);
+        }
+    }
 
-    /// <summary>A run that repeats an older due time was started by hand.</summary>
-    private static bool Repeats(FinishedRun run, List<FinishedRun> history) =>
+    private void ListRun(TaskRecord record, FinishedRun run, StoredRuns stored)
+    {
+        var cursor = new RunCursor(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
+        var isInFailureLog = stored.Failed.ContainsKey(cursor);
+        if (run.IsFailure && !isInFailureLog)
+            stored.FailedForgottenUntilMs = Math.Max(stored.FailedForgottenUntilMs, run.EndMs);
+        if (!stored.Latest.Wants(cursor) && !isInFailureLog)
+            return;
+
+        // The history is the better source, because it has the response and the whole URL. But if the task has got
+        // another URL since, only the log of failures knows what the run has called.
+        var ended = isInFailureLog && run.IsUrlChanged
+            ? stored.Failed[cursor]
+            : TaskRun.Of(record, run).Shorten(MostCharacters);
+        stored.Latest.Add(ended, cursor);
+        if (isInFailureLog)
+            stored.Failed[cursor] = ended;
+    }
+
+    /// <summary>The caller holds the lock.</summary>
+    private void AddStored(StoredRuns stored, StateCounters counters)
+    {
+        PutBefore(_latest, stored.Latest.Take(), ref _forgottenUntilMs);
+        PutBefore(_failed, [.. stored.Failed.Values], ref _failedForgottenUntilMs);
+        _outcomes.Add(stored.Outcomes);
+        _latestScheduledMs = Math.Max(_latestScheduledMs, stored.LatestScheduledMs);
+        _failedForgottenUntilMs = Math.Max(_failedForgottenUntilMs, stored.FailedForgottenUntilMs);
+
+        // Only the counters show that deleted tasks have had runs. If runs are missing, they can be from any time.
+        var nowMs = Time.GetUtcNow().ToUnixTimeMilliseconds();
+        var hasAll = stored.RunCount >= counters.RunsOk + counters.RunsFailed + counters.RunsCancelled
+            && stored.SkipCount >= counters.RunsSkipped;
+        var knownGapMs = Math.Max(stored.ForgottenUntilMs, _failedForgottenUntilMs);
+        _forgottenUntilMs = Math.Max(_forgottenUntilMs, hasAll ? Math.Min(knownGapMs, nowMs) : nowMs);
+    }
+
+    /// <summary>Estimates from the history what <see cref="HasStartedLate"/> knows for a run that ends now.</summary>
+    private static bool WasLate(TaskRecord task, FinishedRun run, List<FinishedRun> history)
+    {
+        // Most runs were on time, and for them the definition of the task need not be decoded.
+        var delayMs = run.StartMs - run.ScheduledMs;
+        if (run.Attempt != 1 || delayMs <= OnTimeMs)
+            return false;
+        if (delayMs <= OnTimeMs + task.Definition.Terms.JitterMs)
+            return false;
+
+        var hasWaitedOnPurpose = task.Queue is not null || run.AfterRun.Length > 0;
+        return !hasWaitedOnPurpose && !WasStartedByHand(run, history);
+    }
+
+    /// <summary>If Monday's run starts after Tuesday's run has ended, a person has started it.</summary>
+    private static bool WasStartedByHand(FinishedRun run, List<FinishedRun> history) =>
         history.Exists(other => other.EndMs < run.StartMs && other.ScheduledMs >= run.ScheduledMs);
 
     /// <summary>Uses the current state, because the task may have changed since the view was taken.</summary>
-    private void NoteNow(TaskRecord seen)
+    private void NoteCurrentState(TaskRecord seen)
     {
         var firstFailure = new RecordAccount(seen).Rows
             .TakeWhile(static run => run.Status != RunStatus.Ok)
@@ -449,9 +488,33 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     private static void PutBefore(RunQueue<TaskRun> runs, List<TaskRun> earlierLatestFirst, ref long forgottenUntilMs)
     {
-        TaskRun[] heard = [.. runs];
+        TaskRun[] observedSinceLoad = [.. runs];
         runs.Clear();
-        foreach (var run in earlierLatestFirst.AsEnumerable().Reverse().Concat(heard))
+        foreach (var run in earlierLatestFirst.AsEnumerable().Reverse().Concat(observedSinceLoad))
             Keep(runs, run, ref forgottenUntilMs);
+    }
+
+    /// <summary>What seeding has read from the histories and the log of failures so far.</summary>
+    private sealed class StoredRuns
+    {
+        /// <summary>
+        /// Holds one run more than is kept. That run is dropped later, and shows up to when runs are forgotten.
+        /// </summary>
+        public FirstFew<TaskRun, RunCursor> Latest { get; } = new(Kept + 1);
+
+        /// <summary>The runs in the log of failures, latest first.</summary>
+        public OrderedDictionary<RunCursor, TaskRun> Failed { get; } = [];
+
+        public OutcomeCounts Outcomes { get; } = new();
+
+        public long LatestScheduledMs { get; set; }
+
+        public long RunCount { get; set; }
+
+        public long SkipCount { get; set; }
+
+        public long ForgottenUntilMs { get; set; }
+
+        public long FailedForgottenUntilMs { get; set; }
     }
 }

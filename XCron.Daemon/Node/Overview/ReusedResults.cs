@@ -10,9 +10,10 @@ internal sealed class ReusedResults<TQuery, TResult>(Func<TQuery, TResult> searc
     private const int MaxResults = 256;
     private const int ReuseFactor = 20;
 
+    /// <summary>The result of a search that takes no longer than this is not kept.</summary>
     private static readonly TimeSpan Quick = TimeSpan.FromMilliseconds(20);
 
-    /// <summary>A search can also have taken long because the process has stalled.</summary>
+    /// <summary>Limits the reuse, because a search may have been slow only because the process had stalled.</summary>
     private static readonly TimeSpan MaxReuse = TimeSpan.FromSeconds(10);
 
     private readonly Lock _lock = new();
@@ -22,17 +23,26 @@ internal sealed class ReusedResults<TQuery, TResult>(Func<TQuery, TResult> searc
     {
         lock (_lock)
         {
-            if (_results.Remove(query, out var last) && time.GetElapsedTime(last.Began) is var age
-                && age < ReuseFactor * last.Took && age < last.Took + MaxReuse)
-                return (_results[query] = last).Result;
+            if (_results.Remove(query, out var last) && IsFresh(last.Began, last.Took))
+            {
+                _results[query] = last;
+                return last.Result;
+            }
 
             var began = time.GetTimestamp();
             var result = search(query);
             if (_results.Count == MaxResults)
                 _results.Clear();
-            if (time.GetElapsedTime(began) is var took && took > Quick)
+            var took = time.GetElapsedTime(began);
+            if (took > Quick)
                 _results[query] = (result, began, took);
             return result;
         }
+    }
+
+    private bool IsFresh(long began, TimeSpan took)
+    {
+        var age = time.GetElapsedTime(began);
+        return age < ReuseFactor * took && age < took + MaxReuse;
     }
 }

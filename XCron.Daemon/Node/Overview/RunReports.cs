@@ -15,16 +15,17 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Decides what to do about a run that is not done. Status, alerts, the console and the command line all show this
-/// answer, and <see cref="RunMessages"/> has its words.
+/// Decides what a person should do about a run that is not done: retry it, resume its task, check the service, and so
+/// on. Status, alerts, the console and the command line all show this advice, and <see cref="RunMessages"/> has its
+/// words. A "repair" is what the time needs, and a "caution" is a reason to think before repairing it.
 /// </summary>
-/// <param name="tasks">The state.</param>
 /// <param name="team">A report says nothing about a task outside this prefix. Null for all tasks.</param>
-/// <param name="defaultZone">For a task that has no zone.</param>
-/// <param name="nowMs">Deadlines are compared with it.</param>
+/// <param name="defaultZone">The zone for a task that has none.</param>
 internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defaultZone, long nowMs)
 {
-    /// <summary>Why xcron does not advise a repair that a time would need otherwise. Null if that is not so.</summary>
+    /// <summary>
+    /// Returns why xcron does not advise the repair that a time needs, or null if nothing is against it.
+    /// </summary>
     public static string? CautionOf(RepairOutcome? outcome) => outcome switch
     {
         RepairOutcome.DayIsDone => Cautions.DayIsDone,
@@ -39,7 +40,10 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         _ => null,
     };
 
-    /// <summary>The verdict for advice. Null unless xcron has given the time up, and it needs a success.</summary>
+    /// <summary>
+    /// Returns what the check says about repairing a time. Null unless xcron has given the time up although the time
+    /// needs a success.
+    /// </summary>
     public static RepairOutcome? Judge(RepairCheck check, TimeAccount time) =>
         Repair.For(time) is Repair.Retry or Repair.MakeUp ? check.Of(time, RepairAsk.Advice).Outcome : null;
 
@@ -60,29 +64,24 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
 
     public Zone ZoneOf(TaskRecord task) => tasks.ZoneOf(task) ?? defaultZone;
 
-    /// <summary>The run that blocks a task in order.</summary>
+    /// <summary>
+    /// Reports the run that blocks a task in order. The run can belong to another task than the waiter.
+    /// </summary>
     public TaskTime Of(Backlog backlog, TaskRecord waiter)
     {
-        var root = backlog.Root;
-        var isSeen = team?.Covers(backlog.Root.Name) != false;
-        var run = isSeen && root.Task is { } task ? Of(task, backlog.Time!, backlog.Cause!.Value) : new TaskTime
-        {
-            Name = isSeen ? ResponseValue.OrNull(root.Name) : null,
-            ScheduledTime = new Moment(root.ScheduledMs),
-            Timezone = ZoneOf(waiter).Timezone,
-            Repair = backlog.Time is null ? RepairWords.None : NameOf(Repair.For(backlog.Time)),
-            Cause = backlog.Cause?.Name() ?? RunCauses.Missing,
-            Next = new() { Action = isSeen ? NextActions.CreateTask : NextActions.AskOwner },
-        };
+        var isVisible = team is null || team.Covers(backlog.Root.Name);
+        var run = isVisible && backlog.Root.Task is { } task
+            ? Of(task, backlog.Time!, backlog.Cause!.Value)
+            : OfMissingOrHidden(backlog, waiter, isVisible);
 
-        // A month that waits for its last night to end needs nobody.
-        if (run is { Cause: RunCauses.Running, Outstanding: false, Failures: 0 }
-            && new RecordAccount(waiter).OutstandingCount == 0)
+        // For example, a monthly report waits for the last nightly job to end. Nobody needs to act then.
+        var isRunningNormally = run is { Cause: RunCauses.Running, Outstanding: false, Failures: 0 };
+        if (isRunningNormally && new RecordAccount(waiter).OutstandingCount == 0)
             run = run with { Next = new() { Action = NextActions.Wait } };
         return run with { Blocks = true, Waiting = backlog.Waiting, NeedsPerson = backlog.NeedsPerson };
     }
 
-    /// <summary>A run that is not settled.</summary>
+    /// <summary>Reports a time that is not settled.</summary>
     public TaskTime Of(TaskRecord task, TimeAccount time)
     {
         // A failed run that the ledger does not list has its status only in the history.
@@ -96,19 +95,23 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     public BackfillProgress ProgressOf(TaskRecord first, Backfill backfill)
     {
         var isActive = backfill.Times.Count > 0;
-        var step =
-            isActive ? tasks.Order.Down(first).Find(one => one.Id.Value == backfill.Steps[backfill.Step].TaskId) : null;
+        var step = isActive
+            ? tasks.Order.Down(first).Find(task => task.Id.Value == backfill.Steps[backfill.Step].TaskId)
+            : null;
         var stopped = step?.Backfill?.StoppedRun;
-        var isSeen = step is not null && team?.Covers(step) != false;
+        var isVisible = step is not null && team?.Covers(step) != false;
         var stoppedBy = stopped is not null ? BackfillWords.Run : ResponseValue.OrNull(backfill.StoppedBy);
         return new BackfillProgress
         {
             TaskId = first.Id.ToString(),
             Name = ResponseValue.OrNull(first.Definition.Name),
-            State = stoppedBy is not null ? BackfillWords.Stopped
-                : isActive ? BackfillWords.Running
-                : backfill.Done == backfill.Total ? BackfillWords.Done
-                : BackfillWords.Cancelled,
+            State = backfill switch
+            {
+                _ when stoppedBy is not null => BackfillWords.Stopped,
+                _ when isActive => BackfillWords.Running,
+                _ when backfill.Done == backfill.Total => BackfillWords.Done,
+                _ => BackfillWords.Cancelled,
+            },
             Since = new Moment(backfill.SinceMs),
             Until = new Moment(backfill.UntilMs),
             Timezone = ZoneOf(first).Timezone,
@@ -117,9 +120,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Total = backfill.Total,
             Done = backfill.Done,
             ScheduledTime = isActive ? new Moment(backfill.Times[0]) : null,
-            Step = isSeen ? ResponseValue.OrNull(step!.Definition.Name) ?? step.Id.ToString() : null,
+            Step = isVisible ? ResponseValue.OrNull(step!.Definition.Name) ?? step.Id.ToString() : null,
             StoppedBy = stoppedBy,
-            Run = stopped is not null && isSeen
+            Run = stopped is not null && isVisible
                 ? Of(step!, tasks.AccountOf(step!).At(stopped.ScheduledMs))
                 : null,
             StartTime = new Moment(backfill.BeganMs),
@@ -127,18 +130,33 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         };
     }
 
-    /// <summary>The failed run to begin with; null if none needs a success.</summary>
-    public TaskTime? OfFailure(TaskAccount account) =>
-        (account.NextRepair ?? (account.Task.OpenFailure is { } open ? account.At(open.ScheduledMs) : null))
-            is { IsUnsettled: true } time
-            ? Of(account.Task, time)
-            : null;
+    /// <summary>
+    /// Reports the failed run that a person should repair first. Null if no failed run needs a success.
+    /// </summary>
+    public TaskTime? OfFailure(TaskAccount account)
+    {
+        var time = account.NextRepair;
+        if (time is null && account.Task.OpenFailure is { } failure)
+            time = account.At(failure.ScheduledMs);
+        return time is { IsUnsettled: true } ? Of(account.Task, time) : null;
+    }
 
     /// <summary>The oldest outstanding run; null if there is none.</summary>
     public TaskTime? OfOutstanding(TaskAccount account) =>
         account.Outstanding.FirstOrDefault() is { ScheduledMs: not 0 } oldest
             ? Of(account.Task, account.At(oldest.ScheduledMs))
             : null;
+
+    /// <summary>Reports a blocking run whose task does not exist, or belongs to another team.</summary>
+    private TaskTime OfMissingOrHidden(Backlog backlog, TaskRecord waiter, bool isVisible) => new()
+    {
+        Name = isVisible ? ResponseValue.OrNull(backlog.Root.Name) : null,
+        ScheduledTime = new Moment(backlog.Root.ScheduledMs),
+        Timezone = ZoneOf(waiter).Timezone,
+        Repair = backlog.Time is null ? RepairWords.None : NameOf(Repair.For(backlog.Time)),
+        Cause = backlog.Cause?.Name() ?? RunCauses.Missing,
+        Next = new() { Action = isVisible ? NextActions.CreateTask : NextActions.AskOwner },
+    };
 
     private TaskTime Of(TaskRecord task, TimeAccount time, DebtCause cause)
     {
@@ -182,19 +200,21 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         return run with { Next = next, Actions = [.. ActionsOf(check, time, cause, next)] };
     }
 
-    /// <summary>
-    /// For a time that has no verdict. A resume sends a run just as a retry does, so it is not advised if the pause has
-    /// a reason: a note, or an attempt that has failed.
-    /// </summary>
+    /// <summary>Returns the caution for a time for which <see cref="CautionOf"/> has none, or null.</summary>
     private static string? OtherCautionOf(TaskRecord task, TimeAccount time, DebtCause cause)
     {
+        // A resume sends a run just as a retry does. So xcron does not advise it if the person had a reason for the
+        // pause: a note, or an attempt that has failed.
         var hasReason = task.Pause is { Note.Length: > 0 } || time.Latest is { Attempt: > 0 };
-        return cause == DebtCause.Paused && task.IsPausedByPerson && hasReason ? Cautions.PausedByPerson
-            : time is { IsBodyForgotten: true, Latest: not { IsOpen: true } } ? Cautions.BodyForgotten
-            : null;
+        if (cause == DebtCause.Paused && task.IsPausedByPerson && hasReason)
+            return Cautions.PausedByPerson;
+        return time is { IsBodyForgotten: true, Latest: not { IsOpen: true } } ? Cautions.BodyForgotten : null;
     }
 
-    /// <summary>The repairs that would be accepted, and would do something.</summary>
+    /// <summary>
+    /// Lists the actions that a person can choose, advised or not: at most one that sends the run, and a dismissal. It
+    /// lists only actions that xcron would accept, and that would change something.
+    /// </summary>
     private IEnumerable<NextStep> ActionsOf(RepairCheck check, TimeAccount time, DebtCause cause, NextStep advised)
     {
         var task = check.Account.Task;
@@ -205,9 +225,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             yield return new() { Action = NextActions.Retry };
         else if (cause == DebtCause.Paused)
             yield return new() { Action = NextActions.Resume, Command = ResumeOf(task) };
-        else if (advised.Action == NextActions.Inspect && ByName() == RepairOutcome.Opens)
+        else if (advised.Action == NextActions.Inspect && OutcomeIfAsked() == RepairOutcome.Opens)
             yield return new() { Action = NextActions.Retry, Command = retry };
-        else if (advised.Action == NextActions.FixService && ByName() == RepairOutcome.Hastens)
+        else if (advised.Action == NextActions.FixService && OutcomeIfAsked() == RepairOutcome.Hastens)
             yield return new() { Action = OtherActions.TryNow, Command = retry };
 
         var isAtWork = task.Ordering.DismissalStopsSending
@@ -215,7 +235,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         if (cause != DebtCause.Running && !isAtWork && time.Standing != Standing.Dismissed)
             yield return new() { Action = NextActions.Dismiss, Command = dismiss };
 
-        RepairOutcome ByName() => check.Of(time, new(RepairAsker.ByName)).Outcome;
+        RepairOutcome OutcomeIfAsked() => check.Of(time, new(RepairAsker.ByName)).Outcome;
     }
 
     private static string ResumeOf(TaskRecord task) =>
@@ -233,47 +253,61 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     }
 
     /// <summary>
-    /// Null if the error may not come from that host: the URL has changed, or a worker has reported it.
+    /// Returns the host that has caused the error of a run. Null if the error may come from elsewhere, because the URL
+    /// has changed or a worker has reported the error.
     /// </summary>
-    private static string? HostOf(TaskRecord task, TimeAccount time) =>
-        !time.Result!.IsUrlChanged && time.Latest?.Open is not { IsUrlChanged: true } && !task.Definition.IsAsync
-        && Uri.TryCreate(task.Definition.Url, UriKind.Absolute, out var url) ? url.Authority : null;
+    private static string? HostOf(TaskRecord task, TimeAccount time)
+    {
+        var isUrlChanged = time.Result!.IsUrlChanged || time.Latest?.Open is { IsUrlChanged: true };
+        if (isUrlChanged || task.Definition.IsAsync)
+            return null;
+        return Uri.TryCreate(task.Definition.Url, UriKind.Absolute, out var url) ? url.Authority : null;
+    }
 
-    /// <summary>The first line that fits decides. It is never a dismissal: only a person knows what is needless.
+    /// <summary>
+    /// Chooses the advice. The first line that fits decides. For example, Monday's run has failed for good. On Tuesday
+    /// the advice is to retry it. But if the service may have done the work, the advice is to verify that first. The
+    /// advice is never a dismissal, because only a person knows that a run is not needed.
     /// </summary>
+    /// <param name="outcome">The result of <see cref="Judge"/>.</param>
     private (string Action, string Command) Decide(
         RepairCheck check, TimeAccount time, DebtCause cause, RepairOutcome? outcome, string? caution)
     {
         var task = check.Account.Task;
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
-        var look = $"xcron get {target}";
+        var show = $"xcron get {target}";
         var retry = CommandsOf(task, time).Retry;
         var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
             && tasks.Version.Has(Rule.RetriesTakeNewBodies);
 
-        // The runs that wait for a resume can take all the room for a retry.
+        // A task has room for only so many open runs. The runs that wait for a resume can take all of it.
         var needsResume = cause == DebtCause.Paused
             || (outcome is RepairOutcome.NoRoom && task is { Phase: TaskPhase.Paused, IsPausedByPerson: false });
+        var needsResumeAfterRestore =
+            needsResume && !task.IsPausedOnPurpose && task.Definition.Type == TaskType.Periodic;
         return cause switch
         {
-            _ when outcome is RepairOutcome.LeftToBackfill => (NextActions.Inspect, look),
-            _ when needsResume && !task.IsPausedOnPurpose && task.Definition.Type == TaskType.Periodic =>
-                (NextActions.Resume, CommandLines.ResumeRestored),
-            _ when caution is Cautions.PausedByPerson or Cautions.BodyForgotten => (NextActions.Inspect, look),
+            _ when outcome is RepairOutcome.LeftToBackfill => (NextActions.Inspect, show),
+            _ when needsResumeAfterRestore => (NextActions.Resume, CommandLines.ResumeRestored),
+            _ when caution is Cautions.PausedByPerson or Cautions.BodyForgotten => (NextActions.Inspect, show),
             _ when needsResume => (NextActions.Resume, ResumeOf(task)),
+
+            // With an outcome, xcron has given the time up.
             _ when outcome is not null && !tasks.Version.Has(Rule.RetriesById) =>
                 (NextActions.Upgrade, "xcron node list"),
             _ when outcome is RepairOutcome.Opens => (NextActions.Retry, retry),
-            _ when outcome is RepairOutcome.InDoubt or RepairOutcome.RunIsNearby => (NextActions.Verify, look),
-            _ when outcome is not null => (NextActions.Inspect, look),
+            _ when outcome is RepairOutcome.InDoubt or RepairOutcome.RunIsNearby => (NextActions.Verify, show),
+            _ when outcome is not null => (NextActions.Inspect, show),
+
+            // Without an outcome, the advice is about what keeps the run from succeeding.
             _ when needsNewBody && check.Of(time, RepairAsk.Advice).Outcome == RepairOutcome.Hastens =>
                 (NextActions.Retry, retry),
-            DebtCause.Running or DebtCause.Cancelled => (NextActions.CheckWorker, look),
+            DebtCause.Running or DebtCause.Cancelled => (NextActions.CheckWorker, show),
             _ when task.Queue is { Limits.IsPaused: true } queue =>
                 (NextActions.ResumeQueue, CommandLines.ResumeQueue(queue.Name)),
-            DebtCause.Retrying => (NextActions.FixService, look),
+            DebtCause.Retrying => (NextActions.FixService, show),
             DebtCause.Queue => (NextActions.Inspect, "xcron queue list"),
-            _ => (NextActions.Inspect, look),
+            _ => (NextActions.Inspect, show),
         };
     }
 }

@@ -9,34 +9,42 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Runs whose time is settled, although their work may not be done: a success whose response xcron has cut off, and a
-/// dismissed run whose retry has failed. They cannot be dismissed, so status shows them for a day. Thread-safe.
+/// Remembers two kinds of runs whose time is settled, although their work may not be done. One is a success whose
+/// response was still open at the timeout, so that xcron cut it off. The other is a dismissed run that a person has
+/// sent again, and that has failed. Nobody can dismiss these runs, so status shows them for a day.
+/// <see cref="RecentRuns"/> reports each ended run to it. Thread-safe.
 /// </summary>
 internal sealed class SettledInDoubt(ITaskReader tasks)
 {
     private const long ShownMs = 86_400_000;
 
-    // The latest of each task. A short history forgets it within the day.
-    private readonly ConcurrentDictionary<TaskId, (long EndMs, bool IsUsual)> _cutOff = new();
+    // The latest run of each task that was cut off. It is kept here because a short history forgets it within the day.
+    private readonly ConcurrentDictionary<TaskId, (long EndMs, bool WasPreviousCutOff)> _cutOff = new();
 
-    // When a failed run with the mark of a dismissal last ended. Only the journal says which came first.
+    // When a run of each task last ended that is both failed and dismissed. Only the journal says whether the dismissal
+    // came before the failure.
     private readonly ConcurrentDictionary<TaskId, long> _dismissedFailures = new();
 
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
         if (IsCutOff(run))
-            _cutOff[before.Id] = (run.EndMs, new RecordAccount(before).Rows.Find(WasSent) is { HasHungUp: true });
+        {
+            var previous = new RecordAccount(before).Rows.Find(WasSent);
+            _cutOff[before.Id] = (run.EndMs, previous is { HasHungUp: true });
+        }
+
         if (IsDismissedFailure(run) && before.Definition.Type == TaskType.Periodic)
             _dismissedFailures[before.Id] = run.EndMs;
     }
 
-    /// <summary>For a state that was loaded. What has ended since then stays.</summary>
+    /// <summary>Reads the history of a task in a loaded state. It keeps runs that have ended since the load.</summary>
     public void Seed(RecordAccount account)
     {
-        if (account.Rows.FindIndex(IsCutOff) is >= 0 and var place)
+        var index = account.Rows.FindIndex(IsCutOff);
+        if (index >= 0)
         {
-            var previous = account.Rows.Skip(place + 1).FirstOrDefault(WasSent);
-            _cutOff.TryAdd(account.Task.Id, (account.Rows[place].EndMs, previous is { HasHungUp: true }));
+            var previous = account.Rows.Skip(index + 1).FirstOrDefault(WasSent);
+            _cutOff.TryAdd(account.Task.Id, (account.Rows[index].EndMs, previous is { HasHungUp: true }));
         }
 
         if (account.Rows.Find(IsDismissedFailure) is { } failure && !account.IsOneTime)
@@ -55,10 +63,16 @@ internal sealed class SettledInDoubt(ITaskReader tasks)
         _dismissedFailures.Clear();
     }
 
+    /// <summary>
+    /// A run that was cut off is a problem if its task has done_within, and the run before it was not cut off. If
+    /// Monday's and Tuesday's runs are both cut off, that is usual for the service, and Tuesday's is only a notice.
+    /// </summary>
     public Dictionary<TaskId, UndoneRun> FindCutOff(long nowMs) =>
-        _cutOff.Where(one => nowMs - one.Value.EndMs < ShownMs).ToDictionary(
-            static one => one.Key,
-            one => new UndoneRun(one.Value.EndMs, !one.Value.IsUsual && tasks.Find(one.Key) is { IsWatched: true }));
+        _cutOff.Where(entry => nowMs - entry.Value.EndMs < ShownMs).ToDictionary(
+            static entry => entry.Key,
+            entry => new UndoneRun(
+                entry.Value.EndMs,
+                IsProblem: !entry.Value.WasPreviousCutOff && tasks.Find(entry.Key) is { IsWatched: true }));
 
     public Dictionary<TaskId, UndoneRun> FindFailedRetries(long nowMs)
     {
@@ -74,10 +88,13 @@ internal sealed class SettledInDoubt(ITaskReader tasks)
         {
             var account = tasks.AccountOf(task);
             var id = task.Id.Value;
-            var own = changes[id].Concat(changes[0].Where(summary => summary.Tasks.Contains(id)))
+            var ownChanges = changes[id].Concat(changes[0].Where(summary => summary.Tasks.Contains(id)))
                 .OrderBy(static change => change.Order).ToList();
-            var failed = account.Rows.FindAll(run => IsDismissedFailure(run) && nowMs - run.EndMs < ShownMs
-                && WasSentAfterDismissal(run, own) && account.At(run.ScheduledMs).Latest?.Ended == run);
+            var failed = account.Rows.FindAll(run =>
+                IsDismissedFailure(run)
+                && nowMs - run.EndMs < ShownMs
+                && WasSentAfterDismissal(run, ownChanges)
+                && IsLatestOfItsTime(run, account));
             if (failed is [var latest, ..])
                 found[task.Id] = new(failed[^1].EndMs, IsProblem: true) { Count = failed.Count, Last = latest };
         }
@@ -91,11 +108,18 @@ internal sealed class SettledInDoubt(ITaskReader tasks)
 
     private static bool IsDismissedFailure(FinishedRun run) => run is { Status: RunStatus.Failed, IsDismissed: true };
 
+    private static bool IsLatestOfItsTime(FinishedRun run, TaskAccount account) =>
+        account.At(run.ScheduledMs).Latest?.Ended == run;
+
     private static bool WasSentAfterDismissal(FinishedRun run, List<ChangeEntry> oldestFirst)
     {
-        var dismissal = oldestFirst.FindLastIndex(change => change.Action == ChangeAction.Dismiss
-            && (change.IsSummary || change.ScheduledMs == run.ScheduledMs || change.UntilMs >= run.ScheduledMs));
-        return dismissal >= 0 && oldestFirst.Skip(dismissal).Any(change =>
-            change.Action is ChangeAction.Retry or ChangeAction.Run && change.RunSequence == run.Sequence);
+        var dismissal = oldestFirst.FindLastIndex(MayDismissRun);
+        return dismissal >= 0 && oldestFirst.Skip(dismissal).Any(SendsRun);
+
+        bool MayDismissRun(ChangeEntry change) => change.Action == ChangeAction.Dismiss
+            && (change.IsSummary || change.ScheduledMs == run.ScheduledMs || change.UntilMs >= run.ScheduledMs);
+
+        bool SendsRun(ChangeEntry change) =>
+            change.Action is ChangeAction.Retry or ChangeAction.Run && change.RunSequence == run.Sequence;
     }
 }

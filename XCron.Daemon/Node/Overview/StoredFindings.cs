@@ -9,7 +9,11 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
-/// <summary>Turns incidents into findings, and findings into the incidents that send their alerts.</summary>
+/// <summary>
+/// Converts between findings and incidents. A finding is a problem or notice that status computes. An incident is
+/// stored in the log, and sends alerts. An incident of the kind Finding holds its finding as JSON in its detail. A
+/// "share" is an incident that is only for the alert address of one team.
+/// </summary>
 internal static class StoredFindings
 {
     /// <summary>More than a message names, so that the address of a team finds its own tasks among them.</summary>
@@ -33,10 +37,10 @@ internal static class StoredFindings
     }
 
     /// <summary>
-    /// The subject of its incident. It is the same on every node, and for as long as the problem lasts.
+    /// Returns the number that identifies the incident of a problem. It is the same on every node, and for as long as
+    /// the problem lasts.
     /// </summary>
-    /// <param name="found">The problem.</param>
-    /// <param name="share">Empty unless it is the share of an address with a prefix.</param>
+    /// <param name="share">The result of <see cref="ShareOf"/>, or empty if the incident is for everybody.</param>
     public static ulong SubjectOf(Finding found, string share)
     {
         var subject = found.Kind switch
@@ -72,11 +76,13 @@ internal static class StoredFindings
             return null;
 
         var found = incident.ToFinding();
-        var seen = found.ForTeams() ?? (version.Has(Rule.AllProblemsAlert) ? null : ShareIn07(found, team));
-        return seen is null ? null : new(incident) { Detail = DetailOf(seen) };
+        var visible = found.ForTeams();
+        if (visible is null && !version.Has(Rule.AllProblemsAlert))
+            visible = ShareIn07(found, team);
+        return visible is null ? null : new(incident) { Detail = DetailOf(visible) };
     }
 
-    /// <summary>What any key or address with a prefix may know of a matter of the cluster; null for nothing.</summary>
+    /// <summary>Returns the part of a finding about the cluster that every team may see, or null for no part.</summary>
     public static Finding? ForTeams(this Finding found) => found.Kind switch
     {
         FindingKinds.DataLost => new() { Kind = found.Kind },
@@ -86,16 +92,25 @@ internal static class StoredFindings
     };
 
     /// <summary>Until every member has 0.8, a team gets its part of the incident that is for everybody.</summary>
-    private static Finding? ShareIn07(Finding found, NamePrefix team) => found.Kind switch
+    private static Finding? ShareIn07(Finding found, NamePrefix team)
     {
-        FindingKinds.BackfillStopped when found.Backfill is { Step: { } step } backfill && !team.Covers(step) =>
-            team.Covers(backfill.Name ?? "")
-                ? found with { Backfill = backfill with { Step = null, Run = null } }
-                : null,
-        FindingKinds.RunsRetrying when found.Name is { } family && team.Covers(family)
-            && found.Tasks!.All(task => team.Covers(task.Name ?? "")) => found,
-        _ when found.Tasks?.Where(task => team.Covers(task.Name ?? "")).ToArray() is [_, ..] own =>
-            found with { Tasks = own, Count = own.Length, Detail = null, Error = null, Endpoint = null },
-        _ => null,
-    };
+        if (found is { Kind: FindingKinds.BackfillStopped, Backfill: { Step: { } step } backfill }
+            && !team.Covers(step))
+        {
+            // The backfill has stopped at a task of another team, which stays hidden.
+            var isOwnBackfill = team.Covers(backfill.Name ?? "");
+            return isOwnBackfill ? found with { Backfill = backfill with { Step = null, Run = null } } : null;
+        }
+
+        var isOwnFamily = found is { Kind: FindingKinds.RunsRetrying, Name: { } family } && team.Covers(family);
+        if (isOwnFamily && found.Tasks!.All(IsOwn))
+            return found;
+
+        var own = found.Tasks?.Where(IsOwn).ToArray() ?? [];
+        return own.Length == 0
+            ? null
+            : found with { Tasks = own, Count = own.Length, Detail = null, Error = null, Endpoint = null };
+
+        bool IsOwn(FoundTask task) => team.Covers(task.Name ?? "");
+    }
 }

@@ -13,7 +13,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Overview;
 
-/// <summary>A run with the necessary data of its task, which may have been deleted since.</summary>
+/// <summary>
+/// One row in a list of runs: an open run, an ended run or a future run. It has its own copy of what the list shows of
+/// the task, because the task may have been deleted since.
+/// </summary>
 internal sealed record TaskRun
 {
     /// <summary>However little memory a node has, its lists of runs keep this much of a URL.</summary>
@@ -89,6 +92,7 @@ internal sealed record TaskRun
     /// <summary>The last due time that the row stands for.</summary>
     public long LastScheduledMs => Ended?.LastScheduledMs ?? ScheduledMs;
 
+    /// <summary>The sort key of the row, which is also the cursor for the next page.</summary>
     public RunCursor Place => this switch
     {
         { Open: { } open } => new RunCursor(long.MaxValue, open.ClaimedMs, Task, open.Sequence),
@@ -116,41 +120,51 @@ internal sealed record TaskRun
     public static TaskRun Due(TaskRecord task, long dueMs) => new(task, isUrlChanged: false) { DueMs = dueMs };
 
     /// <summary>The row that shows a time: its latest run, the skipped times that it is in, or only the time.</summary>
-    public static TaskRun Of(TaskRecord task, TimeAccount time) =>
-        time.Latest?.Open is { } open ? Of(task, open)
-        : time.Result is { } ended ? Of(task, ended)
-        : Due(task, time.ScheduledMs);
+    public static TaskRun Of(TaskRecord task, TimeAccount time)
+    {
+        if (time.Latest?.Open is { } open)
+            return Of(task, open);
+        return time.Result is { } ended ? Of(task, ended) : Due(task, time.ScheduledMs);
+    }
 
+    /// <summary>Returns the run without its log, and with its response and message cut to the limit.</summary>
     [return: NotNullIfNotNull(nameof(run))]
-    public static FinishedRun? Shorten(FinishedRun? run, int mostCharacters) =>
-        run is null || (run.Answer.Length + run.Message.Length <= mostCharacters && run.Log is "") ? run : run with
+    public static FinishedRun? Shorten(FinishedRun? run, int mostCharacters)
+    {
+        if (run is null)
+            return null;
+
+        var isShort = run.Answer.Length + run.Message.Length <= mostCharacters && run.Log is "";
+        return isShort ? run : run with
         {
             Log = "",
             Answer = RunEnding.Cut(run.Answer, mostCharacters),
             Message = RunEnding.Cut(run.Message, mostCharacters),
         };
+    }
 
     /// <summary>Returns the run without its body and its log, and with at most so much of each long text.</summary>
     public TaskRun Shorten(int mostCharacters)
     {
         // Every node does this twice for every run, and there is rarely anything to cut.
-        if (Url.Length <= mostCharacters && Ended is null or { Answer: "", Message: "", Log: "" }
-            && Open is null or { Body: null, LastAttempt: null, Job: null or { Message: "", Log: "" } })
+        var isEndedShort = Ended is null or { Answer: "", Message: "", Log: "" };
+        var isOpenShort = Open is null or { Body: null, LastAttempt: null, Job: null or { Message: "", Log: "" } };
+        if (Url.Length <= mostCharacters && isEndedShort && isOpenShort)
             return this;
         return this with
         {
             Url = RunEnding.Cut(Url, mostCharacters),
-            Open = Open is null ? null : Open with
-            {
-                Body = null,
-                LastAttempt = Shorten(Open.LastAttempt is { } last ? last with { Message = "" } : null, mostCharacters),
-                Job = Open.Job is { } job
-                    ? job with { Message = RunEnding.Cut(job.Message, mostCharacters), Log = "" }
-                    : null,
-            },
+            Open = Open is null ? null : ShortenOpen(Open, mostCharacters),
             Ended = Shorten(Ended, mostCharacters),
         };
     }
+
+    private static OpenRun ShortenOpen(OpenRun run, int mostCharacters) => run with
+    {
+        Body = null,
+        LastAttempt = run.LastAttempt is { } last ? Shorten(last with { Message = "" }, mostCharacters) : null,
+        Job = run.Job is { } job ? job with { Message = RunEnding.Cut(job.Message, mostCharacters), Log = "" } : null,
+    };
 }
 
 /// <summary>
@@ -158,12 +172,13 @@ internal sealed record TaskRun
 /// </summary>
 /// <param name="EndMs">The end time; long.MaxValue while the run is in progress.</param>
 /// <param name="TimeMs">The claim time while the run is in progress; after that, the scheduled time.</param>
-/// <param name="Task">The task.</param>
 /// <param name="Sequence">The run's number within the task; 0 for due times that were skipped.</param>
 internal readonly record struct RunCursor(long EndMs, long TimeMs, TaskId Task, long Sequence)
     : IComparable<RunCursor>
 {
-    /// <summary>Returns the sort key for a future run. The earliest comes first.</summary>
+    /// <summary>
+    /// Returns the sort key for a future run. It negates the time, so that the earliest run comes first.
+    /// </summary>
     public static RunCursor OfDue(long dueMs, TaskId task) => new(-dueMs, 0, task, 0);
 
     public int CompareTo(RunCursor other)

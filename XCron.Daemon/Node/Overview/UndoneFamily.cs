@@ -12,74 +12,78 @@ namespace XCron.Daemon.Node.Overview;
 /// <param name="IsProblem">False if it is only worth a notice.</param>
 internal readonly record struct UndoneRun(long SinceMs, bool IsProblem)
 {
-    /// <summary>Only a periodic task has more than one.</summary>
+    /// <summary>How many runs of the task are affected. Only a periodic task has more than one.</summary>
     public long Count { get; init; } = 1;
 
     /// <summary>The last attempt or the skip, or null.</summary>
     public FinishedRun? Last { get; init; }
 
-    /// <summary>When its next retry with retry.for is due, or the maximum.</summary>
+    /// <summary>When the next retry of a task with retry.for is due. long.MaxValue if there is no such retry.</summary>
     public long RetryDueMs { get; init; } = long.MaxValue;
 
     public UndoneTraits Traits { get; init; }
 
-    /// <summary>The note of its pause, or null.</summary>
+    /// <summary>The note that was given when the task was paused, or null.</summary>
     public string? Note { get; init; }
 
-    /// <summary>Whether the filter of its kind selects it. See <see cref="UndoneFilters"/>.</summary>
+    /// <summary>Whether an action in bulk could change the task. See <see cref="UndoneFilters.Selects"/>.</summary>
     public bool IsSelected { get; init; }
 }
 
-/// <summary>What changes the advice for a whole family, if one of its runs has it.</summary>
+/// <summary>Facts about a run that change the advice for its whole family.</summary>
 [Flags]
 internal enum UndoneTraits
 {
     None = 0,
 
-    /// <summary>A retry in bulk could send it after its deadline, or out of a person's pause.</summary>
+    /// <summary>A retry in bulk could send the run after its deadline, or although a person has paused it.</summary>
     NeedsDecision = 1,
 
     PausedByRestore = 2,
 
-    /// <summary>It waits in a paused queue that its team cannot see.</summary>
+    /// <summary>The run waits in a paused queue that its team cannot see.</summary>
     InForeignQueue = 4,
 
-    /// <summary>All places of its host are taken.</summary>
+    /// <summary>All slots for the run's host are taken.</summary>
     HostIsFull = 8,
 
     PastDeadline = 16,
 
-    /// <summary>It has failed, and no deadline of it has passed.</summary>
+    /// <summary>The run has failed, and its deadline has not passed, or it has no deadline.</summary>
     InTime = 32,
 
-    /// <summary>It is sent at most once, and its work may be done.</summary>
+    /// <summary>The run is sent at most once, and the service may have done its work.</summary>
     InDoubt = 64,
 }
 
-/// <summary>The undone runs of one family, endpoint or periodic task. Only its search changes it.</summary>
+/// <summary>
+/// The runs that status shows as one finding: those of one periodic task, one endpoint or one family. A family is the
+/// one-time tasks whose names differ only in ids, such as order/*/cancel. <see cref="UndoneRuns"/> fills it during one
+/// search, and afterwards nobody changes it.
+/// </summary>
 internal sealed class UndoneFamily(bool isProblem)
 {
     private const int MaxNamedTasks = 100;
 
-    /// <summary>A retry that is later than this waits for its budget.</summary>
+    /// <summary>A retry that is overdue by more than this is taken to wait for the budget for retries.</summary>
     private const long OnTimeMs = 2000;
 
     private readonly List<FoundTask> _tasks = [];
 
-    // The best example is a run that a person can retry now. Then the latest counts.
+    // The best example is a run that a person can retry now. Among such runs, the latest is the best.
     private (bool HasEnded, bool CanBeSent, long EndMs) _exampleRank = (false, false, -1);
     private long _retryDueMs = long.MaxValue;
 
-    /// <summary>Null for the one that stands for all families without a place.</summary>
+    /// <summary>Null for the rest: the entry that sums up all families beyond the limit of the list.</summary>
     public string? Name { get; set; }
 
-    /// <summary>Whether the name is a value of the filter match, and not of family.</summary>
+    /// <summary>Whether a client selects these tasks with the API's filter "match", and not with "family".</summary>
     public bool IsPattern { get; set; }
 
-    /// <summary>Whether its name and the filter of its kind select some of its tasks, and no others.</summary>
+    /// <summary>Whether an action in bulk with this name changes some of these tasks, and no other tasks.</summary>
     public bool HasExactFilter { get; set; }
 
-    /// <summary>How many of its tasks the filter of its kind selects.</summary>
+    /// <summary>How many of these tasks an action in bulk could change.</summary>
     public long Selected { get; private set; }
 
     public bool IsProblem => isProblem;
@@ -94,7 +98,7 @@ internal sealed class UndoneFamily(bool isProblem)
 
     public IReadOnlyList<FoundTask> Tasks => _tasks;
 
-    /// <summary>The task that speaks for the others, with its last attempt or skip.</summary>
+    /// <summary>The task that status shows as an example, with its last attempt or skip.</summary>
     public (TaskId Task, FinishedRun? Last, string Endpoint) Example { get; private set; }
 
     public bool AreRetriesHeldBack(long nowMs) => _retryDueMs < nowMs - OnTimeMs;
@@ -105,7 +109,8 @@ internal sealed class UndoneFamily(bool isProblem)
         IsPeriodic = task.Definition.Type == TaskType.Periodic;
         Selected += run.IsSelected ? 1 : 0;
         var canBeSent = (run.Traits & (UndoneTraits.PastDeadline | UndoneTraits.InDoubt)) == 0;
-        if ((!task.IsRunning, canBeSent, run.Last?.EndMs ?? 0) is var rank && rank.CompareTo(_exampleRank) > 0)
+        var rank = (HasEnded: !task.IsRunning, canBeSent, run.Last?.EndMs ?? 0);
+        if (rank.CompareTo(_exampleRank) > 0)
         {
             _exampleRank = rank;
             Example = (task.Id, run.Last, EndpointUrl.Of(task.Definition.Utf8Url));
@@ -129,7 +134,7 @@ internal sealed class UndoneFamily(bool isProblem)
             Keep(task);
     }
 
-    /// <summary>A message names only the first tasks, so each new note comes first.</summary>
+    /// <summary>A message names only the first tasks, so a task with a new note of a pause goes to the front.</summary>
     private void Keep(FoundTask task)
     {
         var hasNewNote = task.Detail is not null && !_tasks.Exists(other => other.Detail == task.Detail);
@@ -152,37 +157,46 @@ internal sealed class UndoneFamilies(bool isByEndpoint)
 {
     private const int MaxCounted = 1000;
 
-    private readonly FamilyGroups<Pair> _families =
+    private readonly FamilyGroups<ProblemAndNotice> _families =
         new(isByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, MaxCounted);
 
-    private readonly List<(FamilyName Name, Pair Group)> _periodic = [];
-    private readonly Pair _others = new();
+    private readonly List<(FamilyName Name, ProblemAndNotice Group)> _periodic = [];
+    private readonly ProblemAndNotice _others = new();
 
-    public void Add(in TaskFrame task, in UndoneRun run) => (PairOf(task) ?? _others).Of(run.IsProblem).Add(task, run);
+    public void Add(in TaskFrame task, in UndoneRun run)
+    {
+        var group = GroupOf(task) ?? _others;
+        group.Of(run.IsProblem).Add(task, run);
+    }
 
     /// <summary>The problems, and then the notices. Call it once.</summary>
     public UndoneFamily[] Take()
     {
-        List<(FamilyName Name, Pair Group)> all = [.. _periodic, .. _families.Take()];
+        List<(FamilyName Name, ProblemAndNotice Group)> all = [.. _periodic, .. _families.Take()];
         return [.. Take(all, isProblem: true), .. Take(all, isProblem: false)];
     }
 
-    /// <summary>The oldest are named. The last one stands for all others, if there are any.</summary>
-    private IEnumerable<UndoneFamily> Take(List<(FamilyName Name, Pair Group)> all, bool isProblem)
+    /// <summary>Returns the oldest families, followed by one entry for the rest if there are more.</summary>
+    private IEnumerable<UndoneFamily> Take(List<(FamilyName Name, ProblemAndNotice Group)> all, bool isProblem)
     {
-        foreach (var (name, pair) in all)
-            (pair.Of(isProblem).Name, pair.Of(isProblem).IsPattern) = name;
+        foreach (var (name, group) in all)
+        {
+            var family = group.Of(isProblem);
+            family.Name = name.Text;
+            family.IsPattern = name.IsPattern;
+        }
 
-        var named = isByEndpoint ? MaxCounted : Findings.MaxOfKind;
+        var maxNamed = isByEndpoint ? MaxCounted : Findings.MaxOfKind;
         var others = _others.Of(isProblem);
         var oldestFirst = all.Select(one => one.Group.Of(isProblem)).Where(static one => one.Count > 0)
             .OrderBy(static one => one.SinceMs).ThenBy(static one => one.Name, StringComparer.Ordinal).ToList();
-        foreach (var family in oldestFirst.Skip(named))
+        foreach (var family in oldestFirst.Skip(maxNamed))
             others.Add(family, maxNamed: 1);
-        return oldestFirst.Take(named).Concat(others.Count == 0 ? [] : [others]);
+        return oldestFirst.Take(maxNamed).Concat(others.Count == 0 ? [] : [others]);
     }
 
-    private Pair? PairOf(in TaskFrame task)
+    /// <summary>Returns null if there is no room for a further group.</summary>
+    private ProblemAndNotice? GroupOf(in TaskFrame task)
     {
         if (task.Definition.Type != TaskType.Periodic)
             return _families.Find(task.Definition);
@@ -193,15 +207,18 @@ internal sealed class UndoneFamilies(bool isByEndpoint)
         return _periodic[^1].Group;
     }
 
-    /// <summary>They are merged together, so the first late run of an outage already has the name of all.</summary>
-    private sealed class Pair : IFamilyGroup<Pair>
+    /// <summary>
+    /// The runs of one family that are a problem, and those that are only a notice. Both count when families are
+    /// merged. So the first late run of an outage already gets the name that the later runs will have.
+    /// </summary>
+    private sealed class ProblemAndNotice : IFamilyGroup<ProblemAndNotice>
     {
         private readonly UndoneFamily _problem = new(isProblem: true);
         private readonly UndoneFamily _notice = new(isProblem: false);
 
         public UndoneFamily Of(bool isProblem) => isProblem ? _problem : _notice;
 
-        public void Add(Pair other)
+        public void Add(ProblemAndNotice other)
         {
             _problem.Add(other._problem);
             _notice.Add(other._notice);

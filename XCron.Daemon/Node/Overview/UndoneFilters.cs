@@ -7,8 +7,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// An action for a whole family is a filter, which can reach tasks that its item does not count: those that are not due
-/// yet, or that are in another item. This finds out whether it does.
+/// Decides whether status may offer one action for a whole family, such as "resume all of order/*/cancel". Such an
+/// action selects its tasks with a filter. The filter can also reach tasks that the finding does not count, such as
+/// tasks that are not due yet or that are in another finding. In that case, status offers no filter.
 /// </summary>
 internal static class UndoneFilters
 {
@@ -21,7 +22,9 @@ internal static class UndoneFilters
         LastRun = what == Undone.Failed ? "failed" : null,
     };
 
-    /// <summary>Whether the action of this kind could change the task, if it had the right name.</summary>
+    /// <summary>
+    /// Whether the action in bulk for this kind of trouble could change the task, whatever its name is.
+    /// </summary>
     public static bool Selects(Undone what, in TaskFrame task) => what switch
     {
         Undone.Failed => true,
@@ -32,8 +35,7 @@ internal static class UndoneFilters
     };
 
     /// <summary>Sets <see cref="UndoneFamily.HasExactFilter"/>.</summary>
-    /// <param name="families">Those of one-time tasks that have a name.</param>
-    /// <param name="query">What has found them.</param>
+    /// <param name="families">Families of one-time tasks. Each must have a name.</param>
     /// <param name="scan">The failed tasks for <see cref="Undone.Failed"/>, and otherwise all.</param>
     public static void Check(UndoneFamily[] families, UndoneQuery query, TaskScan scan)
     {
@@ -43,15 +45,16 @@ internal static class UndoneFilters
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (!Selects(query.What, task) || task.Definition.Type != TaskType.OneShot
-                || query.Team?.Covers(task.Definition.Utf8Name) == false)
+            if (!Selects(query.What, task) || task.Definition.Type != TaskType.OneShot)
+                continue;
+            if (query.Team is { } team && !team.Covers(task.Definition.Utf8Name))
                 continue;
 
-            var own = task.Definition.WriteFamily(buffer);
+            var taskFamily = task.Definition.WriteFamily(buffer);
             for (var index = 0; index < names.Length; index++)
             {
                 var name = names[index];
-                if (families[index].IsPattern ? task.Definition.HasPattern(name) : own.SequenceEqual(name))
+                if (families[index].IsPattern ? task.Definition.HasPattern(name) : taskFamily.SequenceEqual(name))
                     reached[index]++;
             }
         }

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.State;
@@ -12,8 +13,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Finds the runs that are not done, by family. It reads only the tasks that are due or have a known trouble, and only
-/// while there are any. Thread-safe.
+/// Finds the runs that are not done, for status and alerts, and groups them into <see cref="UndoneFamily"/>. One search
+/// is for one kind of trouble, see <see cref="Undone"/>. It reads only the tasks that are due or are known to have that
+/// trouble. Thread-safe.
 /// </summary>
 internal sealed class UndoneRuns
 {
@@ -27,11 +29,8 @@ internal sealed class UndoneRuns
     private readonly TimeProvider _time;
     private readonly ReusedResults<UndoneQuery, UndoneFamily[]> _results;
 
-    /// <param name="tasks">The state.</param>
-    /// <param name="candidates">The tasks that may have a failed run, or an expired one.</param>
-    /// <param name="inDoubt">Judges its runs by itself.</param>
+    /// <param name="candidates">Returns the tasks that may have a failed run, or an expired run.</param>
     /// <param name="backlogs">Knows in which queues retries succeed.</param>
-    /// <param name="time">The clock.</param>
     public UndoneRuns(
         ITaskReader tasks, Func<Undone, TaskId[]> candidates, SettledInDoubt inDoubt, QueueBacklogs backlogs,
         TimeProvider time)
@@ -43,6 +42,9 @@ internal sealed class UndoneRuns
         _time = time;
         _results = new(Search, time);
     }
+
+    /// <summary>Returns the run of a task that is not done, or null if the task has no such run.</summary>
+    private delegate UndoneRun? TaskJudge(in TaskFrame task);
 
     private long NowMs => _time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -60,14 +62,19 @@ internal sealed class UndoneRuns
         return mayHaveAny ? _results.Find(query) : [];
     }
 
-    /// <summary>Whether a run that has waited since a time has used half of its retry.for or its deadline.</summary>
+    /// <summary>
+    /// Whether a waiting run has used half of its retry.for or half of its deadline. For example, a run that is due on
+    /// Monday at noon with a deadline of two days is half over on Tuesday at noon.
+    /// </summary>
     public static bool IsHalfOver(in TaskFrame task, OpenRun? run, long sinceMs, long nowMs)
     {
         var forMs = task.Definition.RetryForMs;
         var deadlineMs = task.Definition.DeadlineMs;
         var retriesSinceMs = run is { RetrySinceMs: not 0 } ? run.RetrySinceMs : sinceMs;
-        return (forMs != 0 && nowMs - retriesSinceMs >= forMs / 2)
-            || (deadlineMs != 0 && nowMs - (run?.ScheduledMs ?? task.NextRunMs) >= deadlineMs / 2);
+        var dueMs = run?.ScheduledMs ?? task.NextRunMs;
+        var isRetryTimeHalfOver = forMs != 0 && nowMs - retriesSinceMs >= forMs / 2;
+        var isDeadlineHalfOver = deadlineMs != 0 && nowMs - dueMs >= deadlineMs / 2;
+        return isRetryTimeHalfOver || isDeadlineHalfOver;
     }
 
     private static bool IsPausedOutside(TaskQueue? queue, NamePrefix? team) =>
@@ -81,7 +88,10 @@ internal sealed class UndoneRuns
     /// <summary>A run that began before the cluster had 0.7 has not stored when it failed.</summary>
     private static long FailingSinceMs(OpenRun run) => run.FailingSinceMs != 0 ? run.FailingSinceMs : run.ScheduledMs;
 
-    /// <summary>The run that a one-time task waits to send, and since when. The maximum if there is none.</summary>
+    /// <summary>
+    /// Returns since when a one-time task has waited to be sent, or long.MaxValue if it does not wait. The run is null
+    /// if the task has no open run.
+    /// </summary>
     private static (OpenRun? Run, long SinceMs) FindWaiting(in TaskFrame task)
     {
         if (!task.IsRunning)
@@ -89,14 +99,20 @@ internal sealed class UndoneRuns
 
         var runs = task.ToRecord(queue: null).Runs;
         var run = runs.FindFailing() ?? runs[0];
-        var sinceMs = run.Marks.HasFlag(RunMarks.Dismissed) ? long.MaxValue
-            : run.IsFailing ? FailingSinceMs(run)
-            : run.IsWithWorker ? long.MaxValue
-            : run.ScheduledMs + run.DelayMs;
+        var sinceMs = run switch
+        {
+            _ when run.Marks.HasFlag(RunMarks.Dismissed) => long.MaxValue,
+            { IsFailing: true } => FailingSinceMs(run),
+            { IsWithWorker: true } => long.MaxValue,
+            _ => run.ScheduledMs + run.DelayMs,
+        };
         return (run, sinceMs);
     }
 
-    /// <summary>There can be very many, so only the example of a family gets the full <c>RepairCheck</c>.</summary>
+    /// <summary>
+    /// Judges only roughly, because very many tasks can have failed. Only the example of a family gets the full
+    /// <c>RepairCheck</c>, in status.
+    /// </summary>
     private static UndoneRun? JudgeFailed(TaskRecord task, long nowMs)
     {
         if (task.OpenFailure is not { } failure)
@@ -115,52 +131,72 @@ internal sealed class UndoneRuns
         };
     }
 
+    private static bool IsWanted(UndoneQuery query, in TaskFrame task)
+    {
+        var isOnlyForOneTimeTasks = query.What is Undone.Retrying or Undone.Paused or Undone.Failed;
+        if (isOnlyForOneTimeTasks && task.Definition.Type != TaskType.OneShot)
+            return false;
+
+        var isOfTeam = query.Team is null || query.Team.Covers(task.Definition.Utf8Name);
+        return isOfTeam && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
+    }
+
     private UndoneFamily[] Search(UndoneQuery query)
     {
         var nowMs = NowMs;
         var lateByMs = nowMs - (long)query.LateAfter.TotalMilliseconds;
-        var heldBy07 = _tasks.TargetWaits.EndpointsHeldBy07(nowMs);
-        var late = query.What == Undone.Waiting ? new LateNodes(_tasks, query.Slots, nowMs, lateByMs) : null;
-        var working = query.What == Undone.Retrying ? _backlogs.FindWorkingRetries(nowMs, query.LateAfter) : null;
-        var inDoubt = query.What switch
-        {
-            Undone.CutOff => _inDoubt.FindCutOff(nowMs),
-            Undone.FailedAgain => _inDoubt.FindFailedRetries(nowMs),
-            _ => null,
-        };
-        var ids =
-            query.What is Undone.Failed or Undone.Expired ? _candidates(query.What) : inDoubt?.Keys.Order().ToArray();
-        var isOfAnyType = query.What is not (Undone.Retrying or Undone.Paused or Undone.Failed);
+        var (ids, judge) = PlanSearch(query, nowMs, lateByMs);
         var families = new UndoneFamilies(query.IsByEndpoint);
         using var scan = ids is null ? new TaskScan(_tasks) { DueByMs = lateByMs } : new TaskScan(_tasks, ids);
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            var isWanted = (task.Definition.Type == TaskType.OneShot || isOfAnyType)
-                && query.Team?.Covers(task.Definition.Utf8Name) != false
-                && !(query.OnlyAlerting && task.Definition.IsWithoutAlert);
-            var found = !isWanted ? null : query.What switch
-            {
-                Undone.Retrying => JudgeRetrying(task, lateByMs, heldBy07, working!),
-                Undone.Paused => JudgePaused(task, nowMs, query.Team),
-                Undone.Waiting => late!.Judge(task),
-                Undone.Failed => JudgeFailed(task.ToRecord(queue: null), nowMs),
-                Undone.Expired => JudgeExpired(task, nowMs),
-                Undone.CutOff or Undone.FailedAgain => inDoubt![task.Id],
-            };
-            if (found is { } run)
+            if (IsWanted(query, task) && judge(task) is { } run)
                 families.Add(task, run with { IsSelected = UndoneFilters.Selects(query.What, task) });
         }
 
         var all = families.Take();
-        var several = Array.FindAll(all, static one => one is { Name: not null, IsPeriodic: false, Selected: > 1 });
-        if (several.Length > 0)
+        var forBulkActions = Array.FindAll(
+            all, static family => family is { Name: not null, IsPeriodic: false, Selected: > 1 });
+        if (forBulkActions.Length > 0)
         {
-            using var others = query.What == Undone.Failed ? new TaskScan(_tasks, ids!) : new TaskScan(_tasks);
-            UndoneFilters.Check(several, query, others);
+            using var reachable = query.What == Undone.Failed ? new TaskScan(_tasks, ids!) : new TaskScan(_tasks);
+            UndoneFilters.Check(forBulkActions, query, reachable);
         }
 
         return all;
+    }
+
+    /// <summary>
+    /// Returns which tasks to read, and how to judge each. Without ids, the search reads the tasks that were due by
+    /// lateByMs.
+    /// </summary>
+    private (TaskId[]? Ids, TaskJudge Judge) PlanSearch(UndoneQuery query, long nowMs, long lateByMs)
+    {
+        switch (query.What)
+        {
+            case Undone.Retrying:
+                var heldBy07 = _tasks.TargetWaits.EndpointsHeldBy07(nowMs);
+                var working = _backlogs.FindWorkingRetries(nowMs, query.LateAfter);
+                return (null, (in task) => JudgeRetrying(task, lateByMs, heldBy07, working));
+            case Undone.Paused:
+                return (null, (in task) => JudgePaused(task, nowMs, query.Team));
+            case Undone.Waiting:
+                return (null, new LateNodes(_tasks, query.Slots, nowMs, lateByMs).Judge);
+            case Undone.Failed:
+                return (_candidates(query.What), (in task) => JudgeFailed(task.ToRecord(queue: null), nowMs));
+            case Undone.Expired:
+                return (_candidates(query.What), (in task) => JudgeExpired(task, nowMs));
+            case Undone.CutOff:
+                return OfJudged(_inDoubt.FindCutOff(nowMs));
+            case Undone.FailedAgain:
+                return OfJudged(_inDoubt.FindFailedRetries(nowMs));
+            default:
+                throw new UnreachableException($"No search: {query.What}.");
+        }
+
+        static (TaskId[], TaskJudge) OfJudged(Dictionary<TaskId, UndoneRun> runs) =>
+            ([.. runs.Keys.Order()], (in task) => runs[task.Id]);
     }
 
     /// <summary>
@@ -180,13 +216,16 @@ internal sealed class UndoneRuns
         var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetryForMs != 0;
         var retryDueMs = usesBudget ? run.NextAttemptMs : long.MaxValue;
 
-        // The first attempt alone can take that long, as when a worker dies. Its retry must get a chance.
+        // The first attempt alone can last longer than late_after, as when a worker dies. Its retry must get a chance.
         var hasJustFailed = run.LastAttempt is { } first && first.StartMs == sinceMs && first.EndMs > lateByMs;
         var isProblem = isLate && !hasJustFailed && !working.OnlyWaitsForItsTurn(task, run);
         return new(sinceMs, isProblem) { Last = run.LastAttempt, RetryDueMs = retryDueMs };
     }
 
-    /// <summary>A paused queue is a problem by itself, for whoever sees it.</summary>
+    /// <summary>
+    /// Finds a due run whose task is paused. A run in a paused queue counts only for a team that cannot see the queue,
+    /// because everybody else gets the problem queue_paused.
+    /// </summary>
     private UndoneRun? JudgePaused(in TaskFrame task, long nowMs, NamePrefix? team)
     {
         var isInForeignQueue = team is not null && IsPausedOutside(_tasks.Queues.Of(task.Definition), team);
@@ -194,7 +233,8 @@ internal sealed class UndoneRuns
             return null;
 
         var (run, sinceMs) = FindWaiting(task);
-        if (sinceMs > nowMs || run is { IsUnderWay: true, IsFailing: false, IsHeld: false })
+        var isBeingSent = run is { IsUnderWay: true, IsFailing: false, IsHeld: false };
+        if (sinceMs > nowMs || isBeingSent)
             return null;
 
         var pause = task.ToRecord(queue: null).Pause;
@@ -209,7 +249,10 @@ internal sealed class UndoneRuns
         };
     }
 
-    /// <summary>A task with done_within owes such a run, so runs_outstanding has it.</summary>
+    /// <summary>
+    /// Finds the runs that were skipped at their deadline. It leaves out the runs with a debt, because the problem
+    /// runs_outstanding shows them.
+    /// </summary>
     private UndoneRun? JudgeExpired(in TaskFrame task, long nowMs)
     {
         var account = _tasks.AccountOf(task.ToRecord(queue: null));
@@ -217,7 +260,11 @@ internal sealed class UndoneRuns
         var expired = account.Skips.FindAll(skip => RunEnding.IsExpiry(skip)
             && (isProblem || nowMs - skip.EndMs < ExpiryIsShownMs)
             && account.At(skip.ScheduledMs) is { Standing: Standing.Skipped, Debt: null });
-        return expired is [] ? null : new(expired[^1].EndMs, isProblem)
+        if (expired.Count == 0)
+            return null;
+
+        // The skips are sorted newest first.
+        return new(expired[^1].EndMs, isProblem)
         {
             Count = expired.Sum(static skip => Math.Max(1, skip.Missed)),
             Last = expired[0],
@@ -225,6 +272,7 @@ internal sealed class UndoneRuns
     }
 }
 
+/// <summary>The kinds of trouble that <see cref="UndoneRuns"/> searches for.</summary>
 internal enum Undone
 {
     /// <summary>Runs of one-time tasks whose attempts fail. They are a problem once they are late.</summary>
@@ -257,12 +305,12 @@ internal sealed record UndoneQuery(Undone What)
     /// <summary>Only for <see cref="Undone.Waiting"/>.</summary>
     public SlotLimits Slots { get; init; }
 
-    /// <summary>Null for all tasks.</summary>
+    /// <summary>Only the tasks whose names have this prefix. Null for all tasks.</summary>
     public NamePrefix? Team { get; init; }
 
     /// <summary>Whether to leave out the tasks with "alert": false.</summary>
     public bool OnlyAlerting { get; init; }
 
-    /// <summary>Whether the endpoint of a task takes the place of its family.</summary>
+    /// <summary>Whether to group the tasks by their endpoint instead of their family.</summary>
     public bool IsByEndpoint { get; init; }
 }

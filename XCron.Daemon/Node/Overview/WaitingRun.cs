@@ -4,44 +4,60 @@ using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Node.Overview;
 
-/// <summary>A run that could go, and that nobody has claimed. No pause and no other run holds it back.</summary>
-/// <param name="SinceMs">Since when it could go.</param>
-/// <param name="DeadlineMs">When it is skipped unless it has begun. The maximum for never.</param>
-/// <param name="IsRetry">Whether an attempt has failed.</param>
+/// <summary>
+/// A run that is due and that no node has claimed, although no pause and no other run holds it back. Status uses it to
+/// find the runs that wait for a queue or for a late node.
+/// </summary>
+/// <param name="SinceMs">Since when the run could have started.</param>
+/// <param name="DeadlineMs">When the run is skipped unless it has begun. long.MaxValue means never.</param>
+/// <param name="IsRetry">Whether an attempt of the run has failed.</param>
 internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.MaxValue, bool IsRetry = false)
 {
-    /// <summary>Null if the task has none. This does not look at its queue.</summary>
+    /// <summary>Returns the waiting run of a task, or null. It ignores the limits of the task's queue.</summary>
     public static WaitingRun? Find(in TaskFrame task, ITaskReader tasks, long nowMs)
     {
-        var next = !task.IsNew ? NextOf(task.ToRecord(queue: null), tasks.Order)
-            : task is { Phase: TaskPhase.Scheduled, NextDueMs: not 0 }
-                ? OfTime(task.NextRunMs, task.CreateTimeMs, task.Definition.DeadlineMs)
-            : null;
+        var next = task.IsNew ? FirstRunOf(task) : NextRunOf(task.ToRecord(queue: null), tasks.Order);
         return next?.SinceMs <= nowMs ? next : null;
     }
 
-    private static WaitingRun? OfTime(long dueMs, long freeMs, long deadlineMs) =>
-        new(Math.Max(dueMs, freeMs), deadlineMs == 0 ? long.MaxValue : dueMs + deadlineMs);
+    private static WaitingRun OfTime(long dueMs, long freeSinceMs, long deadlineMs) =>
+        new(Math.Max(dueMs, freeSinceMs), deadlineMs == 0 ? long.MaxValue : dueMs + deadlineMs);
 
-    private static WaitingRun? NextOf(TaskRecord task, Order order)
+    /// <summary>A new task has no runs, so its record need not be decoded.</summary>
+    private static WaitingRun? FirstRunOf(in TaskFrame task) =>
+        task is { Phase: TaskPhase.Scheduled, NextDueMs: not 0 }
+            ? OfTime(task.NextRunMs, task.CreateTimeMs, task.Definition.DeadlineMs)
+            : null;
+
+    private static WaitingRun? NextRunOf(TaskRecord task, Order order)
     {
-        // A task sends one run after another, so none could go before the previous one had ended.
-        var endMs = task.LastRun is { Status: not RunStatus.Skipped } last ? last.EndMs : 0;
-        var freeMs = Math.Max(task.CreateTimeMs, endMs);
+        // A task sends one run after another. If Monday's run ends on Wednesday, Tuesday's run waits only from then on.
+        var lastEndMs = task.LastRun is { Status: not RunStatus.Skipped } last ? last.EndMs : 0;
+        var freeSinceMs = Math.Max(task.CreateTimeMs, lastEndMs);
         var isPaused = task.Phase == TaskPhase.Paused;
         foreach (var run in task.Runs)
         {
-            var hasOtherUnderWay = task.Runs.CountUnderWay() > (run.IsUnderWay ? 1 : 0);
-            if (!run.HasAttemptToCome || run.IsHeldBy(isPaused) || hasOtherUnderWay || task.Runs.WaitsForSameTime(run)
-                || order.HoldOf(task, run.ScheduledMs) is not null)
+            if (!run.HasAttemptToCome || run.IsHeldBy(isPaused) || WaitsForOtherRun(task, run, order))
                 continue;
             var sinceMs = run.RetryAtMs != 0 ? run.RetryAtMs : run.ClaimedMs;
-            return new(Math.Max(sinceMs, freeMs), IsRetry: run.IsFailing);
+            return new(Math.Max(sinceMs, freeSinceMs), IsRetry: run.IsFailing);
         }
 
-        var (timeMs, dueMs) =
-            task.QueuedDueMs != 0 ? (task.QueuedDueMs, task.QueuedDueMs) : (task.NextDueMs, task.NextRunMs);
-        var isHeld = isPaused || !task.Runs.IsEmpty || timeMs == 0 || order.HoldOf(task, timeMs) is not null;
-        return isHeld ? null : OfTime(dueMs, freeMs, task.Definition.DeadlineMs);
+        if (isPaused || !task.Runs.IsEmpty)
+            return null;
+
+        var hasQueuedTime = task.QueuedDueMs != 0;
+        var scheduledMs = hasQueuedTime ? task.QueuedDueMs : task.NextDueMs;
+        if (scheduledMs == 0 || order.HoldOf(task, scheduledMs) is not null)
+            return null;
+
+        var startMs = hasQueuedTime ? task.QueuedDueMs : task.NextRunMs;
+        return OfTime(startMs, freeSinceMs, task.Definition.DeadlineMs);
+    }
+
+    private static bool WaitsForOtherRun(TaskRecord task, OpenRun run, Order order)
+    {
+        var hasOtherUnderWay = task.Runs.CountUnderWay() > (run.IsUnderWay ? 1 : 0);
+        return hasOtherUnderWay || task.Runs.WaitsForSameTime(run) || order.HoldOf(task, run.ScheduledMs) is not null;
     }
 }

@@ -6,12 +6,11 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Node.Overview;
 
 /// <summary>
-/// Finds the retries that are late only because they wait for their turn in a queue. A deployment during a sale leaves
-/// thousands of these, although the service works again. Create a new one for each search.
+/// Recognizes the retries that are late only because they wait for their turn in a queue, so that status does not
+/// report their service as failing. A deployment during a sale leaves thousands of such retries, although the service
+/// works again. Create a new instance for each search.
 /// </summary>
-/// <param name="tasks">The state.</param>
-/// <param name="lastSuccessMs">When a retry of a queue last succeeded, or 0.</param>
-/// <param name="nowMs">The wall clock.</param>
+/// <param name="lastSuccessMs">Returns when a retry in a queue last succeeded, or 0.</param>
 /// <param name="lateAfterMs">The setting late_after.</param>
 internal sealed class WorkingRetries(
     ITaskReader tasks, Func<TaskQueue, long> lastSuccessMs, long nowMs, long lateAfterMs)
@@ -22,14 +21,15 @@ internal sealed class WorkingRetries(
 
     public bool OnlyWaitsForItsTurn(in TaskFrame task, OpenRun run)
     {
-        if (tasks.Queues.Of(task.Definition) is not { Limits.AreNone: false } queue
-            || run is not { FailingSinceMs: not 0, LastAttempt: { } failure })
+        if (tasks.Queues.Of(task.Definition) is not { Limits.AreNone: false } queue)
+            return false;
+        if (run is not { FailingSinceMs: not 0, LastAttempt: { } failure })
             return false;
 
         var hasKeptFailing = failure.EndMs - run.FailingSinceMs >= lateAfterMs;
-        var couldGo = run.NextAttemptMs <= nowMs;
+        var isDue = run.NextAttemptMs <= nowMs;
         var doOthersSucceed = lastSuccessMs(queue) > Math.Max(failure.EndMs, nowMs - lateAfterMs);
-        return couldGo && doOthersSucceed && !hasKeptFailing
+        return isDue && doOthersSucceed && !hasKeptFailing
             && !UndoneRuns.IsHalfOver(task, run, run.FailingSinceMs, nowMs)
             && !HasAlert(task);
     }
