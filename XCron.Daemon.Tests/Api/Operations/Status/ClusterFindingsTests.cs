@@ -22,9 +22,10 @@ internal sealed class ClusterFindingsTests
         var found = ClusterFindings.OfCertificates(cluster, nowMs: 0);
 
         using var _ = Assert.EnterMultipleScope();
-        Assert.That((found[false].Count(), found[true].Count()), Is.EqualTo((notices, problems)));
-        Assert.That(found[true].Select(static one => one.Expired), Is.All.EqualTo(daysLeft < 0));
-        Assert.That(Causes.Link([.. found[true]]).Count(static one => one.CausedBy is null), Is.EqualTo(problems / 3));
+        Assert.That((found.Notices.Count, found.Problems.Count), Is.EqualTo((notices, problems)));
+        Assert.That(found.Problems.Select(static one => one.Expired), Is.All.EqualTo(daysLeft < 0));
+        Assert.That(
+            Causes.Link([.. found.Problems]).Count(static one => one.CausedBy is null), Is.EqualTo(problems / 3));
     }
 
     [TestCase("", false)]

@@ -4,20 +4,27 @@ using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Status;
 
-/// <summary>The problems and notices about runs that wait for their queue.</summary>
+/// <summary>
+/// Turns each <see cref="QueueBacklog"/> into the finding queue_backlog, for status and alerts. It decides which limit
+/// holds the runs back, and whether that is a problem or only a notice.
+/// </summary>
 internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns, ApiSettings settings)
 {
     /// <summary>A queue that reaches this share of its max_per_second is limited by it.</summary>
     private const double ShareOfRate = 0.8;
 
-    /// <summary>By whether it is a problem. A paused queue is one by itself, and counts its runs.</summary>
+    /// <summary>
+    /// A backlog is a problem if runs will miss their deadline, or if the limit for a host has held it back for
+    /// late_after. Paused queues are left out, because the problem queue_paused counts their runs.
+    /// </summary>
     public IEnumerable<(bool IsProblem, Finding Found)> Find(bool onlyAlerting = false) =>
         from backlog in recentRuns.FindBacklogs(new(settings.LateAfter) { OnlyAlerting = onlyAlerting })
         where !backlog.Limits.IsPaused && (backlog.IsLate || backlog.IsRunningOut)
         let found = FindingOf(backlog)
-        select (backlog.IsRunningOut || (found.Detail == Findings.OfHost && backlog.HasLasted), found);
+        let isStuckAtHost = found.Detail == Findings.OfHost && backlog.HasLasted
+        select (IsProblem: backlog.IsRunningOut || isStuckAtHost, found);
 
-    /// <summary>One with a cause needs no alert, because that has one.</summary>
+    /// <summary>A problem with a cause needs no alert, because its cause has an alert.</summary>
     public IEnumerable<Finding> FindForAlerts() =>
         from item in Find(onlyAlerting: true)
         where item.IsProblem
@@ -33,6 +40,7 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
                select (queue.Name, (nowMs - oldest.GetValueOrDefault(queue.Name, nowMs)) / 1000);
     }
 
+    /// <summary>Returns the kind of an open alert that already explains the backlog, or null.</summary>
     private string? FindOtherAlert(Finding found)
     {
         // No other alert says that a higher limit could still save these runs.
@@ -42,8 +50,9 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         var sinceMs = found.Since!.Value.UnixMs;
         var cameDueInOutage = state.Tasks.OpenIncidents.FindingsOf(FindingKinds.Outage)
             .Any(outage => outage.Since!.Value.UnixMs <= sinceMs && sinceMs <= outage.Until!.Value.UnixMs);
-        var isToldAsLate = LateNodes.IncidentsOf(state.Tasks).Any();
-        return cameDueInOutage ? FindingKinds.Outage : isToldAsLate ? FindingKinds.RunsLate : null;
+        if (cameDueInOutage)
+            return FindingKinds.Outage;
+        return LateNodes.IncidentsOf(state.Tasks).Any() ? FindingKinds.RunsLate : null;
     }
 
     private Finding FindingOf(QueueBacklog backlog) => new()
@@ -60,6 +69,10 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
         CausedBy = backlog is { IsRunningOut: true, IsServiceFailing: true } ? FindingKinds.RunsRetrying : null,
     };
 
+    /// <summary>
+    /// Says which limit holds the runs back: the queue's max_per_second, the queue's max_concurrent, or the node's
+    /// limit for a host. A limit of 0 means that the queue has none.
+    /// </summary>
     private string LimitOf(QueueBacklog backlog)
     {
         var slots = backlog.Limits.MaxConcurrent;

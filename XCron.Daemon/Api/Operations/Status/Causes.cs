@@ -3,26 +3,42 @@ using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Status;
 
-/// <summary>Makes one cause one problem: each consequence names its cause, and follows it in the list.</summary>
+/// <summary>
+/// Links the problems of status to their causes, so that people see one problem for one cause. Each consequence names
+/// its cause, and follows it in the list. For example, a node that is down is followed by its late runs.
+/// </summary>
 internal static class Causes
 {
     private const int MaxOfKind = Findings.MaxOfKind;
+    private const int NoCause = -1;
 
-    /// <param name="problems">Those that need the tasks to know their cause have its kind already.</param>
+    /// <summary>Returns the problems in their new order, each with the kind of its cause in CausedBy.</summary>
+    /// <param name="problems">If finding a cause needs the tasks, the caller has already put its kind into CausedBy.
+    /// That value stays only if the list has such a cause.</param>
     public static Finding[] Link(Finding[] problems)
     {
-        int[] causes = [.. problems.Select(PlaceOfCause)];
-        return [.. Below(-1)];
+        int[] causes = [.. problems.Select(IndexOfCause)];
+        return [.. ConsequencesOf(NoCause)];
 
-        // Of two problems of one kind, the earlier one is the cause.
-        int PlaceOfCause(Finding found, int place) => Enumerable.Range(0, problems.Length).FirstOrDefault(
-            other => (other < place || problems[other].Kind != found.Kind) && IsCause(problems[other], found), -1);
+        int IndexOfCause(Finding found, int index)
+        {
+            for (var other = 0; other < problems.Length; other++)
+            {
+                // Of two problems of one kind, only the earlier one can be the cause.
+                var mayBeCause = other < index || problems[other].Kind != found.Kind;
+                if (mayBeCause && IsCause(problems[other], found))
+                    return other;
+            }
 
-        IEnumerable<Finding> Below(int cause) =>
-            from place in Enumerable.Range(0, problems.Length)
-            where causes[place] == cause
-            let own = problems[place] with { CausedBy = cause < 0 ? null : problems[cause].Kind }
-            from found in Below(place).Prepend(own)
+            return NoCause;
+        }
+
+        // Lists each problem that has this cause, followed by its own consequences.
+        IEnumerable<Finding> ConsequencesOf(int cause) =>
+            from index in Enumerable.Range(0, problems.Length)
+            where causes[index] == cause
+            let linked = problems[index] with { CausedBy = cause == NoCause ? null : problems[cause].Kind }
+            from found in ConsequencesOf(index).Prepend(linked)
             select found;
     }
 
@@ -35,8 +51,17 @@ internal static class Causes
         var isShown = true;
         foreach (var found in linked)
         {
-            if (found.CausedBy is null)
-                isShown = found.Rest || (counts[found.Kind] = counts.GetValueOrDefault(found.Kind) + 1) <= MaxOfKind;
+            // A consequence is shown if its cause is, so it leaves isShown as it is.
+            if (found is { CausedBy: null, Rest: true })
+            {
+                isShown = true;
+            }
+            else if (found.CausedBy is null)
+            {
+                counts[found.Kind] = counts.GetValueOrDefault(found.Kind) + 1;
+                isShown = counts[found.Kind] <= MaxOfKind;
+            }
+
             if (isShown)
                 shown.Add(found);
         }
@@ -50,7 +75,10 @@ internal static class Causes
         ];
     }
 
-    /// <summary>No kind may be the cause of a kind that causes it, or both would leave the list.</summary>
+    /// <summary>
+    /// Each line has the kind of a cause, the kind of a consequence, and what else must match. The kinds must not form
+    /// a cycle, or the problems of that cycle would vanish from the list.
+    /// </summary>
     private static bool IsCause(Finding cause, Finding found) => (cause.Kind, found.Kind) switch
     {
         (FindingKinds.ClockWrong or FindingKinds.DiskNearlyFull, FindingKinds.NodeNotReady) => cause.Name == found.Name,
@@ -80,9 +108,16 @@ internal static class Causes
         _ => cause.Kind == found.CausedBy && (found.CauseTaskId is null || IsAbout(cause, found.CauseTaskId)),
     };
 
-    /// <summary>A blocker of another team has no id, and an item for the rest names only some tasks.</summary>
-    private static bool IsAbout(Finding found, string taskId) =>
-        found.Rest || found.WaitsFor is { TaskId: null }
-        || (found.WaitsFor ?? found.Backfill?.Run)?.TaskId == taskId
-        || (found.WaitsFor is null && found.Tasks?.Any(task => task.TaskId == taskId) == true);
+    private static bool IsAbout(Finding found, string taskId)
+    {
+        // The item for the rest names only some of its tasks, and a blocking run of another team has no task id.
+        var mayBeAboutAnyTask = found.Rest || found.WaitsFor is { TaskId: null };
+        if (mayBeAboutAnyTask)
+            return true;
+
+        var blocker = found.WaitsFor ?? found.Backfill?.Run;
+        if (blocker?.TaskId == taskId)
+            return true;
+        return found.WaitsFor is null && found.Tasks is { } tasks && tasks.Any(task => task.TaskId == taskId);
+    }
 }

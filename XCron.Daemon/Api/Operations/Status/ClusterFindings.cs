@@ -3,7 +3,7 @@ using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Status;
 
-/// <summary>The findings that follow from what the members say about themselves.</summary>
+/// <summary>The problems and notices of status that follow from what the members say about themselves.</summary>
 internal static class ClusterFindings
 {
     private static readonly TimeSpan CertificateNotice = TimeSpan.FromDays(14);
@@ -20,12 +20,7 @@ internal static class ClusterFindings
             };
         }
 
-        // A write needs room on the leader and on a majority.
-        var voters =
-            cluster.Members.Where(static member => member.IsVoter).ToLookup(static member => member.IsDiskFull);
-        var full = voters[true].Count() >= voters[false].Count()
-            ? voters[true].FirstOrDefault()
-            : voters[true].FirstOrDefault(member => member.Id == cluster.Leader);
+        var full = FindDiskThatStopsWrites(cluster);
         if (full is not null)
             yield return new() { Kind = FindingKinds.WritesRefused, Name = full.Host, Detail = Findings.OfDisk };
         else if (cluster.IsMemoryFull)
@@ -42,7 +37,7 @@ internal static class ClusterFindings
         where member.KeysEmptiedBy is not null
         select new Finding { Kind = FindingKinds.KeysSwitchedOff, Name = member.Host, Detail = member.KeysEmptiedBy };
 
-    /// <summary>The members that serve everybody what the other members serve only for a key.</summary>
+    /// <summary>Finds the members whose API needs no key, although the API of another member does.</summary>
     public static IEnumerable<Finding> OfMissingKeys(ClusterFigures cluster)
     {
         var othersHaveKeys = cluster.Members.Any(static member => member.IsApiGuarded == true);
@@ -77,18 +72,31 @@ internal static class ClusterFindings
         };
     }
 
-    /// <summary>The certificates that end soon, by whether that is a problem yet.</summary>
-    public static ILookup<bool, Finding> OfCertificates(ClusterFigures? cluster, long nowMs) => (
+    /// <summary>
+    /// Finds the certificates that end soon. They are a notice at first, and a problem in their last days.
+    /// </summary>
+    /// <param name="cluster">Null for a key that may not see the members.</param>
+    public static SortedFindings OfCertificates(ClusterFigures? cluster, long nowMs) => SortedFindings.Of(
         from member in cluster?.Members ?? []
         from certificate in member.Certificates
-        where certificate.Value - nowMs <= CertificateNotice.TotalMilliseconds
+        let remainingMs = certificate.Value - nowMs
+        where remainingMs <= CertificateNotice.TotalMilliseconds
         orderby certificate.Value
-        select new Finding
+        select (IsProblem: remainingMs <= CertificateProblem.TotalMilliseconds, Found: new Finding
         {
             Kind = FindingKinds.CertificateExpiring,
             Name = member.Host,
             Detail = certificate.Key,
             Until = new Moment(certificate.Value),
             Expired = certificate.Value <= nowMs,
-        }).ToLookup(found => found.Until!.Value.UnixMs - nowMs <= CertificateProblem.TotalMilliseconds);
+        }));
+
+    /// <summary>A write needs room on the leader and on a majority of the voters. Null if it has that room.</summary>
+    private static MemberFigures? FindDiskThatStopsWrites(ClusterFigures cluster)
+    {
+        var voters = cluster.Members.Where(static member => member.IsVoter).ToList();
+        var full = voters.FindAll(static member => member.IsDiskFull);
+        var hasMajorityRoom = voters.Count - full.Count > full.Count;
+        return hasMajorityRoom ? full.Find(member => member.Id == cluster.Leader) : full.FirstOrDefault();
+    }
 }

@@ -12,25 +12,28 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Status;
 
-/// <summary>One problem for each periodic task that is failing, and for each that has outstanding runs.</summary>
-/// <param name="state">The tasks that a key sees.</param>
-/// <param name="recentRuns">Knows which of them have failed.</param>
-/// <param name="defaultZone">For a task that has no zone.</param>
-/// <param name="causes">The problems of tasks that may explain these.</param>
+/// <summary>
+/// Finds the problems tasks_failing and runs_outstanding for one request of status: one problem for each task that is
+/// failing, and one for each task that has outstanding runs. A run is outstanding if it has not succeeded within its
+/// task's done_within.
+/// </summary>
+/// <param name="causes">The problems of <see cref="TaskFindings"/>, which may explain these problems.</param>
 internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns, Zone defaultZone, Finding[] causes)
 {
     private readonly RunReports _reports = new(state.Tasks, state.Guard?.Prefix, defaultZone, state.NowMs);
 
-    /// <summary>Those without another cause get the places first.</summary>
+    /// <summary>The list is limited, so the tasks come first whose trouble no other problem explains.</summary>
     public Finding[] FindOutstanding()
     {
         var late = Find(state.Tasks.Debts.FindOutstanding().Select(static one => one.Task)).Select(state.AccountOf);
         var count =
             state.Guard is null ? state.Tasks.Debts.Outstanding.Runs : late.Sum(static one => one.OutstandingCount);
-        List<Finding> own = [], caused = [];
+        List<Finding> own = [];
+        List<Finding> caused = [];
         foreach (var found in late.Take(TaskFindings.MaxTasks).Select(OfOutstanding).OfType<Finding>())
         {
-            (found.CausedBy is null ? own : caused).Add(found);
+            var list = found.CausedBy is null ? own : caused;
+            list.Add(found);
             if (own.Count > Findings.MaxOfKind)
                 break;
         }
@@ -38,40 +41,56 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
         return Findings.NameFirst(FindingKinds.RunsOutstanding, [.. own, .. caused], count);
     }
 
-    /// <summary>A settlement comes before other periodic tasks, and these come before the orders.</summary>
+    /// <summary>
+    /// The list is limited, so the most important tasks come first: tasks with done_within, such as a settlement, then
+    /// other periodic tasks, and then one-time tasks, such as orders.
+    /// </summary>
+    /// <param name="families">The findings about failed one-time tasks.</param>
     public Finding[] FindFailing(IEnumerable<Finding> families)
     {
-        var failing = (recentRuns.ReadFailingTasks(TaskType.Periodic) ?? [])
-            .ToDictionary(static one => one.Task, static one => one.SinceMs);
-        var incidents = TaskFindings.FailingIncidents(state).ToDictionary(
-            static one => new TaskId((long)one.Subject), static one => one.BeganMs);
-
-        // A run in order that keeps failing has an incident, although it has not ended. And a failed run that was made
-        // by hand for a task with done_within is never outstanding, and a later success does not do its work.
+        var failingSinceMs = (recentRuns.ReadFailingTasks(TaskType.Periodic) ?? [])
+            .ToDictionary(static task => task.Task, static task => task.SinceMs);
+        var incidentSinceMs = TaskFindings.FailingIncidents(state).ToDictionary(
+            static incident => new TaskId((long)incident.Subject), static incident => incident.BeganMs);
         TaskRecord[] watched = [.. Find(state.Tasks.Debts.FindWithFailures()).Take(TaskFindings.MaxTasks)];
+
+        // Two kinds of task are failing although their last run has not failed. A run in order that keeps failing never
+        // ends, but it has an incident. And a task can have a failed run that it does not owe.
         TaskRecord[] further =
         [
-            .. Find(incidents.Keys)
-                .Concat(watched.Where(task => !task.HasFailed && state.AccountOf(task).NextRepair is { Debt: null }))
+            .. Find(incidentSinceMs.Keys).Concat(watched.Where(HasOlderFailureWithoutDebt))
                 .Where(static task => !task.HasFailed).DistinctBy(static task => task.Id),
         ];
-        var newestFirst = failing.OrderByDescending(static one => (one.Value, one.Key)).Select(static one => one.Key);
-        var periodic = watched.Where(static task => task.HasFailed).Concat(further).Concat(Find(newestFirst))
-            .DistinctBy(static task => task.Id).Take(Findings.MaxOfKind + causes.Length + 1)
-            .Select(task => OfFailing(task, failing.GetValueOrDefault(task.Id, incidents.GetValueOrDefault(task.Id))));
+        var newestFirst = failingSinceMs.OrderByDescending(static pair => (pair.Value, pair.Key))
+            .Select(static pair => pair.Key);
+        var byImportance = watched.Where(static task => task.HasFailed).Concat(further).Concat(Find(newestFirst))
+            .DistinctBy(static task => task.Id);
+        var periodic = byImportance.Take(Findings.MaxOfKind + causes.Length + 1)
+            .Select(task => OfFailing(task, SinceMsOf(task.Id)));
 
-        Finding[] orders = [.. families];
+        Finding[] oneTime = [.. families];
         return Findings.NameFirst(
             FindingKinds.TasksFailing,
-            [.. periodic.Concat(orders).OrderBy(static found => found.CausedBy is not null)],
-            failing.Count + further.Length + orders.Sum(static found => found.Count));
+            [.. periodic.Concat(oneTime).OrderBy(static found => found.CausedBy is not null)],
+            failingSinceMs.Count + further.Length + oneTime.Sum(static found => found.Count));
+
+        long SinceMsOf(TaskId task) => failingSinceMs.GetValueOrDefault(task, incidentSinceMs.GetValueOrDefault(task));
     }
 
-    /// <summary>Several days of a task can be retried with one command.</summary>
+    /// <summary>
+    /// For example, a person starts a run by hand on Monday, and it fails. It never becomes outstanding, and the
+    /// success of Tuesday's run does not do its work.
+    /// </summary>
+    private bool HasOlderFailureWithoutDebt(TaskRecord task) =>
+        !task.HasFailed && state.AccountOf(task).NextRepair is { Debt: null };
+
+    /// <summary>
+    /// Builds the finding for one task. If it has several runs to retry, the first action retries them all.
+    /// </summary>
     private Finding Of(string kind, TaskAccount account, TaskTime? run)
     {
         var task = FoundTasks.Of(account.Task.Id, account.Task.Definition);
-        var hasSeveral = account is { OutstandingCount: > 1, Task.IsInOrder: false }
+        var canRetryAll = account is { OutstandingCount: > 1, Task.IsInOrder: false }
             && run?.Next?.Action == NextActions.Retry && RetriesOnlyOutstanding(account);
         var retryAll = new NextStep
         {
@@ -85,7 +104,7 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
             Tasks = [task],
             Run = run,
             Error = run?.Error,
-            Actions = hasSeveral ? [retryAll, .. run!.Actions ?? []] : run?.Actions,
+            Actions = canRetryAll ? [retryAll, .. run!.Actions ?? []] : run?.Actions,
         };
     }
 
@@ -95,8 +114,10 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
         var check = state.CheckOf(account.Task);
         return account.Unsettled.All(time => RunReports.Judge(check, time) switch
         {
+            // The command does not send these times.
             null or RepairOutcome.InDoubt => true,
-            var outcome => outcome == RepairOutcome.Opens && time.Debt is { State: DebtState.Outstanding },
+            RepairOutcome.Opens => time.Debt is { State: DebtState.Outstanding },
+            _ => false,
         });
     }
 
@@ -133,18 +154,22 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
     {
         var timeMs = late.ScheduledTime.UnixMs;
         var order = state.Tasks.Order;
-        if (Has(FindingKinds.BackfillStopped)
-            && (order.HoldOf(task, timeMs) is { IsBackfill: true } || Backfills.HasYetToDo(task, timeMs, state.Tasks)))
+        if (Has(FindingKinds.BackfillStopped) && WaitsForBackfill(task, timeMs))
             return (FindingKinds.BackfillStopped, order.FirstOf(task));
         if (Has(FindingKinds.TimesWaiting) && Backlog.Of(task, state.Tasks, state.NowMs) is { } backlog)
             return (FindingKinds.TimesWaiting, backlog.Root.Task);
         if (TaskFindings.CauseOf(late) is { } kind)
             return (kind, null);
 
+        // The run of this task, or of a step before it in its chain, may have failed for the same time.
         var failed = order.Up(task).FirstOrDefault(step => state.Shows(step.Id) && step.HasFailed
             && state.AccountOf(step).At(timeMs) is { HasFailed: true, IsUnsettled: true });
         return (failed is null ? null : FindingKinds.TasksFailing, failed);
     }
+
+    private bool WaitsForBackfill(TaskRecord task, long timeMs) =>
+        state.Tasks.Order.HoldOf(task, timeMs) is { IsBackfill: true }
+        || Backfills.HasYetToDo(task, timeMs, state.Tasks);
 
     private bool Has(string kind) => Array.Exists(causes, cause => cause.Kind == kind);
 

@@ -6,7 +6,11 @@ using XCron.Daemon.StatusMessages;
 
 namespace XCron.Daemon.Api.Operations.Status;
 
-/// <summary>The problems and notices about families of one-time tasks, and about runs that have expired.</summary>
+/// <summary>
+/// Turns the results of <see cref="UndoneRuns"/> into the problems and notices of status, and adds the actions that a
+/// person can take. Most are about a family: the one-time tasks whose names differ only in ids, such as order/*/cancel.
+/// A finding with Rest sums up the families that did not fit into the list.
+/// </summary>
 internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, ApiSettings settings)
 {
     /// <summary>Whether to leave out the tasks with "alert": false.</summary>
@@ -14,7 +18,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     private RunReports Reports => new(state.Tasks, state.Guard?.Prefix, settings.DefaultZone, state.NowMs);
 
-    /// <summary>The runs that are not done or may not be, except failed ones, and whether that is a problem.</summary>
+    /// <summary>Returns all findings except those about failed tasks, which <see cref="FindFailed"/> returns.</summary>
     public IEnumerable<(bool IsProblem, Finding Found)> FindUndone() => FindRetrying()
         .Concat(Find(Undone.Waiting).Select(family => (family.IsProblem, Found: OfWaiting(family))))
         .Concat(Find(Undone.Paused).Select(family => (family.IsProblem, Found: OfPaused(family))))
@@ -41,7 +45,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         Tasks = family.Tasks,
     };
 
-    /// <summary>A family with only one such task is shown as that task, with the actions of its run.</summary>
+    /// <summary>Shows a family that has only one affected task as that task, with the actions of its run.</summary>
     private static Finding AsTask(Finding found, TaskTime? run) =>
         found with { Name = found.Tasks!.First().Name, Family = null, Match = null, Run = run, Actions = run?.Actions };
 
@@ -63,7 +67,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
             Detail = found.Error, Endpoint = family.Example.Endpoint, Sparing = isSparing,
         });
 
-    /// <summary>A team does not see the problems of nodes, so for a team this is a problem of its own.</summary>
+    /// <summary>The cause is a late node. A team does not see the problems of nodes, so it gets no cause.</summary>
     private Finding OfWaiting(UndoneFamily family) => Of(FindingKinds.RunsWaiting, family) with
     {
         Detail = family.Traits.HasFlag(UndoneTraits.HostIsFull) ? Findings.OfHost : Findings.OfNode,
@@ -86,7 +90,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         };
     }
 
-    /// <summary>Null unless the message names all of them.</summary>
+    /// <summary>Returns an action that lists the tasks one by one. Null if they are too many for a message.</summary>
     private static NextStep? ResumeByName(UndoneFamily family) =>
         family.Name is null || family.Count > Findings.MaxNamedTasks ? null : new()
         {
@@ -104,7 +108,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         var task = state.Tasks.Find(family.Example.Task);
         found = found with { Queue = task?.Queue?.Name };
         if (family.Tasks.Count == 1 && task is not null)
-            return AsTask(found, Reports.Of(task, state.AccountOf(task).At(family.Example.Last!.ScheduledMs)));
+            return AsTask(found, ExampleRunOf(task, family));
 
         var dismiss = StepOf(OtherActions.DismissAll, "dismiss", Undone.Expired, family);
         return found with { Actions = dismiss is null ? null : [dismiss] };
@@ -114,29 +118,24 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
     {
         var found = Of(FindingKinds.RetryFailed, family);
         return !found.Rest && state.Tasks.Find(family.Example.Task) is { } task
-            ? AsTask(found, Reports.Of(task, state.AccountOf(task).At(family.Example.Last!.ScheduledMs)))
+            ? AsTask(found, ExampleRunOf(task, family))
             : found;
     }
 
     private Finding OfFailed(UndoneFamily family)
     {
         var found = Of(FindingKinds.TasksFailing, family);
-        var run = !found.Rest && state.Tasks.Find(family.Example.Task) is { } task ? FailedRunOf(task) : null;
-        if (!found.Rest && found.Error == RetryWindow.NeverSent)
+        if (found.Rest)
+            return found;
+
+        var run = state.Tasks.Find(family.Example.Task) is { } task ? FailedRunOf(task) : null;
+        if (found.Error == RetryWindow.NeverSent)
             found = found with { Queue = state.Tasks.Find(family.Example.Task)?.Queue?.Name };
-        if (found.Rest || family.Count == 1)
-            return found.Rest ? found : AsTask(found, run);
+        if (family.Count == 1)
+            return AsTask(found, run);
 
-        // If any run can be retried or dismissed in bulk, the example is one of them.
-        var canRetry = run?.Next?.Action == NextActions.Retry;
-        var retry = canRetry ? StepOf(OtherActions.RetryAll, "retry", Undone.Failed, family) : null;
-        if (retry is not null && family.Traits.HasFlag(UndoneTraits.NeedsDecision))
-            retry = retry with { Command = null };
-
-        // Whoever dismisses the sales that are over must not dismiss the failed end of a sale with them.
-        var isMixed = family.Traits.HasFlag(UndoneTraits.PastDeadline | UndoneTraits.InTime);
-        var canDismiss = !isMixed && run is { Repair: not RepairWords.Wait };
-        var dismiss = canDismiss ? StepOf(OtherActions.DismissAll, "dismiss", Undone.Failed, family) : null;
+        var retry = RetryAllOf(family, run);
+        var dismiss = DismissAllOf(family, run);
         return found with
         {
             Detail = retry?.Command is null ? null : ResponseValue.OrNull(family.Name!.Split('*')[0]),
@@ -145,10 +144,35 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         };
     }
 
+    /// <summary>The example decides, because it is a run that can be retried if the family has any such run.</summary>
+    private NextStep? RetryAllOf(UndoneFamily family, TaskTime? example)
+    {
+        if (example?.Next?.Action != NextActions.Retry)
+            return null;
+
+        // If a person must decide first, the action has its filter, but no command to paste.
+        var retry = StepOf(OtherActions.RetryAll, "retry", Undone.Failed, family);
+        var needsDecision = family.Traits.HasFlag(UndoneTraits.NeedsDecision);
+        return retry is not null && needsDecision ? retry with { Command = null } : retry;
+    }
+
+    private NextStep? DismissAllOf(UndoneFamily family, TaskTime? example)
+    {
+        // Monday's run may be past its deadline while Tuesday's run is still needed. A person who wants to dismiss
+        // Monday's run must not dismiss Tuesday's run with it.
+        var isMixed = family.Traits.HasFlag(UndoneTraits.PastDeadline | UndoneTraits.InTime);
+        var canDismiss = !isMixed && example is { Repair: not RepairWords.Wait };
+        return canDismiss ? StepOf(OtherActions.DismissAll, "dismiss", Undone.Failed, family) : null;
+    }
+
+    private TaskTime ExampleRunOf(TaskRecord task, UndoneFamily family) =>
+        Reports.Of(task, state.AccountOf(task).At(family.Example.Last!.ScheduledMs));
+
     private TaskTime? FailedRunOf(TaskRecord task) => Reports.OfFailure(state.AccountOf(task));
 
     /// <summary>
-    /// Null if it would reach other tasks too. Somebody with a wider key may type the command of a team's alert.
+    /// Returns an action for a whole family, or null if it would reach other tasks too. The command includes the team's
+    /// prefix, because somebody with a wider key may type the command from a team's alert.
     /// </summary>
     private NextStep? StepOf(string action, string verb, Undone what, UndoneFamily family) =>
         UndoneFilters.Of(what, family) is not { } filter ? null : new()

@@ -11,7 +11,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Status;
 
 /// <summary>
-/// GET /xcron/status: the one list of problems and notices. A key with a prefix gets those of its tasks and queues.
+/// GET /xcron/status: collects all findings. A finding is a problem, which makes the status not ok, or a notice. Alerts
+/// and metrics get their problems here too. A key with a prefix (state.Guard is not null) gets only the findings about
+/// its own tasks and queues, and a few about the cluster.
 /// </summary>
 internal sealed class StatusOperation(
     StateAccess state, ApiSettings settings, IRecentRuns recentRuns, IClusterView clusterView, TestSender sender)
@@ -31,20 +33,21 @@ internal sealed class StatusOperation(
     {
         var hasRead = await request.AwaitAsync(state, caller.Aborted) is null;
         var cluster = state.Guard is null ? await clusterView.AskAsync(caller.Aborted) : clusterView.Read();
-        if (!(request.IsStale ? cluster.IsUpToDate : hasRead))
+        var hasCurrentState = request.IsStale ? cluster.IsUpToDate : hasRead;
+        if (!hasCurrentState)
             return ResponseOf(FindWithoutState(cluster), [], caller.Audience.Language);
 
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
         var holdups = _tasks.FindHoldups();
         var undone = FindUndone();
-        var problems = FindProblems(cluster, holdups[true], undone[true]);
+        var problems = FindProblems(cluster, holdups.Problems, undone.Problems);
         var notices = Causes.Shorten(
         [
-            .. NoticesOf(cluster).Where(one => !problems.Any(any => (any.Kind, any.Name) == (one.Kind, one.Name))),
-            .. ClusterFindings.OfCertificates(state.Guard is null ? cluster : null, state.NowMs)[false],
+            .. NoticesOf(cluster).Where(notice => !IsAmong(notice, problems)),
+            .. ClusterFindings.OfCertificates(state.Guard is null ? cluster : null, state.NowMs).Notices,
             .. FindOutages(),
-            .. holdups[false],
-            .. undone[false],
+            .. holdups.Notices,
+            .. undone.Notices,
             .. _tasks.FindPaused(),
             .. _tasks.FindDropped(),
             .. Findings.OfHeld(ListAlertsOperation.FindHeldBack(state, settings, recentRuns)),
@@ -52,18 +55,23 @@ internal sealed class StatusOperation(
         return ResponseOf(problems, notices, caller.Audience.Language);
     }
 
-    /// <summary>Waits for no other node, and has no words.</summary>
-    public Finding[] FindProblems() => clusterView.Read() is var cluster && cluster.IsUpToDate
-        ? FindProblems(cluster, _tasks.FindHoldups()[true], FindUndone()[true])
-        : FindWithoutState(cluster);
+    /// <summary>Returns the problems without asking another node, and without their texts.</summary>
+    public Finding[] FindProblems()
+    {
+        var cluster = clusterView.Read();
+        return cluster.IsUpToDate
+            ? FindProblems(cluster, _tasks.FindHoldups().Problems, FindUndone().Problems)
+            : FindWithoutState(cluster);
+    }
 
     public int CountProblems() => FindProblems().Count(static found => found.CausedBy is null);
 
     public long CountRetrying() => _alerting.CountLateRetries();
 
     /// <summary>
-    /// The problems that are no incident by themselves. One with a cause needs no alert, because that has one. A team
-    /// learns of the cluster from the incidents that are for everybody.
+    /// Returns the problems for which the state opens no incident by itself. A problem with a cause needs no alert,
+    /// because its cause has an alert. A team gets no problems of the cluster here: it learns of them from the
+    /// incidents that are for everybody.
     /// </summary>
     public Finding[] FindForAlerts() =>
     [
@@ -73,9 +81,10 @@ internal sealed class StatusOperation(
         .. Backlogs.FindForAlerts(),
     ];
 
-    /// <summary>By whether it is a problem.</summary>
-    private ILookup<bool, Finding> FindUndone() =>
-        _families.FindUndone().Concat(Backlogs.Find()).ToLookup(static one => one.IsProblem, static one => one.Found);
+    private static bool IsAmong(Finding notice, Finding[] problems) =>
+        problems.Any(problem => problem.Kind == notice.Kind && problem.Name == notice.Name);
+
+    private SortedFindings FindUndone() => SortedFindings.Of(_families.FindUndone().Concat(Backlogs.Find()));
 
     /// <summary>A silent node has an alert already, which explains the rest of its trouble.</summary>
     private IEnumerable<Finding> FindOfClusterForAlerts(ClusterFigures cluster)
@@ -100,20 +109,24 @@ internal sealed class StatusOperation(
         Notices = notices.Select(found => found.WithWords(language, settings.DefaultZone)),
     };
 
-    /// <summary>Never empty. A stale node says only what it has from the other nodes themselves.</summary>
+    /// <summary>
+    /// Returns the problems while this node's state is not up to date. The node then reports only what the members say
+    /// about themselves. The result is never empty.
+    /// </summary>
     private Finding[] FindWithoutState(ClusterFigures cluster)
     {
         // The cluster may work well without this node, which knows nothing about that.
-        if ((cluster.LeftOut ?? cluster.NotStarted) is var (left, advice))
+        if ((cluster.LeftOut ?? cluster.NotStarted) is { } absence)
         {
             var own = new Finding { Kind = FindingKinds.NodeNotReady };
-            return [state.Guard is null ? own with { Name = left, Detail = advice } : own];
+            return [state.Guard is null ? own with { Name = absence.Host, Detail = absence.Why } : own];
         }
 
         Finding[] nodes = [.. OfNodes(cluster)];
         var host = clusterView.HostOf(cluster.Self);
-        var isOwnFault = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog)
-            && nodes.Any(found => found.Kind == FindingKinds.NodeNotReady && found.Name == host);
+        var doOthersWork = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog);
+        var isOwnFault =
+            doOthersWork && nodes.Any(found => found.Kind == FindingKinds.NodeNotReady && found.Name == host);
         nodes = [.. nodes, .. FindOfCluster(cluster, cluster.Members), .. FindMissingKeys(cluster)];
         return Causes.Link(isOwnFault ? nodes : [new() { Kind = FindingKinds.NoLeader }, .. nodes]);
     }
@@ -122,16 +135,20 @@ internal sealed class StatusOperation(
     {
         var causes = _tasks.FindProblems(holdups);
         var failures = new FailureFindings(state, recentRuns, settings.DefaultZone, causes);
-        return Causes.Shorten(Causes.Link(Findings.Join(
+        var all = Findings.Join(
             [
                 .. FindOfCluster(cluster, cluster.Members), .. FindMissingKeys(cluster), .. OfNodes(cluster),
                 .. FindUndeliverable(),
             ],
             state.Tasks.OpenIncidents.Where(static one => one.Kind != IncidentKind.Finding).Select(ProblemOf),
-            [.. causes, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()), .. undone])));
+            [.. causes, .. failures.FindOutstanding(), .. failures.FindFailing(_families.FindFailed()), .. undone]);
+        return Causes.Shorten(Causes.Link(all));
     }
 
-    /// <summary>node_down stands for the incident of a silent node, unless somebody reaches that node.</summary>
+    /// <summary>
+    /// If a silent node is down, status shows node_down instead of its incident member_gone. So the incident is shown
+    /// only for a node that somebody still reaches, and its detail says so.
+    /// </summary>
     private static Finding ProblemOf(Incident incident) => incident is { Kind: IncidentKind.MemberGone, Detail: "" }
         ? incident.ToFinding() with { Detail = Findings.NotDown }
         : incident.ToFinding();
@@ -140,11 +157,14 @@ internal sealed class StatusOperation(
     {
         var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfWrites(writers))
             .Concat(ClusterFindings.OfClones(cluster)).Concat(ClusterFindings.OfKeys(cluster))
-            .Concat(ClusterFindings.OfCertificates(cluster, state.NowMs)[true]);
+            .Concat(ClusterFindings.OfCertificates(cluster, state.NowMs).Problems);
         return state.Guard is null ? all : all.Select(StoredFindings.ForTeams).OfType<Finding>();
     }
 
-    /// <summary>Its alert is that of settings_differ, which waits while keys are switched on node by node.</summary>
+    /// <summary>
+    /// This problem has no alert of its own. The alert for settings_differ covers it, and that alert waits while keys
+    /// are switched on node by node.
+    /// </summary>
     private IEnumerable<Finding> FindMissingKeys(ClusterFigures cluster) =>
         state.Guard is null ? ClusterFindings.OfMissingKeys(cluster) : [];
 
@@ -167,8 +187,9 @@ internal sealed class StatusOperation(
             yield return notice;
         foreach (var member in cluster.Members)
         {
-            if (string.Join(", ", member.OddSettings) is not "" and var names)
-                yield return new() { Kind = FindingKinds.SettingsDiffer, Name = member.Host, Detail = names };
+            var oddSettings = string.Join(", ", member.OddSettings);
+            if (oddSettings.Length > 0)
+                yield return new() { Kind = FindingKinds.SettingsDiffer, Name = member.Host, Detail = oddSettings };
             if (member.HistoryTrouble is { } trouble)
                 yield return trouble;
             if (member.IsDrained)

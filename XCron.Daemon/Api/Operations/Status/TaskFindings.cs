@@ -12,13 +12,18 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Status;
 
-/// <summary>What is wrong with the tasks and queues that a key sees.</summary>
+/// <summary>
+/// Finds what keeps tasks from running, for status and alerts: paused tasks and queues, stopped backfills, broken
+/// chains, and holdups. A holdup is a run that blocks the later runs of tasks in order. It reads only the tasks and
+/// queues that the key may see.
+/// </summary>
 internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zone defaultZone)
 {
     /// <summary>How many tasks are read for one kind of finding.</summary>
     public const int MaxTasks = 1000;
 
     private const int MaxHoldups = 100;
+    private const int TasksBetweenClockChecks = 1000;
 
     /// <summary>Paused tasks have no index. They are only a notice, so their search may end early.</summary>
     private static readonly TimeSpan MaxSearch = TimeSpan.FromMilliseconds(50);
@@ -38,59 +43,61 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     };
 
     /// <summary>What keeps tasks from running. <see cref="FailureFindings"/> has what follows from that.</summary>
-    /// <param name="holdups">Those of <see cref="FindHoldups"/> that are problems.</param>
+    /// <param name="holdups">The problems that <see cref="FindHoldups"/> has returned.</param>
     public Finding[] FindProblems(IEnumerable<Finding> holdups)
     {
         var hasPausedQueue =
             state.Tasks.Queues.All.Any(one => one.Limits.IsPaused && state.Guard?.Prefix.Covers(one.Name) != false);
         return
         [
-            .. Name(FindingKinds.RestoreUnfinished, [.. state.Tasks.Debts.FindPausedByRestore()]),
-            .. Name(FindingKinds.AheadOfClock, recentRuns.FindAheadOfClock()),
+            .. OfTasks(FindingKinds.RestoreUnfinished, [.. state.Tasks.Debts.FindPausedByRestore()]),
+            .. OfTasks(FindingKinds.AheadOfClock, recentRuns.FindAheadOfClock()),
             .. FindStoppedBackfills(),
             .. holdups.Select(static found => found with { CausedBy = CauseOf(found.WaitsFor!) }),
             .. hasPausedQueue ? Findings.OfQueues(state.AllQueues().Select(QueuePresenter.Of)) : [],
-            .. Name(
+            .. OfTasks(
                 FindingKinds.NeedsBroken, state.Tasks.Order.NewCheck().FindBlocked(),
                 static task => string.Join(", ", task.Definition.Needs)),
-            .. Name(FindingKinds.PredecessorMissing, state.Tasks.Unlinked.All(), static task => task.Definition.Format),
+            .. OfTasks(
+                FindingKinds.PredecessorMissing, state.Tasks.Unlinked.All(), static task => task.Definition.Format),
         ];
     }
 
     /// <summary>
-    /// The same for alerts. If the incident of a task tells of a problem already, its kind is the cause. Problems
-    /// whose tasks all have "alert": false are left out.
+    /// Returns the problems for alerts. If the incident of a task already reports a problem, the kind of that incident
+    /// becomes the cause, so that no second alert is sent. Problems whose tasks all have "alert": false are left out.
     /// </summary>
     public IEnumerable<Finding> FindForAlerts()
     {
-        var told = state.Tasks.OpenIncidents.Where(static one => one.IsOfTask()).ToLookup(
-            static one => new TaskId((long)one.Subject).ToString(), static one => IncidentNames.Of(one.Kind));
+        var incidentKinds = state.Tasks.OpenIncidents.Where(static incident => incident.IsOfTask()).ToLookup(
+            static incident => new TaskId((long)incident.Subject).ToString(),
+            static incident => IncidentNames.Of(incident.Kind));
         return
-            from found in Causes.Link(FindProblems(FindHoldups()[true]))
-            let run = (found.WaitsFor ?? found.Backfill?.Run)?.TaskId
-            let ids = (found.Tasks ?? []).Select(static task => task.TaskId).Prepend(run).OfType<string>().ToList()
-            where ids.Count == 0 || ids.Exists(Alerts)
-            let tellers = found.WaitsFor is not null ? ids.SelectMany(id => told[id]) : told[run ?? ""]
-            select found with { CausedBy = found.CausedBy ?? tellers.FirstOrDefault() };
+            from found in Causes.Link(FindProblems(FindHoldups().Problems))
+            let blockerId = (found.WaitsFor ?? found.Backfill?.Run)?.TaskId
+            let namedIds = (found.Tasks ?? []).Select(static task => task.TaskId)
+            let ids = namedIds.Prepend(blockerId).OfType<string>().ToList()
+            where ids.Count == 0 || ids.Exists(WantsAlerts)
+            let reportedAs = found.WaitsFor is not null
+                ? ids.SelectMany(id => incidentKinds[id])
+                : incidentKinds[blockerId ?? ""]
+            select found with { CausedBy = found.CausedBy ?? reportedAs.FirstOrDefault() };
 
-        bool Alerts(string id) =>
-            state.Tasks.Find(new TaskId(long.Parse(id, CultureInfo.InvariantCulture)))?.Definition.IsWithoutAlert
-                == false;
+        bool WantsAlerts(string id) => state.Tasks.Find(new TaskId(long.Parse(id, CultureInfo.InvariantCulture)))
+            is { Definition.IsWithoutAlert: false };
     }
 
     /// <summary>
-    /// Each run that blocks tasks in order, by whether it is a problem. A month that waits for its last night to
-    /// end is none.
+    /// Returns one finding for each run that blocks tasks in order. If Tuesday's run waits because Monday's run has
+    /// failed, that is a problem. If a monthly report waits for the last nightly job to end, that is only a notice.
     /// </summary>
-    public ILookup<bool, Finding> FindHoldups()
+    public SortedFindings FindHoldups()
     {
-        var failing = FailingIncidents(state).Select(static one => new TaskId((long)one.Subject)).ToHashSet();
+        var failing = FailingIncidents(state).Select(static incident => new TaskId((long)incident.Subject)).ToHashSet();
 
-        // All steps of a chain count the same waiting times, so the first one speaks for them.
-        var heads = Find(state.Tasks.Debts.FindBehind(state.NowMs).Select(static one => one.Task)).Take(MaxTasks)
-            .Select(task => state.Tasks.Order.Up(task).TakeWhile(step => step.IsInOrder && state.Shows(step.Id))
-                .LastOrDefault(task))
-            .DistinctBy(static task => task.Id);
+        // All steps of a chain count the same waiting times, so only the first step is listed.
+        var behind = Find(state.Tasks.Debts.FindBehind(state.NowMs).Select(static entry => entry.Task));
+        var heads = behind.Take(MaxTasks).Select(FirstStepInOrder).DistinctBy(static task => task.Id);
         var holdups =
             from task in heads
             let backlog = Backlog.Of(task, state.Tasks, state.NowMs)
@@ -98,16 +105,19 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             let isProblem = backlog.NeedsPerson || IsLate(task) || IsInTrouble(backlog.Root.Task!)
             orderby backlog.NeedsPerson descending, isProblem descending, backlog.Root.ScheduledMs
             group (Task: FoundOf(task), Root: Reports.Of(backlog, task), IsProblem: isProblem)
-                by (backlog.Root.Name, backlog.Root.Task?.Id, backlog.Time?.ScheduledMs) into same
-            let waiters = same.Where(static one => one.Root.Waiting > 0).Select(static one => one.Task).ToArray()
-            select (same.First().IsProblem, Found: new Finding
+                by (backlog.Root.Name, backlog.Root.Task?.Id, backlog.Time?.ScheduledMs) into sameBlocker
+            let waiters = sameBlocker.Where(static one => one.Root.Waiting > 0).Select(static one => one.Task).ToArray()
+            select (sameBlocker.First().IsProblem, Found: new Finding
             {
                 Kind = FindingKinds.TimesWaiting,
-                WaitsFor = same.First().Root with { Waiting = same.Sum(static one => one.Root.Waiting) },
+                WaitsFor = sameBlocker.First().Root with { Waiting = sameBlocker.Sum(static one => one.Root.Waiting) },
                 Tasks = waiters,
                 Count = waiters.Length,
             });
-        return holdups.Take(MaxHoldups).ToLookup(static one => one.IsProblem, static one => one.Found);
+        return SortedFindings.Of(holdups.Take(MaxHoldups));
+
+        TaskRecord FirstStepInOrder(TaskRecord task) =>
+            state.Tasks.Order.Up(task).TakeWhile(step => step.IsInOrder && state.Shows(step.Id)).LastOrDefault(task);
 
         bool IsLate(TaskRecord task) => state.AccountOf(task).OutstandingCount > 0;
 
@@ -124,7 +134,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         var paused = new SortedList<TaskId, FoundTask>();
         var hasMore = false;
         using var scan = new TaskScan(state.Tasks);
-        for (var looks = 1; !hasMore && scan.MoveNext(); looks++)
+        for (var scanned = 1; !hasMore && scan.MoveNext(); scanned++)
         {
             var frame = new TaskFrame(scan.Frame);
             if (frame.Phase == TaskPhase.Paused && frame.Definition.Type == TaskType.Periodic
@@ -136,31 +146,36 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
                 };
             }
 
-            hasMore = paused.Count == MaxTasks
-                || (looks % MaxTasks == 0 && state.Time.GetElapsedTime(started) > MaxSearch);
+            if (paused.Count == MaxTasks)
+                hasMore = true;
+            else if (scanned % TasksBetweenClockChecks == 0)
+                hasMore = state.Time.GetElapsedTime(started) > MaxSearch;
         }
 
         return Findings.Of(FindingKinds.TasksPaused, [.. paused.Values], hasMore);
     }
 
-    /// <summary>A key with a prefix learns only of its tasks among the latest.</summary>
+    /// <summary>
+    /// Returns the notice failures_dropped. The state names only the latest dropped tasks, so a key with a prefix
+    /// learns only of its own tasks among them.
+    /// </summary>
     public Finding[] FindDropped()
     {
         if (state.Tasks.Dropped.Read() is not { } dropped)
             return [];
-        var seen = dropped.Latest.Where(task => state.Guard?.Prefix.Covers(task.Name) != false).Reverse().ToList();
-        if (seen.Count == 0 || state.NowMs - seen[0].TimeMs > DroppedFailures.ShownForMs)
+        var visible = dropped.Latest.Where(task => state.Guard?.Prefix.Covers(task.Name) != false).Reverse().ToList();
+        if (visible.Count == 0 || state.NowMs - visible[0].TimeMs > DroppedFailures.ShownForMs)
             return [];
         return
         [
             new()
             {
                 Kind = FindingKinds.FailuresDropped,
-                Count = state.Guard is null ? dropped.Count : seen.Count,
+                Count = state.Guard is null ? dropped.Count : visible.Count,
                 More = state.Guard is not null && dropped.Count > dropped.Latest.Count,
-                Since = new Moment(state.Guard is null ? dropped.FirstMs : seen[^1].TimeMs),
-                Until = new Moment(seen[0].TimeMs),
-                Tasks = seen.Select(static task => new FoundTask
+                Since = new Moment(state.Guard is null ? dropped.FirstMs : visible[^1].TimeMs),
+                Until = new Moment(visible[0].TimeMs),
+                Tasks = visible.Select(static task => new FoundTask
                 {
                     TaskId = new TaskId(task.TaskId).ToString(),
                     Name = ResponseValue.OrNull(task.Name),
@@ -184,7 +199,7 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             }).Take(MaxHoldups),
     ];
 
-    private Finding[] Name(string kind, TaskId[] ids, Func<TaskRecord, string>? detail = null)
+    private Finding[] OfTasks(string kind, TaskId[] ids, Func<TaskRecord, string>? detail = null)
     {
         FoundTask[] tasks = [.. Find(ids.Order()).Take(MaxTasks).Select(task => FoundOf(task, detail?.Invoke(task)))];
         return Findings.Of(kind, tasks, hasMore: tasks.Length == MaxTasks);
