@@ -12,8 +12,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Calendars;
 
 /// <summary>
-/// Finds the tasks whose coming runs a new version of a calendar changes, by planning each as its owner would. It is
-/// for one request, whose calendars share the time limit.
+/// Finds the tasks whose future runs a new version of a calendar changes, for the response of setCalendar and apply. It
+/// plans each task with both versions, as the task's owner would. Create one for each request: all calendars of the
+/// request share its time limit, and the tasks beyond that limit are counted as not checked.
 /// </summary>
 internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
 {
@@ -30,7 +31,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
     /// <param name="before">The stored calendar.</param>
     /// <param name="after">The calendar that replaces it.</param>
     /// <param name="leftOut">Tasks that the same request deletes or gives another schedule.</param>
-    /// <param name="warnings">About the watched tasks.</param>
+    /// <param name="warnings">The warnings about tasks with done_within, such as a lost run.</param>
     public CalendarEffect Of(
         StoredCalendar before, StoredCalendar after, IEnumerable<TaskId> leftOut, out Wording[] warnings)
     {
@@ -41,7 +42,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         var newTable = TableOf(after);
         var days = new ChangedDays(before, after, _nowMs);
         var effects = new ChangeEffects(state, newTable, static _ => null);
-        List<AffectedTask> starting = [], others = [];
+        List<AffectedTask> startingNow = [];
+        List<AffectedTask> others = [];
         var affected = 0;
         var runsNow = 0;
         var notChecked = ids.Length;
@@ -71,10 +73,12 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             if (!differences.DroppedAndAdded().Any())
                 continue;
 
-            var runsNowMs = RunsNowMs(next, terms) is not 0 and var dueMs && dueMs != RunsNowMs(old, terms) ? dueMs : 0;
             affected++;
-            runsNow += runsNowMs == 0 ? 0 : 1;
-            if ((runsNowMs == 0 ? others : starting) is { Count: < MaxTasks } shown)
+            var runsNowMs = NewlyDueMs(old, next, terms);
+            if (runsNowMs != 0)
+                runsNow++;
+            var shown = runsNowMs != 0 ? startingNow : others;
+            if (shown.Count < MaxTasks)
                 shown.Add(Present(task, differences, runsNowMs));
         }
 
@@ -84,7 +88,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             Affected = affected,
             RunsNow = runsNow,
             NotChecked = notChecked,
-            Tasks = [.. starting.Concat(others).Take(MaxTasks)],
+            Tasks = [.. startingNow.Concat(others).Take(MaxTasks)],
         };
     }
 
@@ -109,6 +113,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         };
     }
 
+    /// <summary>Warns of the debts that end because the new calendar does not have their times.</summary>
     private IEnumerable<Wording> OfDebts(TaskRecord task, ScheduleTerms terms, CalendarPlanner planner)
     {
         var account = state.AccountOf(task);
@@ -124,21 +129,35 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             yield return DebtWarnings.OfEnded(ended, DebtWarnings.NameOf(task));
     }
 
-    /// <summary>The due time that has passed and that misfire lets run, or 0.</summary>
+    /// <summary>
+    /// Returns the due time of a run that starts at once only because of the new calendar, or 0. For example, Monday's
+    /// run is due at 02:00, and at noon Monday becomes a working day.
+    /// </summary>
+    private long NewlyDueMs(ComingTimes old, ComingTimes next, in ScheduleTerms terms)
+    {
+        var dueMs = RunsNowMs(next, terms);
+        return dueMs != 0 && dueMs != RunsNowMs(old, terms) ? dueMs : 0;
+    }
+
+    /// <summary>Returns a due time that has passed and that the task's rule for misfires lets run now, or 0.</summary>
     private long RunsNowMs(ComingTimes times, in ScheduleTerms terms)
     {
         var task = times.Task;
-        if (task.Phase == TaskPhase.Paused || task.NextDueMs == 0 || task.NextRunMs > _nowMs
-            || (terms.Overlap == Overlap.Skip && task.Runs.CountUnderWay() > 0))
+        var isDue = task.Phase != TaskPhase.Paused && task.NextDueMs != 0 && task.NextRunMs <= _nowMs;
+        if (!isDue)
+            return 0;
+        if (terms.Overlap == Overlap.Skip && task.Runs.CountUnderWay() > 0)
             return 0;
 
-        // The debts of waiting times are still those of the former calendar.
+        // The ledger still has the debts of the former calendar, so they are planned again before asking for a hold.
         if (task.Ordering.WaitsForEarlierTimes
             && state.Tasks.Order.HoldOf(DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
             return 0;
         return _due.Consume(new() { Action = ClaimAction.Start }, task, terms, times.Schedule, _nowMs) switch
         {
             { Action: ClaimAction.Start } start => start.ScheduledMs,
+
+            // The owner skips the missed times, but the time after them may be due as well.
             var skip => skip.NextDueMs + skip.NextDelayMs <= _nowMs ? skip.NextDueMs : 0,
         };
     }

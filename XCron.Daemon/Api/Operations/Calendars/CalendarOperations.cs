@@ -26,7 +26,7 @@ internal sealed class SetCalendarOperation(StateAccess state, ApiSettings settin
         if (before is null && budget.RefuseGrowth(0) is { } noMemory)
             return noMemory;
 
-        // Afterwards, the owners would already be planning the tasks again.
+        // The forecast comes before the proposal. After the proposal, the owners would already be replanning the tasks.
         var after = new StoredCalendar(request.Calendar);
         Wording[] warnings = [];
         var effect = before is null ? null : new CalendarForecast(state, settings).Of(before, after, [], out warnings);

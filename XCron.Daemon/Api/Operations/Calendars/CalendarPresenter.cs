@@ -8,12 +8,14 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Calendars;
 
-/// <summary>Shows a calendar.</summary>
+/// <summary>Turns a calendar into a response, and warns of dates in it that have passed.</summary>
 internal static class CalendarPresenter
 {
     private const int MaxShownTasks = 20;
 
-    /// <summary>A task that runs at least once a month has usually run since an earlier day.</summary>
+    /// <summary>
+    /// For how many past days a change gets a warning. A monthly task has usually run since any older day.
+    /// </summary>
     private const int RecentDays = 31;
 
     public static CalendarResponse Of(CalendarMessage calendar, StateAccess state)

@@ -7,7 +7,9 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Calendars;
 
-/// <summary>Explains what a calendar does to the runs in a preview.</summary>
+/// <summary>
+/// Explains what a calendar does to the runs in the preview of a schedule: which days off skip or move runs.
+/// </summary>
 internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms terms, StoredCalendar calendar)
 {
     private const int MaxDaysOff = 100;
@@ -22,10 +24,11 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
         if (terms.WorkingDays != 0)
             return [];
 
-        // The runs of the days off just before the period can move into it.
+        // The runs of the days off just before the period can move into it. If the period begins on Monday, the search
+        // begins after Friday, because Saturday's run moves to Monday.
         var firstDate = parsed.Zone.DateOf(afterMs);
         var lastDate = parsed.Zone.DateOf(lastRunMs);
-        if (terms.DayOff == DayOff.Next && calendar.Days.Nearest(firstDate.AddDays(-1), -1) is { } working)
+        if (terms.DayOff == DayOff.Next && calendar.Days.Nearest(firstDate.AddDays(-1), direction: -1) is { } working)
             afterMs = parsed.Zone.EndOf(working);
         return
         [
@@ -47,8 +50,11 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
     {
         // If no working day follows, all later dates move back, so the search has a limit.
         const int MaxDates = WorkCalendar.MaxYears * 366;
-        for (var count = 0; count < MaxDates && parsed.Schedule.NextAfter(afterMs) is not 0 and var dueMs; count++)
+        for (var count = 0; count < MaxDates; count++)
         {
+            var dueMs = parsed.Schedule.NextAfter(afterMs);
+            if (dueMs == 0)
+                yield break;
             var date = parsed.Zone.DateOf(dueMs);
             if (date.Year > WorkCalendar.LastYear)
                 yield break;

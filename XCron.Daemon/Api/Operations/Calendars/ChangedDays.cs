@@ -9,10 +9,10 @@ namespace XCron.Daemon.Api.Operations.Calendars;
 /// </summary>
 internal sealed class ChangedDays
 {
-    /// <summary>Other weekdays change dates without end.</summary>
+    /// <summary>Limits the changed dates. A change of the weekdays changes dates in every week, without end.</summary>
     private const int MaxDates = 366;
 
-    /// <summary>A day that has passed can move the runs of its month, or a run that has yet to come.</summary>
+    /// <summary>How far back dates are compared. A change of a past day can still move a future run.</summary>
     private const int PastDays = 62;
 
     private const long DayMs = 86_400_000;
@@ -35,7 +35,7 @@ internal sealed class ChangedDays
         ];
         _days = Array.ConvertAll(dates, static date => PeriodOf(date, date));
         _withNeighbours = Array.ConvertAll(dates, date => PeriodOf(
-            Neighbours(date, -1).Min(), Neighbours(date, 1).Max()));
+            Neighbours(date, direction: -1).Min(), Neighbours(date, direction: 1).Max()));
         _months = [.. dates.Select(static date => date.AddDays(1 - date.Day)).Distinct()
             .Select(static month => PeriodOf(month, month.AddMonths(1).AddDays(-1)))];
 
@@ -46,16 +46,23 @@ internal sealed class ChangedDays
         ];
     }
 
-    public IEnumerable<Period> For(CalendarTerms terms) =>
-        terms.WorkingDays != 0 ? _months : terms.DayOff == DayOff.Skip ? _days : _withNeighbours;
+    public IEnumerable<Period> For(CalendarTerms terms) => terms switch
+    {
+        // One changed day shifts the numbers of the working days in its whole month.
+        { WorkingDays: not 0 } => _months,
+        { DayOff: DayOff.Skip } => _days,
 
-    /// <summary>With a day more on each side, it has these dates in every time zone.</summary>
+        // The run of a day off moves to the nearest working day before or after it.
+        _ => _withNeighbours,
+    };
+
+    /// <summary>The period has an extra day on each side, so that it covers these dates in every time zone.</summary>
     private static Period PeriodOf(DateOnly first, DateOnly last)
     {
         var epoch = DateOnly.FromDateTime(DateTime.UnixEpoch).DayNumber;
         return new Period((first.DayNumber - epoch - 1) * DayMs, (last.DayNumber - epoch + 2) * DayMs);
     }
 
-    /// <summary>Both ends count.</summary>
+    /// <summary>A period that includes both of its ends.</summary>
     internal readonly record struct Period(long StartMs, long EndMs);
 }

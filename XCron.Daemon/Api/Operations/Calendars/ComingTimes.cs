@@ -4,7 +4,13 @@ using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Api.Operations.Calendars;
 
-/// <summary>The due times that a task has left by one version of its calendar. The first may have passed.</summary>
+/// <summary>
+/// The due times that a task has not used yet, by one version of its calendar. The first time may have passed.
+/// <see cref="RunDifferences"/> compares two of these.
+/// The times can have one gap. For example, Tuesday was a day off, so its runs were merged into Monday's. While
+/// Monday's runs go on, a new calendar makes Tuesday a working day. The task finishes Monday, and then leaves out the
+/// times of Tuesday that Monday's runs have already used.
+/// </summary>
 internal sealed class ComingTimes
 {
     /// <summary>A max_runs that lasts longer than this counts as no limit.</summary>
@@ -12,7 +18,7 @@ internal sealed class ComingTimes
 
     private readonly DueTimes _due;
 
-    // The times after the first day and before ResumeMs are used already.
+    // The gap is after this time and before ResumeMs. It is 0 if there is no gap.
     private readonly long _firstDayEndMs;
 
     public ComingTimes(TaskRecord task, CalendarPlanner planner, long nowMs)
@@ -24,7 +30,8 @@ internal sealed class ComingTimes
         if (FirstMs == 0)
             return;
 
-        // It is finishing a day whose runs were merged. After that day, its owner plans it again.
+        // A mark names a run whatever the calendar is, and marks rise with time. If the task has used a later mark than
+        // that of its next run, it is finishing a day whose runs were merged. After that day, its owner plans it again.
         if (Schedule.MarkOf(FirstMs) < Task.Plan!.UsedMark)
         {
             _firstDayEndMs = planner.Zone.EndOf(planner.Zone.DateOf(FirstMs));
@@ -34,7 +41,10 @@ internal sealed class ComingTimes
         }
 
         if (terms.MaxRuns != 0)
-            LastMs = TimeOfRun(terms.MaxRuns - Task.CountedRuns - (Task.QueuedDueMs != 0 ? 1 : 0));
+        {
+            var queuedRuns = Task.QueuedDueMs != 0 ? 1 : 0;
+            LastMs = TimeOfRun(terms.MaxRuns - Task.CountedRuns - queuedRuns);
+        }
     }
 
     /// <summary>The task as its owner plans it by this calendar.</summary>
@@ -45,7 +55,7 @@ internal sealed class ComingTimes
     /// <summary>0 if no time is left.</summary>
     public long FirstMs => Task.NextDueMs;
 
-    /// <summary>The time that follows the first day, if the task leaves out times before it. Otherwise 0.</summary>
+    /// <summary>The first due time after the gap, or 0 if there is no gap or no such time.</summary>
     public long ResumeMs { get; }
 
     /// <summary>No due time is after this one. 0 if only the schedule decides that.</summary>
@@ -66,12 +76,16 @@ internal sealed class ComingTimes
     public long Count(long dueMs, long untilMs)
     {
         untilMs = LastMs == 0 ? untilMs : Math.Min(untilMs, LastMs);
-        return dueMs < ResumeMs && untilMs > _firstDayEndMs
+        var spansGap = dueMs < ResumeMs && untilMs > _firstDayEndMs;
+        return spansGap
             ? _due.Count(dueMs - 1, _firstDayEndMs) + _due.Count(ResumeMs - 1, untilMs)
             : _due.Count(dueMs - 1, untilMs);
     }
 
-    /// <summary>Searches by counting, because the runs can be too many to walk through.</summary>
+    /// <summary>
+    /// Returns the due time of the run with this number, where the next run has number 1. The runs can be too many to
+    /// walk through. So it widens a range until that has enough runs, and then bisects the range.
+    /// </summary>
     private long TimeOfRun(long number)
     {
         var earlyMs = FirstMs - 1;
@@ -81,14 +95,17 @@ internal sealed class ComingTimes
             if (lateMs - FirstMs > HorizonMs)
                 return LastMs;
             earlyMs = lateMs;
-            lateMs = lateMs + Math.Max(1000, 3 * (lateMs - FirstMs));
+            lateMs += Math.Max(1000, 3 * (lateMs - FirstMs));
         }
 
         // Schedules have at most one due time per second.
         while (lateMs - earlyMs > 1000)
         {
             var middleMs = earlyMs + ((lateMs - earlyMs) / 2);
-            (earlyMs, lateMs) = Count(FirstMs, middleMs) < number ? (middleMs, lateMs) : (earlyMs, middleMs);
+            if (Count(FirstMs, middleMs) < number)
+                earlyMs = middleMs;
+            else
+                lateMs = middleMs;
         }
 
         return NextFrom(earlyMs + 1);

@@ -4,11 +4,13 @@ using Period = XCron.Daemon.Api.Operations.Calendars.ChangedDays.Period;
 
 namespace XCron.Daemon.Api.Operations.Calendars;
 
-/// <summary>Compares the coming runs of one task by two versions of its calendar, day by day.</summary>
-/// <param name="before">By the stored calendar.</param>
-/// <param name="after">By the new one.</param>
-/// <param name="zone">That of the task.</param>
-/// <param name="changedDays">Where the two schedules can differ.</param>
+/// <summary>
+/// Compares the future runs of one task by two versions of its calendar, day by day, for
+/// <see cref="CalendarForecast"/>. In this file, a time of 0 means that there is no such time.
+/// </summary>
+/// <param name="before">The times by the stored calendar.</param>
+/// <param name="after">The times by the new calendar.</param>
+/// <param name="changedDays">The periods in which the two versions can differ.</param>
 internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone zone, IEnumerable<Period> changedDays)
 {
     /// <summary>The runs that only one version has, by time. Each is found when it is asked for.</summary>
@@ -26,10 +28,13 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
         }
     }
 
-    /// <summary>The first changes. Dropped and added runs that have the same mark are one change: they move.</summary>
+    /// <summary>
+    /// Returns the first changes. A dropped run and an added run are one change, a move, if they have the same mark. A
+    /// mark names a run whatever the calendar is. For example, Monday becomes a day off, and its run moves to Tuesday.
+    /// </summary>
     public List<RunChange> First(int count)
     {
-        // A move takes two, and other runs can be between them.
+        // A move is made of two differences, and other differences can lie between them. So read more than count.
         List<RunChange> changes = [.. DroppedAndAdded().Take(4 * count)];
         for (var index = 0; index < changes.Count; index++)
         {
@@ -45,21 +50,32 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
         return [.. changes.Take(count)];
     }
 
-    /// <summary>
-    /// The first due time and the number of those runs of a day that the other version lacks. Both have the same times
-    /// of day, so these runs are the whole day, its beginning or its end.
-    /// </summary>
+    /// <summary>Returns the first due time and the number of the runs of a day that only the own version has.</summary>
     private static IEnumerable<(long DueMs, long Runs)> Extra(ComingTimes own, ComingTimes other, Period day)
     {
-        var otherMs = other.NextFrom(day.StartMs);
-        Period[] lacking = otherMs == 0 || otherMs > day.EndMs ? [day]
-            : other.LastMs == 0 ? [day with { EndMs = otherMs - 1 }]
-            : [day with { EndMs = otherMs - 1 }, day with { StartMs = other.LastMs + 1 }];
-        foreach (var (startMs, endMs) in lacking)
+        foreach (var (startMs, endMs) in PartsWithoutRuns(other, day))
         {
-            if (own.NextFrom(startMs) is not 0 and var dueMs && dueMs <= endMs)
+            var dueMs = own.NextFrom(startMs);
+            if (dueMs != 0 && dueMs <= endMs)
                 yield return (dueMs, own.Count(dueMs, endMs));
         }
+    }
+
+    /// <summary>
+    /// Both versions have the same times of day. So a version can only lack the whole day, its beginning or its end.
+    /// </summary>
+    private static Period[] PartsWithoutRuns(ComingTimes times, Period day)
+    {
+        var firstMs = times.NextFrom(day.StartMs);
+        if (firstMs == 0 || firstMs > day.EndMs)
+            return [day];
+
+        var beforeFirstRun = day with { EndMs = firstMs - 1 };
+        if (times.LastMs == 0)
+            return [beforeFirstRun];
+
+        var afterLastRun = day with { StartMs = times.LastMs + 1 };
+        return [beforeFirstRun, afterLastRun];
     }
 
     /// <summary>The period between two times, where 0 means never.</summary>
@@ -75,7 +91,7 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
     private IEnumerable<Period> Days()
     {
         var dueMs = NextFrom(0);
-        foreach (var (startMs, endMs) in changedDays.Concat(Ends()).OrderBy(static period => period.StartMs))
+        foreach (var (startMs, endMs) in changedDays.Concat(DifferentEnds()).OrderBy(static period => period.StartMs))
         {
             if (dueMs != 0 && dueMs < startMs)
                 dueMs = NextFrom(startMs);
@@ -90,7 +106,7 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
     }
 
     /// <summary>Runs also differ where the two versions begin or end differently.</summary>
-    private IEnumerable<Period> Ends()
+    private IEnumerable<Period> DifferentEnds()
     {
         if (before.FirstMs != after.FirstMs)
             yield return Between(before.FirstMs, after.FirstMs);
@@ -100,5 +116,6 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
             yield return Between(before.LastMs, after.LastMs);
     }
 
+    /// <summary>Returns the first time at or after fromMs at which either version is due.</summary>
     private long NextFrom(long fromMs) => Between(before.NextFrom(fromMs), after.NextFrom(fromMs)).StartMs;
 }

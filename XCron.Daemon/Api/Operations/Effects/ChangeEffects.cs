@@ -17,14 +17,16 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Effects;
 
 /// <summary>
-/// Compares each task of a request before and after, together with the tasks that follow or need it, and warns of what
-/// its author may not expect. Every call that changes a task uses it before it proposes. Not thread-safe.
+/// Warns of what the author of a change may not expect, such as a lost run or an ended debt. It compares each task of a
+/// request before and after the change, together with the tasks that follow or need it. Every call that changes a task
+/// uses it before it proposes. Each method whose name begins with Of returns the warnings about one subject. Not
+/// thread-safe.
 /// </summary>
 internal sealed class ChangeEffects
 {
     private const int MaxNamed = 10;
 
-    /// <summary>So many runs of a task with needs are compared, which is a year of months.</summary>
+    /// <summary>How many runs of a task with needs are compared. For a monthly task, that is a year.</summary>
     private const int MaxComparedRuns = 12;
 
     private readonly StateAccess _state;
@@ -51,57 +53,79 @@ internal sealed class ChangeEffects
             new Timetables(name => findChanged(name)?.After ?? state.Tasks.FindByName(name), calendars, _schedules);
     }
 
-    /// <summary>False if a new task may stand for an old one, which has done its past days.</summary>
+    /// <summary>
+    /// Whether to advise a backfill for a new task whose start_at has passed. False if the new task may stand for an
+    /// old task, which has already done those days.
+    /// </summary>
     public bool AdvisesBackfills { get; init; } = true;
 
     private bool KeepsDebts => _state.Tasks.Version.Has(Rule.FollowersKeepDebts);
 
-    /// <summary>For a request that changes one task.</summary>
-    public static Wording[] OfOnly(StateAccess state, PlannedTask change) =>
-    [
-        .. new ChangeEffects(
-            state, state.Tasks.Calendars, name => change.After?.Definition.Name == name ? change : null).Of(change),
-        .. change.After?.Definition.Type == TaskType.Periodic
-            ? OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Change(change.Steps), state.Guard)
-            : [],
-    ];
+    /// <summary>Returns the warnings for a request that changes one task.</summary>
+    public static Wording[] OfOnly(StateAccess state, PlannedTask change)
+    {
+        var effects = new ChangeEffects(
+            state, state.Tasks.Calendars, name => change.After?.Definition.Name == name ? change : null);
+        var warnings = effects.Of(change);
+        if (change.After?.Definition.Type != TaskType.Periodic)
+            return warnings;
+        return [.. warnings, .. OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Change(change.Steps), state.Guard)];
+    }
 
-    /// <summary>For a task with a free name. It may have been stored by now.</summary>
-    public static Wording[] OfCreate(StateAccess state, TaskId id, EncodedDefinition definition) =>
-        definition.Type != TaskType.Periodic
-            ? []
-            :
-            [
-                .. OfPastStart(definition, state.NowMs),
-                .. definition.IsPaused ? OfPaused(definition) : [],
-                .. definition.IsInOrder && (definition.Needs.Length > 0 || state.Tasks.Needs.Contains(definition.Name))
-                    ? OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Created(id, definition), state.Guard)
-                    : [],
-            ];
+    /// <summary>Returns the warnings for a new task that replaces no other task. It may already be stored.</summary>
+    public static Wording[] OfCreate(StateAccess state, TaskId id, EncodedDefinition definition)
+    {
+        if (definition.Type != TaskType.Periodic)
+            return [];
+
+        var ofPastStart = OfPastStart(definition, state.NowMs);
+        var ofPause = definition.IsPaused ? OfPaused(definition) : [];
+        var needsOrIsNeeded =
+            definition.IsInOrder && (definition.Needs.Length > 0 || state.Tasks.Needs.Contains(definition.Name));
+        var ofNeeds = needsOrIsNeeded
+            ? OrderFaults.WarningsOf(state.Tasks.Order.NewCheck().Created(id, definition), state.Guard)
+            : [];
+        return [.. ofPastStart, .. ofPause, .. ofNeeds];
+    }
 
     /// <summary>Call this in the order of the steps, in which a task comes after its new predecessor.</summary>
     public Wording[] Of(PlannedTask change)
     {
-        var ofPause = change is { IsPaused: true, Before: not { IsFollower: true, Phase: TaskPhase.Paused } }
-            ? OfPaused(change.After!.Definition)
-            : [];
+        List<Wording> warnings = [];
+        var wasPausedFollower = change.Before is { IsFollower: true, Phase: TaskPhase.Paused };
+        if (change.IsPaused && !wasPausedFollower)
+            warnings.AddRange(OfPaused(change.After!.Definition));
+
         if (change.Before is not { } task)
-            return [.. ofPause, .. AdvisesBackfills ? OfPastStart(change.After!.Definition, _state.NowMs) : []];
+        {
+            if (AdvisesBackfills)
+                warnings.AddRange(OfPastStart(change.After!.Definition, _state.NowMs));
+            return [.. warnings];
+        }
+
         _changed.Add(task.Id);
         if (change.After is not { } after)
-            return [.. _warned.Add(task.Id) ? DebtWarnings.OfDelete(task) : [], .. OfWaitingRuns(task)];
+            return OfDelete(task);
 
         var watch = _after.StartOf(after)?.Watch;
-        return
-        [
-            .. ofPause,
-            .. change.IsReplacement ? OfLostOptions(task, after) : [],
-            .. change.IsNew ? OfRestart(task, after) : [],
-            .. task.IsWatched ? OfDebts(change, task, watch) : [],
-            .. OfRuns(task, after, task.IsWatched && watch is { WithinMs: not 0 }),
-            .. change.IsNew ? OfPastStart(after.Definition, _state.NowMs) : OfOpenRuns(change, task, after),
-            .. change.IsNew ? [] : OfBacklog(change, task, after with { Links = task.Links }),
-        ];
+        if (change.IsReplacement)
+            warnings.AddRange(OfLostOptions(task, after));
+        if (change.IsNew)
+            warnings.AddRange(OfRestart(task, after));
+        if (task.IsWatched)
+            warnings.AddRange(OfDebts(change, task, watch));
+        warnings.AddRange(OfRuns(task, after, isWatched: task.IsWatched && watch is { WithinMs: not 0 }));
+        if (change.IsNew)
+        {
+            warnings.AddRange(OfPastStart(after.Definition, _state.NowMs));
+        }
+        else
+        {
+            warnings.AddRange(OfOpenRuns(change, task, after));
+            warnings.AddRange(OfBacklog(change, task, after with { Links = task.Links }));
+        }
+
+        return [.. warnings];
     }
 
     /// <summary>The part of <see cref="Of"/> that depends only on when the runs are due.</summary>
@@ -109,12 +133,16 @@ internal sealed class ChangeEffects
     {
         if (_before.Of(task) is not { } old || _after.Of(after) is not { } next)
             return [];
+
+        // The new times matter for the tasks that this task needs, and for the tasks that need a step of its chain.
         var steps = task.IsWatched && !_state.Tasks.Needs.IsEmpty ? _state.Tasks.Order.Down(task) : [];
-        var needs = after.Definition.Needs.Select(name => (Task: task.Id, Needed: name)).Concat(
+        var ownNeeds = after.Definition.Needs.Select(name => (Task: task.Id, Needed: name));
+        var needsOfOthers =
             from step in steps
             let name = step.Definition.Name
             from id in _state.Tasks.Needs.Of(name)
-            select (Task: id, Needed: name));
+            select (Task: id, Needed: name);
+        var needs = ownNeeds.Concat(needsOfOthers);
         return
         [
             .. new RunComparison(task, after, old, next, _schedules, _state).Warnings(isWatched),
@@ -123,26 +151,31 @@ internal sealed class ChangeEffects
         ];
     }
 
-    /// <summary>In xxl-job, a parent also starts a child job that is stopped.</summary>
+    /// <summary>
+    /// Warns that a paused follower does not run. Users of the scheduler xxl-job expect otherwise: there, a parent also
+    /// starts a child job that is stopped.
+    /// </summary>
     private static Wording[] OfPaused(EncodedDefinition definition) =>
         definition.After is { } after ? [ChangeWarnings.PausedFollower(after.Name)] : [];
 
+    /// <summary>Warns a task with done_within that its due times between start_at and now get no runs.</summary>
     private static Wording[] OfPastStart(EncodedDefinition definition, long nowMs)
     {
-        if (definition.Watch.WithinMs == 0 || definition.Terms is not { StartAtMs: not 0 } terms
-            || ScheduleParser.Parse(terms.Format, terms.Timezone, terms.StartAtMs) is not ScheduleParse.Parsed parsed
-            || parsed.Schedule.LatestAtOrBefore(nowMs, terms.StartAtMs - 1) is not (not 0 and var lastMs))
+        if (definition.Watch.WithinMs == 0 || definition.Terms is not { StartAtMs: not 0 } terms)
             return [];
+        if (ScheduleParser.Parse(terms.Format, terms.Timezone, terms.StartAtMs) is not ScheduleParse.Parsed parsed)
+            return [];
+        var lastMs = parsed.Schedule.LatestAtOrBefore(nowMs, terms.StartAtMs - 1);
+        if (lastMs == 0)
+            return [];
+
+        var untilMs = parsed.Zone.EndOf(parsed.Zone.DateOf(lastMs)) + 1;
         var command = CommandLines.Backfill(
-            CommandLines.TargetOf(definition.Name, "TASK"), terms.StartAtMs,
-            parsed.Zone.EndOf(parsed.Zone.DateOf(lastMs)) + 1, again: false, parsed.Zone);
-        return
-        [
-            ChangeWarnings.StartHasPassed(
-                parsed.Schedule is IntervalSchedule
-                    ? ChangeWarnings.BackfillNeedsCron
-                    : ChangeWarnings.BackfillWith(command)),
-        ];
+            CommandLines.TargetOf(definition.Name, "TASK"), terms.StartAtMs, untilMs, again: false, parsed.Zone);
+        var advice = parsed.Schedule is IntervalSchedule
+            ? ChangeWarnings.BackfillNeedsCron
+            : ChangeWarnings.BackfillWith(command);
+        return [ChangeWarnings.StartHasPassed(advice)];
     }
 
     private static Wording[] OfRestart(TaskRecord task, TaskRecord after) =>
@@ -176,19 +209,35 @@ internal sealed class ChangeEffects
         }
     }
 
-    /// <summary>A month that ran after the night of its day now runs before it.</summary>
+    private Wording[] OfDelete(TaskRecord task)
+    {
+        var isFirstWarning = _warned.Add(task.Id);
+        return [.. isFirstWarning ? DebtWarnings.OfDelete(task) : [], .. OfWaitingRuns(task)];
+    }
+
+    /// <summary>
+    /// Warns if the change makes a task due before a task that it needs, on the same day. For example, a report on
+    /// Monday at 06:00 needs an import, and the import moves from 02:00 to 23:00. The report then no longer waits for
+    /// Monday's import.
+    /// </summary>
     private Wording? OfNeed(TaskId id, string needed)
     {
         if (_state.Tasks.Find(id) is not { } task || !task.Definition.Needs.Contains(needed))
             return null;
         var after = _after.Find(task.Definition.Name) ?? task;
-        return after.Definition.Needs.Contains(needed) && FindUnawaited(_before, task, needed) is null
-            && FindUnawaited(_after, after, needed) is { } late
-                ? ChangeWarnings.RunsBeforeNeeded(DebtWarnings.NameOf(task), needed, late.Own, late.Needed)
-                : null;
+        if (!after.Definition.Needs.Contains(needed))
+            return null;
+
+        var wasAlreadyEarly = FindRunBeforeNeeded(_before, task, needed) is not null;
+        if (wasAlreadyEarly || FindRunBeforeNeeded(_after, after, needed) is not { } times)
+            return null;
+        return ChangeWarnings.RunsBeforeNeeded(DebtWarnings.NameOf(task), needed, times.Own, times.Needed);
     }
 
-    private (string Own, string Needed)? FindUnawaited(Timetables side, TaskRecord task, string needed)
+    /// <summary>
+    /// Returns the formatted times of the first day on which the task is due before the task that it needs.
+    /// </summary>
+    private (string Own, string Needed)? FindRunBeforeNeeded(Timetables side, TaskRecord task, string needed)
     {
         if (side.Of(task) is not { } own || side.Of(side.Find(needed)) is not { } other)
             return null;
@@ -204,23 +253,30 @@ internal sealed class ChangeEffects
         return null;
     }
 
+    /// <summary>Warns that a delete ends runs that are due and have not been sent.</summary>
     private IEnumerable<Wording> OfWaitingRuns(TaskRecord task)
     {
-        // Deleting a one-time task is how its run is called off, and a pause alone makes no run wait.
+        // A pause alone makes no run wait, unless the task sends every time.
         var due = task.Ordering.SendsEveryTime || task.Phase != TaskPhase.Paused
             ? WaitingTimes.Of(task, _state.Tasks.Calendars, _state.NowMs)
             : [];
         var open = task.Runs.Where(static run => !run.IsUnderWay).Select(static run => run.ScheduledMs);
         List<long> times = [.. due.Union(open).Order()];
+
+        // A one-time task gets no warning, because deleting it is the usual way to call its run off.
         return task.Definition.Type == TaskType.OneShot || times.Count == 0
             ? []
             : [ChangeWarnings.EndsWaiting(WaitingTimes.Name(times, task, _state.Tasks), DebtWarnings.NameOf(task))];
     }
 
+    /// <summary>
+    /// Warns of open runs that the change does not reach: runs of a former chain, and runs with the old body.
+    /// </summary>
     private IEnumerable<Wording> OfOpenRuns(PlannedTask change, TaskRecord task, TaskRecord after)
     {
         var zone = _state.Tasks.ZoneOf(task) ?? Zone.Utc;
-        if (task.IsFollower && after.Definition.After is null && task.Runs.FindWaitingOfChain() is not null)
+        var leavesChain = task.IsFollower && after.Definition.After is null;
+        if (leavesChain && task.Runs.FindWaitingOfChain() is not null)
         {
             var runs = task.Runs
                 .Where(static run => run is { State: RunState.NotBegun, IsByHand: false })
@@ -234,14 +290,17 @@ internal sealed class ChangeEffects
             yield break;
 
         // A one-time task has no later run that would send the new body.
-        var only = after is { Definition.Type: TaskType.OneShot, NextDueMs: 0 }
+        var onlyRun = after is { Definition.Type: TaskType.OneShot, NextDueMs: 0 }
             ? after.Runs.FirstOrDefault(run => run.Body is { } body && !after.Definition.Body.SequenceEqual(body))
             : null;
-        if (only is not null && !after.RetriesForTime)
+        if (onlyRun is not null && !after.RetriesForTime)
         {
-            yield return ChangeWarnings.OldBodyUntilEnd(RunId.Format(task.Id, only.Sequence));
+            yield return ChangeWarnings.OldBodyUntilEnd(RunId.Format(task.Id, onlyRun.Sequence));
+            yield break;
         }
-        else if ((only ?? after.Runs.FirstOrDefault(run => OrderRules.HasFormerBody(after, run))) is { } kept)
+
+        var kept = onlyRun ?? after.Runs.FirstOrDefault(run => OrderRules.HasFormerBody(after, run));
+        if (kept is not null)
         {
             yield return ChangeWarnings.KeepsOldBody(
                 DebtCauses.Format(kept.ScheduledMs, zone), _state.Tasks.Version.Has(Rule.RetriesTakeNewBodies),
@@ -249,43 +308,52 @@ internal sealed class ChangeEffects
         }
     }
 
+    /// <summary>Warns of waiting times that the change sends or drops, by a resume or by switching in_order.</summary>
     private IEnumerable<Wording> OfBacklog(PlannedTask change, TaskRecord task, TaskRecord after)
     {
         var isInOrder = after.Definition.IsInOrder;
+        var resumes = change.Steps is [.., { Resume: not null }];
         if (!isInOrder && !task.IsInOrder)
-        {
-            return after.IsFollower && change.Steps is [.., { Resume: not null }]
-                ? BacklogWarnings.OfResume(_state, after, _calendars)
-                : [];
-        }
+            return after.IsFollower && resumes ? BacklogWarnings.OfResume(_state, after, _calendars) : [];
 
         after = OrderRules.Switch(task, after);
         if (!task.IsInOrder)
             return BacklogWarnings.OfSwitchOn(_state, after, _calendars);
 
-        return (change.MovesRuns ? BacklogWarnings.OfNewDays(_state, task, after, _calendars) : [])
-            .Concat(!isInOrder ? BacklogWarnings.OfSwitchOff(_state, after, _calendars)
-                : change.Steps is [.., { Resume: not null }] ? BacklogWarnings.OfResume(_state, after, _calendars)
-                : []);
+        var ofNewDays = change.MovesRuns ? BacklogWarnings.OfNewDays(_state, task, after, _calendars) : [];
+        if (!isInOrder)
+            return ofNewDays.Concat(BacklogWarnings.OfSwitchOff(_state, after, _calendars));
+        return resumes ? ofNewDays.Concat(BacklogWarnings.OfResume(_state, after, _calendars)) : ofNewDays;
     }
 
-    /// <summary>Without a watch, the chain has no first task, and stays as it is.</summary>
+    /// <summary>
+    /// Warns of debts that the change ends. For example, a task owes Monday and Tuesday. Without done_within, both
+    /// debts end. If only the latest time counts from now on, Monday's debt ends.
+    /// </summary>
+    /// <param name="watch">What the task gets from the first task of its chain after the change. Null if the chain has
+    /// no first task. The followers then stay as they are.</param>
     private IEnumerable<Wording> OfDebts(PlannedTask change, TaskRecord task, WatchTerms? watch)
     {
-        List<TaskRecord> concerned = watch is { WithinMs: 0 } or { OnlyLatest: true } ? WithFollowers(task) : [task];
-        var isRenewed = change.IsNew || (!KeepsDebts && !task.IsFollower && change.Definition.View.After is not null);
+        var endsWatch = watch is { WithinMs: 0 };
+        var keepsOnlyLatest = watch is { OnlyLatest: true };
+        List<TaskRecord> concerned = endsWatch || keepsOnlyLatest ? WithFollowers(task) : [task];
+        var becomesFollower = !task.IsFollower && change.Definition.View.After is not null;
+        var getsNewLedger = change.IsNew || (becomesFollower && !KeepsDebts);
         var named = 0;
         var others = 0L;
-        foreach (var one in concerned)
+        foreach (var step in concerned)
         {
-            var owed = new RecordAccount(one).DebtCount;
-            var ended = watch is { WithinMs: 0 } || (isRenewed && one.Id == task.Id) ? owed
-                : watch is { OnlyLatest: true } ? owed - 1
-                : 0;
-            if (ended <= 0 || !_warned.Add(one.Id))
+            var owed = new RecordAccount(step).DebtCount;
+            var losesAll = endsWatch || (getsNewLedger && step.Id == task.Id);
+            if (!losesAll && !keepsOnlyLatest)
                 continue;
-            if (++named <= MaxNamed)
-                yield return DebtWarnings.OfEnded(ended, DebtWarnings.NameOf(one));
+            var ended = losesAll ? owed : owed - 1;
+            if (ended <= 0 || !_warned.Add(step.Id))
+                continue;
+
+            named++;
+            if (named <= MaxNamed)
+                yield return DebtWarnings.OfEnded(ended, DebtWarnings.NameOf(step));
             else
                 others += ended;
         }
@@ -294,17 +362,22 @@ internal sealed class ChangeEffects
             yield return DebtWarnings.OfEnded(others, ChangeWarnings.OtherFollowers);
     }
 
-    /// <summary>The task and those that inherit its watch. Before 0.5, one that leaves in a later step does.</summary>
+    /// <summary>Returns the task, and all followers down its chain that inherit its done_within.</summary>
     private List<TaskRecord> WithFollowers(TaskRecord task)
     {
         List<TaskRecord> found = [task];
         for (var index = 0; index < found.Count; index++)
-        {
-            found.AddRange(found[index].Followers.Select(_state.Tasks.Find).OfType<TaskRecord>().Where(one =>
-                one.IsWatched && !_changed.Contains(one.Id)
-                && (!KeepsDebts || _findChanged(one.Definition.Name) is null)));
-        }
-
+            found.AddRange(found[index].Followers.Select(_state.Tasks.Find).OfType<TaskRecord>().Where(InheritsWatch));
         return found;
+    }
+
+    private bool InheritsWatch(TaskRecord follower)
+    {
+        if (!follower.IsWatched || _changed.Contains(follower.Id))
+            return false;
+
+        // A follower that a later step of the request changes is judged at that step. But before 0.5, it loses its
+        // debts now, even if the later step takes it out of the chain.
+        return !KeepsDebts || _findChanged(follower.Definition.Name) is null;
     }
 }

@@ -10,14 +10,19 @@ using Values = System.Collections.Generic.OrderedDictionary<string, XCron.Daemon
 
 namespace XCron.Daemon.Api.Operations.Effects;
 
-/// <summary>Shows tasks, queues and calendars as values by the paths of their fields, and compares them.</summary>
+/// <summary>
+/// Turns tasks, queues and calendars into JSON values by the paths of their fields, such as "retry.for", and compares
+/// them. Apply, dry runs and the journal use it to show what has changed.
+/// </summary>
 internal sealed class FieldValues : IDisposable
 {
     private static readonly string HeaderPrefix = $"{TaskFields.Headers.Path}.";
     private static readonly RawJson Masked = new(Encoding.UTF8.GetBytes($"\"{TaskWords.Masked}\""));
     private static readonly RawJson True = new("true"u8.ToArray());
 
-    /// <summary>A change has the name beside its fields, and the type is always 1.</summary>
+    /// <summary>
+    /// The name is left out because a change shows it separately, and the type because it never differs.
+    /// </summary>
     private static readonly TaskField[] Shown =
         [.. TaskFields.All.Where(static field => field is not ObjectField).Except([TaskFields.Name, TaskFields.Type])];
 
@@ -52,18 +57,18 @@ internal sealed class FieldValues : IDisposable
             before.TryGetValue(field, out var old) && old.Utf8.Span.SequenceEqual(after[field].Utf8.Span)),
     ];
 
-    /// <param name="task">The definition.</param>
-    /// <param name="other">Fields that are the same here are left out.</param>
+    /// <summary>Returns the fields of a task that have another value in the other task.</summary>
     public Values Of(in TaskDraft task, in TaskDraft other)
     {
         var values = new Values();
         foreach (var field in Shown)
         {
-            if (task.IsSame(field == TaskFields.Text ? TaskFields.Body : field, in other)
-                || !field.IsShown(in task, TaskView.Export))
+            // The fields text and body are two views of the same stored bytes.
+            var stored = field == TaskFields.Text ? TaskFields.Body : field;
+            if (task.IsSame(stored, in other) || !field.IsShown(in task, TaskView.Export))
                 continue;
             field.Write(_json, in task, TaskView.Export);
-            var value = Take();
+            var value = TakeWritten();
             if (field is not MapField)
             {
                 values[field.Path] = value;
@@ -101,7 +106,7 @@ internal sealed class FieldValues : IDisposable
         return values;
     }
 
-    /// <summary>The values as a response may have them.</summary>
+    /// <summary>Returns the values for a response, in which the values of headers are masked.</summary>
     public static Dictionary<string, RawJson> Show(Values values) => Pick(values, values.Keys);
 
     public RawJson ValueOf(string text) => ValueOf(json => json.WriteStringValue(text));
@@ -124,10 +129,10 @@ internal sealed class FieldValues : IDisposable
     private RawJson ValueOf(Action<Utf8JsonWriter> write)
     {
         write(_json);
-        return Take();
+        return TakeWritten();
     }
 
-    private RawJson Take()
+    private RawJson TakeWritten()
     {
         _json.Flush();
         var value = new RawJson(_buffer.WrittenSpan.ToArray());

@@ -5,16 +5,20 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Effects;
 
-/// <summary>What a request does to one task.</summary>
-/// <param name="Before">The task as it is, or null if its name is free.</param>
-/// <param name="After">A preview, whose links are not to be trusted. Null if the task is deleted.</param>
+/// <summary>
+/// What a request will do to one task. Warnings and dry runs are computed from it before anything is proposed.
+/// </summary>
+/// <param name="Before">The task as it is, or null if no task has its name.</param>
+/// <param name="After">A preview of the task, or null if it is deleted. Its chain links may be wrong.</param>
 /// <param name="Steps">The commands, if they are known. Empty if nothing changes.</param>
 internal sealed record PlannedTask(TaskRecord? Before, TaskRecord? After, List<TaskCommand> Steps)
 {
     /// <summary>Empty if the task is deleted.</summary>
     public ByteString Definition => UnsafeByteOperations.UnsafeWrap(After?.DefinitionBytes);
 
-    /// <summary>Whether a new task takes the place of the former one, and has none of its runs.</summary>
+    /// <summary>
+    /// Whether the request creates a new task, which has none of the runs of a task that it replaces.
+    /// </summary>
     public bool IsNew => Steps is [{ Create: not null }, ..];
 
     /// <summary>

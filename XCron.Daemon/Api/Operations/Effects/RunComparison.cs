@@ -10,13 +10,15 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Effects;
 
-/// <summary>Counts the runs of a task in each day, week, month or year, before and after a change.</summary>
-/// <param name="task">As it is.</param>
-/// <param name="changed">As the change leaves it.</param>
-/// <param name="old">Its timetable.</param>
-/// <param name="next">Its new one.</param>
-/// <param name="schedules">Counts.</param>
-/// <param name="state">Its journal tells of former zones.</param>
+/// <summary>
+/// Warns if a new schedule makes a task lose a run, run twice, or run much more or less often. It counts the runs in
+/// the current day, week, month or year, before and after the change. For example, a daily task has run on Monday at
+/// 02:00, and at noon its time is changed to 23:00. It would then run a second time on Monday.
+/// </summary>
+/// <param name="task">The task as it is.</param>
+/// <param name="changed">The task as the change leaves it.</param>
+/// <param name="old">The timetable before the change.</param>
+/// <param name="next">The timetable after the change.</param>
 internal sealed class RunComparison(
     TaskRecord task, TaskRecord changed, Timetable old, Timetable next, Timetables.Shared schedules,
     StateAccess state)
@@ -24,16 +26,16 @@ internal sealed class RunComparison(
     private const long MaxZoneDifferenceMs = 26 * 3_600_000L;
 
     /// <summary>
-    /// The longest comes first. A task is judged by the first in which it has about one run, or fewer.
+    /// The longest period comes first. A task is judged by the first period in which it has at most about one run.
     /// </summary>
     private static readonly Period[] Periods =
     [
-        new(1, static day => new(day.Year, 1, 1), static day => day.AddYears(1), ChangeWarnings.InYear),
-        new(12, static day => new(day.Year, day.Month, 1), static day => day.AddMonths(1), ChangeWarnings.InMonth),
+        new(MaxRunsInYear: 1, static day => new(day.Year, 1, 1), static day => day.AddYears(1), ChangeWarnings.InYear),
         new(
-            53, static day => day.AddDays(-(((int)day.DayOfWeek + 6) % 7)), static day => day.AddDays(7),
-            ChangeWarnings.InWeek),
-        new(366, static day => day, static day => day.AddDays(1), ChangeWarnings.OnDay),
+            MaxRunsInYear: 12, static day => new(day.Year, day.Month, 1), static day => day.AddMonths(1),
+            ChangeWarnings.InMonth),
+        new(MaxRunsInYear: 53, MondayOf, static day => day.AddDays(7), ChangeWarnings.InWeek),
+        new(MaxRunsInYear: 366, static day => day, static day => day.AddDays(1), ChangeWarnings.OnDay),
     ];
 
     private string Name => DebtWarnings.NameOf(task);
@@ -51,11 +53,13 @@ internal sealed class RunComparison(
         [
             isWatched ? OfRarer(before, after) : null,
             OfMoreOften(before, after),
-            .. period is null || IsOnlyNewZone() ? [] : Around(period).Select(first => Of(period, first, isWatched)),
+            .. OfCurrentPeriods(period, isWatched),
             OfDismissals(),
         ];
         return all.OfType<Wording>();
     }
+
+    private static DateOnly MondayOf(DateOnly day) => day.AddDays(-(((int)day.DayOfWeek + 6) % 7));
 
     private static string Format(long timeMs, Timetable table) => DebtCauses.Format(timeMs, table.Zone);
 
@@ -74,102 +78,140 @@ internal sealed class RunComparison(
         return isSame;
     }
 
-    /// <summary>In another zone, it can be yesterday or tomorrow.</summary>
-    private IEnumerable<DateOnly> Around(Period period)
+    /// <summary>
+    /// Judges the period that contains today. There are two if the old and the new zone disagree about it.
+    /// </summary>
+    /// <param name="period">Null if the task runs more often than daily.</param>
+    private IEnumerable<Wording?> OfCurrentPeriods(Period? period, bool isWatched)
     {
+        if (period is null || IsOnlyNewZone())
+            yield break;
+
         DateOnly[] todays = [old.Zone.DateOf(schedules.NowMs), next.Zone.DateOf(schedules.NowMs)];
         for (var first = period.FirstDayOf(todays.Min()); first <= todays.Max(); first = period.After(first))
-            yield return first;
+            yield return OfPeriod(period, first, isWatched);
     }
 
-    private Wording? Of(Period period, DateOnly first, bool isWatched)
+    /// <summary>Warns if the period that begins on a day gets no run at all, or one run too many.</summary>
+    private Wording? OfPeriod(Period period, DateOnly first, bool isWatched)
     {
         var oldStartMs = old.Zone.StartOf(first);
         var oldEndMs = old.Zone.StartOf(period.After(first)) - 1;
         var startMs = next.Zone.StartOf(first);
         var endMs = next.Zone.StartOf(period.After(first)) - 1;
-        var had = Used(changed, next, first, period);
+        var used = UsedTimes(changed, next, first, period);
         var coming = next.CountComing(startMs, endMs);
-        var before = Used(task, old, first, period).Count + old.CountComing(oldStartMs, oldEndMs);
-        var usual = next.Schedule.Count(startMs - 1, endMs);
+        var runsWithChange = used.Count + coming;
+        var runsWithoutChange = UsedTimes(task, old, first, period).Count + old.CountComing(oldStartMs, oldEndMs);
+        var usualRuns = next.Schedule.Count(startMs - 1, endMs);
         var when = period.Words(first);
-        if (had.Count + coming == 0 && isWatched && (usual > 0 || period != Periods[^1]))
+
+        // A day on which the new schedule is never due, such as a Sunday, lacks no run.
+        var expectsRun = usualRuns > 0 || period != Periods[^1];
+        if (runsWithChange == 0 && isWatched && expectsRun)
         {
             var gap = ChangeWarnings.Gap(Name, when);
-            if (before > 0)
+            if (runsWithoutChange > 0)
                 return ChangeWarnings.GapAtOldTime(gap, Format(old.ComingAfter(oldStartMs - 1), old));
 
-            // For example, a day off has become a working day after its hour.
-            if (next.Schedule.NextAfter(startMs - 1) is var passedMs && usual > 0 && passedMs <= schedules.NowMs
-                && old.Schedule.Count(oldStartMs - 1, oldEndMs) == 0
-                && Math.Max(task.CreateTimeMs, changed.Definition.Terms.StartAtMs) < passedMs)
-                return ChangeWarnings.GapAtPastTime(gap, Format(passedMs, next));
+            // For example, the task is due at 02:00, and at noon a new calendar makes this day a working day.
+            var newTimeMs = next.Schedule.NextAfter(startMs - 1);
+            var hasNewTimePassed = usualRuns > 0 && newTimeMs <= schedules.NowMs;
+            var hadBegunByThen = Math.Max(task.CreateTimeMs, changed.Definition.Terms.StartAtMs) < newTimeMs;
+            if (hasNewTimePassed && hadBegunByThen && old.Schedule.Count(oldStartMs - 1, oldEndMs) == 0)
+                return ChangeWarnings.GapAtPastTime(gap, Format(newTimeMs, next));
         }
 
-        // Warn again if a second run moves to another day. The person may have tried to take it back.
+        // A second run that an earlier change has caused gets no new warning, unless it moves to another day. In that
+        // case, the person may have tried to take the second run back.
         var hasMoved =
             old.Zone.DateOf(old.ComingAfter(oldStartMs - 1)) != next.Zone.DateOf(next.ComingAfter(startMs - 1));
-        var accepted = hasMoved ? Math.Min(before, old.Schedule.Count(oldStartMs - 1, oldEndMs)) : before;
-        return had.Count == 0 || coming == 0 || had.Count + coming <= Math.Max(accepted, usual)
-            ? null
-            : ChangeWarnings.SecondRun(
-                Name, when, Format(next.ComingAfter(startMs - 1), next), Format(had[^1], old), period.After(first));
+        var acceptedRuns = hasMoved
+            ? Math.Min(runsWithoutChange, old.Schedule.Count(oldStartMs - 1, oldEndMs))
+            : runsWithoutChange;
+        var runsAgain = used.Count != 0 && coming != 0;
+        if (!runsAgain || runsWithChange <= Math.Max(acceptedRuns, usualRuns))
+            return null;
+        return ChangeWarnings.SecondRun(
+            Name, when, Format(next.ComingAfter(startMs - 1), next), Format(used[^1], old), period.After(first));
     }
 
-    /// <summary>
-    /// The times that have had a run or were skipped. A run by hand for the present has milliseconds.
-    /// </summary>
-    private List<long> Used(TaskRecord record, Timetable table, DateOnly first, Period period)
+    /// <summary>Returns the due times of a period that have had a run or were skipped, oldest first.</summary>
+    private List<long> UsedTimes(TaskRecord record, Timetable table, DateOnly first, Period period)
     {
         var account = state.AccountOf(record);
         var startMs = old.Zone.StartOf(first);
         var end = period.After(first);
-        var usedMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
         var endMs = old.Zone.StartOf(end) - 1;
-        var untilMs = Math.Min(endMs, usedMs);
-        var zones = FormerZones(startMs - MaxZoneDifferenceMs);
-        var settled = record.Settled?.Between(startMs - MaxZoneDifferenceMs, endMs + MaxZoneDifferenceMs) ?? [];
+        var usedUntilMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
+
+        // In a former zone, the period may have begun earlier or ended later.
+        var earliestMs = startMs - MaxZoneDifferenceMs;
+        var zones = FormerZones(earliestMs);
+        var settled = record.Settled?.Between(earliestMs, endMs + MaxZoneDifferenceMs) ?? [];
         List<long> times =
         [
             .. from timeMs in account.Times.Union(settled).Order()
-               where startMs - MaxZoneDifferenceMs <= timeMs && IsUsed(timeMs)
-                   && (timeMs % 1000 == 0 || old.Due.NextAfter(timeMs - 1) == timeMs)
-               let day = (zones.FindLast(one => one.UntilMs >= timeMs).Zone ?? old.Zone).DateOf(timeMs)
+               where earliestMs <= timeMs && IsUsed(timeMs) && MayBeDueTime(timeMs)
+               let day = ZoneAt(timeMs).DateOf(timeMs)
                where first <= day && day < end
                select timeMs,
         ];
+        if (times.Count > 0)
+            return times;
 
-        // What the task has forgotten was due by its old schedule.
-        var forgottenMs = old.Due.NextAfter(Math.Max(startMs - 1, record.CreateTimeMs));
-        return times.Count == 0 && forgottenMs != 0 && forgottenMs <= Math.Min(untilMs, account.ForgottenUntilMs)
-            && record.Settled?.HasForgotten(forgottenMs, forgottenMs) != false
-            ? [forgottenMs]
-            : times;
+        // The task may have forgotten its run of this period. That run was due by the old schedule.
+        var oldDueMs = old.Due.NextAfter(Math.Max(startMs - 1, record.CreateTimeMs));
+        var isUsedInPeriod = oldDueMs != 0 && oldDueMs <= Math.Min(endMs, usedUntilMs);
+        return isUsedInPeriod && IsForgotten(oldDueMs) ? [oldDueMs] : [];
 
-        // If this clock is behind, or another one was ahead, a future time may already have run.
-        bool IsUsed(long timeMs) => timeMs <= schedules.NowMs
-            ? timeMs <= usedMs
-            : table.ComingAfter(timeMs - 1) != timeMs
-                && account.At(timeMs) is { Latest: not null } or { Standing: Standing.Succeeded };
+        bool IsUsed(long timeMs)
+        {
+            if (timeMs <= schedules.NowMs)
+                return timeMs <= usedUntilMs;
+
+            // If this clock is behind, or another clock was ahead, a future time may already have run.
+            var isStillComing = table.ComingAfter(timeMs - 1) == timeMs;
+            return !isStillComing && account.At(timeMs) is { Latest: not null } or { Standing: Standing.Succeeded };
+        }
+
+        // Due times are usually whole seconds. A run that a person starts for the present moment has milliseconds.
+        bool MayBeDueTime(long timeMs) => timeMs % 1000 == 0 || old.Due.NextAfter(timeMs - 1) == timeMs;
+
+        bool IsForgotten(long timeMs) => timeMs <= account.ForgottenUntilMs
+            && (record.Settled is null || record.Settled.HasForgotten(timeMs, timeMs));
+
+        Zone ZoneAt(long timeMs) => zones.FindLast(former => former.UntilMs >= timeMs).Zone ?? old.Zone;
     }
 
-    /// <summary>A run belongs to its day in the zone that the chain had then. The latest change comes first.</summary>
+    /// <summary>
+    /// Reads from the journal which zones the chain has had since a time, latest first. A run belongs to its day in the
+    /// zone that the chain had then.
+    /// </summary>
     private List<(long UntilMs, Zone Zone)> FormerZones(long sinceMs)
     {
         List<(long, Zone)> zones = [];
         var journal = state.Tasks.Journal.Entries;
-        for (var index = journal.Count - 1; index >= 0 && journal[index].Order >= sinceMs * 1000; index--)
+
+        // The order of an entry is at least its time in microseconds.
+        var firstOrder = sinceMs * 1000;
+        for (var index = journal.Count - 1; index >= 0 && journal[index].Order >= firstOrder; index--)
         {
-            if (journal[index].TaskId == old.First.Id.Value
-                && journal[index].Decode() is { Action: ChangeAction.Update, IsJson: false } change
-                && TaskDefinition.Parser.ParseFrom(change.Before).Timezone is not "" and var name
-                && ZoneCatalog.TryFind(name, out var zone))
+            var entry = journal[index];
+            if (entry.TaskId != old.First.Id.Value)
+                continue;
+            if (entry.Decode() is not { Action: ChangeAction.Update, IsJson: false } change)
+                continue;
+
+            var name = TaskDefinition.Parser.ParseFrom(change.Before).Timezone;
+            if (name.Length > 0 && ZoneCatalog.TryFind(name, out var zone))
                 zones.Add((change.TimeMs, zone));
         }
 
         return zones;
     }
 
+    /// <summary>Warns if the task will run less than half as often. The counts are for several years.</summary>
     private Wording? OfRarer(long before, long after)
     {
         // Rounding and daylight saving time must not make exactly half look like less.
@@ -184,20 +226,35 @@ internal sealed class RunComparison(
         const int Factor = 10;
         const int Years = Timetables.Shared.CountedYears;
         var daily = Periods[^1].MaxRunsInYear * Years;
-        return before is 0 || before > daily + 1 || after <= Math.Max(daily + 1, Factor * before)
-            ? null
-            : ChangeWarnings.MoreOften(Name, before / Years, after / Years);
+        var wasAtMostDaily = before != 0 && before <= daily + 1;
+        var isMuchMoreOften = after > Math.Max(daily + 1, Factor * before);
+        return wasAtMostDaily && isMuchMoreOften ? ChangeWarnings.MoreOften(Name, before / Years, after / Years) : null;
     }
 
-    /// <summary>A dismissal names one time, and does not move with the schedule.</summary>
-    private Wording? OfDismissals() => new RecordAccount(changed).Debts.FirstOrDefault(debt =>
-            debt.State == DebtState.Dismissed && debt.ScheduledMs > schedules.NowMs
-            && old.ComingAfter(debt.ScheduledMs - 1) == debt.ScheduledMs
-            && next.ComingAfter(debt.ScheduledMs - 1) is not 0 and var dueMs && dueMs != debt.ScheduledMs)
-        is { ScheduledMs: not 0 and var dismissedMs }
-        ? ChangeWarnings.DismissalLost(Format(dismissedMs, old), Name)
-        : null;
+    /// <summary>
+    /// A dismissal names one time, and does not move with the schedule. If Tuesday's run at 02:00 is dismissed in
+    /// advance and the task then moves to 03:00, the task runs on Tuesday after all.
+    /// </summary>
+    private Wording? OfDismissals()
+    {
+        var dismissedMs = new RecordAccount(changed).Debts.FirstOrDefault(IsLostDismissal).ScheduledMs;
+        return dismissedMs == 0 ? null : ChangeWarnings.DismissalLost(Format(dismissedMs, old), Name);
+    }
 
+    private bool IsLostDismissal(Debt debt)
+    {
+        var timeMs = debt.ScheduledMs;
+        var isFutureDismissal = debt.State == DebtState.Dismissed && timeMs > schedules.NowMs;
+        if (!isFutureDismissal || old.ComingAfter(timeMs - 1) != timeMs)
+            return false;
+
+        var newTimeMs = next.ComingAfter(timeMs - 1);
+        return newTimeMs != 0 && newTimeMs != timeMs;
+    }
+
+    /// <summary>A kind of period, such as a week.</summary>
+    /// <param name="After">Returns the first day of the next period, given the first day of a period.</param>
+    /// <param name="Words">Names a period in a warning, given its first day.</param>
     private sealed record Period(
         int MaxRunsInYear, Func<DateOnly, DateOnly> FirstDayOf, Func<DateOnly, DateOnly> After,
         Func<DateOnly, Wording> Words);

@@ -15,9 +15,7 @@ internal static class TaskDifference
         return task.Steps.Count == 0 ? [] : [Of(task, values, [])];
     }
 
-    /// <param name="task">The change.</param>
-    /// <param name="values">Writes the values.</param>
-    /// <param name="set">The set of the request, which a new task does not show.</param>
+    /// <param name="set">The name of the request's set, or empty. A new task does not show this value.</param>
     public static ApplyChange Of(PlannedTask task, FieldValues values, byte[] set)
     {
         var item = new ApplyItem(ApplyItem.Task, null, (task.Before ?? task.After)!.Definition.Name);
@@ -43,7 +41,9 @@ internal static class TaskDifference
     private static ApplyChange OfUpdate(
         ApplyItem item, TaskRecord record, bool isPaused, in TaskDraft after, FieldValues values)
     {
-        // The stored paused is what was last asked for. Show whether the task is paused, unless nothing else differs.
+        // The stored field paused is only what a client last asked for, and the task's phase can differ from it. If the
+        // phase changes, show the real former phase. If the phase stays and the task changes its set, hide the field.
+        // Otherwise show the stored values, because they may be the only difference.
         var before = TaskDraft.Decode(record.DefinitionBytes);
         var wasPaused = record.Phase == TaskPhase.Paused;
         if (wasPaused != isPaused)

@@ -6,12 +6,16 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Effects;
 
-/// <summary>The chains and their timetables, either as they are or as a request leaves them. Not thread-safe.</summary>
+/// <summary>
+/// Finds the <see cref="Timetable"/> of a task, which is that of the first task of its chain.
+/// <see cref="ChangeEffects"/> has two instances: one for the tasks as they are, and one for the tasks as a request
+/// leaves them. Not thread-safe.
+/// </summary>
 /// <param name="find">Finds a task by its name.</param>
-/// <param name="calendars">The calendars.</param>
-/// <param name="schedules">Shared by both sides, so that equal schedules are one object.</param>
+/// <param name="schedules">Both instances share it, so that equal schedules are the same object.</param>
 internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable calendars, Timetables.Shared schedules)
 {
+    // The start for each predecessor that a walk has passed. It is null during the walk, so a cycle ends with null.
     private readonly Dictionary<string, ChainStart?> _starts = new(StringComparer.Ordinal);
 
     public TaskRecord? Find(string name) => find(name);
@@ -19,20 +23,24 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
     /// <summary>Walks up a chain. Returns null if a predecessor is missing, or in a cycle.</summary>
     public ChainStart? StartOf(TaskRecord task)
     {
-        var start = (ChainStart?)new(task, task.Definition.Watch);
+        ChainStart? start = new(task, task.Definition.Watch);
         var links = new Stack<AfterSchedule>();
         while (start?.Task.Definition.After is { } after)
         {
             links.Push(after);
-            start = !_starts.TryAdd(after.Name, null) ? _starts[after.Name]
-                : find(after.Name) is { } earlier ? new(earlier, earlier.Definition.Watch)
-                : null;
+            var isFirstVisit = _starts.TryAdd(after.Name, null);
+            if (!isFirstVisit)
+                start = _starts[after.Name];
+            else
+                start = find(after.Name) is { } earlier ? new(earlier, earlier.Definition.Watch) : null;
         }
 
+        // Walk back down. A follower inherits the watch only if it runs after a success.
         while (start is not null && links.TryPop(out var link))
         {
             _starts[link.Name] = start;
-            start = link.When == AfterWhen.Succeeds ? start : start with { Watch = default };
+            if (link.When != AfterWhen.Succeeds)
+                start = start with { Watch = default };
         }
 
         return start;
@@ -41,8 +49,9 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
     /// <summary>Null if the times of the task's chain are not known in advance.</summary>
     public Timetable? Of(TaskRecord? task)
     {
-        if (task is null || StartOf(task)?.Task is not { } first || first.Definition.Type != TaskType.Periodic
-            || schedules.Parse(first, calendars) is not { } parsed)
+        if (task is null || StartOf(task)?.Task is not { } first)
+            return null;
+        if (first.Definition.Type != TaskType.Periodic || schedules.Parse(first, calendars) is not { } parsed)
             return null;
         first = CalendarPlanner.AsReplanned(first, calendars, schedules.NowMs);
         return schedules.Cache.FindDueTimes(first, calendars) is { } due
@@ -50,7 +59,9 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
             : null;
     }
 
-    /// <summary>Many tasks share few schedules, and counting their runs is expensive.</summary>
+    /// <summary>
+    /// Caches parsed schedules and their counts, because many tasks share few schedules, and counting is slow.
+    /// </summary>
     internal sealed class Shared(long nowMs)
     {
         public const int CountedYears = 4;
@@ -65,9 +76,16 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
         public ScheduleCache Cache { get; } = new();
 
         /// <summary>The runs of the next <see cref="CountedYears"/> years.</summary>
-        public long Count(ISchedule schedule) => _counts.TryGetValue(schedule, out var count)
-            ? count
-            : _counts[schedule] = schedule.Count(nowMs, nowMs + CountedMs);
+        public long Count(ISchedule schedule)
+        {
+            if (!_counts.TryGetValue(schedule, out var count))
+            {
+                count = schedule.Count(nowMs, nowMs + CountedMs);
+                _counts[schedule] = count;
+            }
+
+            return count;
+        }
 
         public ScheduleParse.Parsed? Parse(TaskRecord task, CalendarTable calendars)
         {
@@ -77,7 +95,7 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
             var key = (terms.Format, terms.Timezone, work, calendar?.Hash);
             if (_parsed.TryGetValue(key, out var known))
                 return known;
-            return _parsed[key] = ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) switch
+            var result = ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) switch
             {
                 ScheduleParse.Parsed { Schedule: DelaySchedule } => null,
                 ScheduleParse.Parsed parsed when calendar is not null =>
@@ -86,9 +104,14 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
                     parsed with { Schedule = every.Backdate() },
                 var other => other as ScheduleParse.Parsed,
             };
+            _parsed[key] = result;
+            return result;
         }
     }
 }
 
-/// <summary>The task whose schedule decides when a task runs, and the watch that the task gets from it.</summary>
+/// <summary>
+/// The first task of a chain, whose schedule decides when a later step runs, and the watch (done_within) that this step
+/// inherits from it.
+/// </summary>
 internal sealed record ChainStart(TaskRecord Task, WatchTerms Watch);
