@@ -13,13 +13,16 @@ using Values = System.Collections.Generic.OrderedDictionary<string, XCron.Daemon
 
 namespace XCron.Daemon.Api.Operations.Changes;
 
-/// <summary>Shows an entry of the journal. Its values have the form that they have in the plan of apply.</summary>
+/// <summary>
+/// Turns an entry of the journal into a response. The values before and after a change have the same form as in the
+/// plan that the call apply returns.
+/// </summary>
 internal static class JournalPresenter
 {
-    /// <summary>A calendar with more dates shows only those that have changed, and at most so many.</summary>
+    /// <summary>If a calendar has more dates than this, only its changed dates are shown, up to this number.</summary>
     private const int MaxDates = 40;
 
-    /// <summary>By the numbers of <see cref="ChangeAction"/>.</summary>
+    /// <summary>The word for each <see cref="ChangeAction"/>, indexed by its number.</summary>
     public static readonly string[] Actions = WordsOf<ChangeAction>();
 
     public static readonly string[] Kinds = WordsOf<ChangeKind>();
@@ -51,9 +54,9 @@ internal static class JournalPresenter
         };
     }
 
-    /// <summary>Only the values that differ.</summary>
-    /// <exception cref="JsonException">The entry is from a backup, and its values are no JSON.</exception>
-    /// <exception cref="InvalidOperationException">They are no objects.</exception>
+    /// <summary>Returns the values of the fields that the change has made different.</summary>
+    /// <exception cref="JsonException">The entry is from a backup, and its values are not valid JSON.</exception>
+    /// <exception cref="InvalidOperationException">Its values are JSON, but not objects.</exception>
     public static (Dictionary<string, RawJson> Before, Dictionary<string, RawJson> After) ValuesOf(ChangeEntry entry)
     {
         if (entry.IsJson)
@@ -119,7 +122,10 @@ internal static class JournalPresenter
         }
     }
 
-    /// <summary>The beginning of a value is a text, also if the value is JSON.</summary>
+    /// <summary>
+    /// The journal keeps only the beginning of a long value. That beginning is shown as a string, even if the whole
+    /// value was JSON.
+    /// </summary>
     private static void AddLong(Values shown, int number, string beginning, FieldValues values)
     {
         if (beginning.Length == 0)

@@ -11,7 +11,11 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Changes;
 
-/// <summary>GET /xcron/listChanges: reads the journal, newest first.</summary>
+/// <summary>
+/// GET /xcron/listChanges: reads the journal, newest first, and says whether the result is complete. The journal drops
+/// old entries. And a call that changes many tasks leaves only one "summary": an entry with the common prefix of the
+/// names, a count, and some of the tasks.
+/// </summary>
 internal sealed class ListChangesOperation(StateAccess state)
     : IQueryOperation<ListChangesOperation.Query, JournalResponse>
 {
@@ -61,38 +65,42 @@ internal sealed class ListChangesOperation(StateAccess state)
         var bytes = 0;
         var lastOrder = 0L;
         var hasMore = false;
+
+        // The name or prefix that the query is about, and the former names of its task.
         var names = new HashSet<string> { NameOf(request, task) };
-        var isInDoubt = false;
+        var mayHaveHiddenMatch = false;
         var hasCreate = false;
         foreach (var found in Search(entries, request, taskId))
         {
-            if (Show(found, task) is not { } entry || !Matches(entry, request, taskId))
+            if (VisiblePartOf(found, task) is not { } entry || !Matches(entry, request, taskId))
             {
-                isInDoubt |= MayMatch(found, request, task, names);
+                mayHaveHiddenMatch |= MayHideMatch(found, request, task, names);
                 continue;
             }
 
             hasCreate |= entry.TimeMs <= task?.CreateTimeMs;
             if (request.Key != default && entry.FormerName.Length > 0)
                 names.Add(entry.FormerName);
-            if (hasMore = changes.Count == request.Limit || bytes > MaxPageBytes)
+            hasMore = changes.Count == request.Limit || bytes > MaxPageBytes;
+            if (hasMore)
                 break;
             changes.Add(JournalPresenter.Of(entry));
-            bytes = bytes + entry.CalculateSize();
+            bytes += entry.CalculateSize();
             lastOrder = entry.Order;
         }
 
-        // Nothing can have happened to a task before its create, but the create itself may have been dropped.
-        var lacksCreate = !hasCreate && !hasMore && IsPeriodic(task)
-            && request is { By: null, BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
-        var fromMs = Math.Max(
-            request.SinceMs, request.Key.Name is null && !lacksCreate ? (task?.CreateTimeMs + 1) ?? 0 : 0);
+        // Nothing can have happened to a task before its create, so a query by id needs the journal only from then on.
+        // But if the whole result lacks the create of a periodic task, the journal may have dropped the create itself.
+        var isWholeResult = !hasMore && request is { By: null, BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
+        var lacksCreate = isWholeResult && !hasCreate && IsPeriodic(task);
+        var afterCreateMs = task is not null && request.Key.Name is null && !lacksCreate ? task.CreateTimeMs + 1 : 0;
+        var fromMs = Math.Max(request.SinceMs, afterCreateMs);
         return new JournalResponse
         {
             Changes = changes,
             NextCursor = hasMore ? lastOrder.ToString(CultureInfo.InvariantCulture) : null,
             Complete = state.Tasks.Version.Has(Rule.Journal)
-                && !isInDoubt && !names.Any(name => journal.MayLack(name, fromMs)),
+                && !mayHaveHiddenMatch && !names.Any(name => journal.MayLack(name, fromMs)),
         };
     }
 
@@ -103,11 +111,18 @@ internal sealed class ListChangesOperation(StateAccess state)
         for (var index = entries.Count - 1; index >= 0; index--)
         {
             var stored = entries[index];
-            var mayMatch = stored.TaskId == 0 || stored.TaskId == taskId
-                || (query.Key.Id == default && stored.Encoded.Span.IndexOf(text) >= 0);
-            if (stored.Order < query.BeforeOrder && mayMatch && stored.Decode() is var entry
-                && (query.By is null || entry.By == query.By)
-                && entry.TimeMs >= query.SinceMs && entry.TimeMs < query.UntilMs)
+            if (stored.Order >= query.BeforeOrder)
+                continue;
+
+            // An entry without a task id can be a summary, which may include the task.
+            var mayMatchId = stored.TaskId == 0 || stored.TaskId == taskId;
+            var mayMatch = mayMatchId || (query.Key.Id == default && stored.Encoded.Span.IndexOf(text) >= 0);
+            if (!mayMatch)
+                continue;
+
+            var entry = stored.Decode();
+            var isInPeriod = entry.TimeMs >= query.SinceMs && entry.TimeMs < query.UntilMs;
+            if (isInPeriod && (query.By is null || entry.By == query.By))
                 yield return entry;
         }
     }
@@ -116,34 +131,52 @@ internal sealed class ListChangesOperation(StateAccess state)
     {
         var isOfTask = taskId != 0 && (entry.TaskId == taskId || entry.Tasks.Contains(taskId));
         IList<string> names = entry.IsSummary ? entry.Names : [entry.Name, entry.FormerName];
-        return (query.Key == default || isOfTask || names.Any(name => name == query.Key.Name))
-            && names.Append(entry.Name).Any(name => name.StartsWith(query.Prefix, StringComparison.Ordinal));
+        var matchesKey = query.Key == default || isOfTask || names.Any(name => name == query.Key.Name);
+        var matchesPrefix =
+            names.Append(entry.Name).Any(name => name.StartsWith(query.Prefix, StringComparison.Ordinal));
+        return matchesKey && matchesPrefix;
     }
 
     private static bool IsPeriodic(TaskRecord? task) =>
         task is not null && task.Definition.Type == TaskType.Periodic;
 
-    /// <summary>Whether it is a summary that may have a matching task, although what is shown of it has none.</summary>
-    private bool MayMatch(ChangeEntry entry, Query query, TaskRecord? task, HashSet<string> names)
+    private static bool MayOmitTask(ChangeEntry summary, Query query, TaskRecord? task)
+    {
+        var omitsTasks = summary.Count > summary.Tasks.Count;
+
+        // The summaries of 0.4 have no names.
+        var lacksNames = query.Key.Id == default && summary.Names.Count == 0;
+        if (!IsPeriodic(task))
+            return omitsTasks || lacksNames;
+
+        // A summary lists its periodic tasks until it is full. Before a task was created, another task may have had its
+        // name.
+        var isFull = summary.Tasks.Count == ChangeSummary.MaxRemembered;
+        var mayHaveFormerOwnerOfName = lacksNames && summary.Tasks.Count > 0 && summary.TimeMs < task!.CreateTimeMs;
+        return (omitsTasks && isFull) || mayHaveFormerOwnerOfName;
+    }
+
+    /// <summary>
+    /// Whether an entry that does not match is a summary that may still be about a matching task. For example, a
+    /// summary of 5,000 deleted orders does not say whether order/17 was among them.
+    /// </summary>
+    private bool MayHideMatch(ChangeEntry entry, Query query, TaskRecord? task, HashSet<string> names)
     {
         if (!entry.IsSummary)
             return false;
 
-        // Before its create, another task may have had the name. The summaries of 0.4 have no names.
-        var lacksNames = query.Key.Id == default && entry.Names.Count == 0;
-        var lacksSome = IsPeriodic(task)
-            ? (entry.Count > entry.Tasks.Count && entry.Tasks.Count == ChangeSummary.MaxRemembered)
-                || (lacksNames && entry.Tasks.Count > 0 && entry.TimeMs < task!.CreateTimeMs)
-            : entry.Count > entry.Tasks.Count || lacksNames;
-        if (lacksSome && names.Any(name => name.StartsWith(entry.Name, StringComparison.Ordinal)))
+        var mayOmitTask = MayOmitTask(entry, query, task);
+        if (mayOmitTask && names.Any(name => name.StartsWith(entry.Name, StringComparison.Ordinal)))
             return true;
 
-        // Nothing says which name a deleted id had, or which team.
-        return query.Key.Id != default && task is null && Show(entry, task) is not null
-            && (lacksSome || !IsVisible(entry));
+        // Nothing says which name or team a deleted task had, so the prefix of a summary rules nothing out.
+        var asksForDeletedId = query.Key.Id != default && task is null;
+        if (!asksForDeletedId || VisiblePartOf(entry, task) is null)
+            return false;
+        return mayOmitTask || !IsVisible(entry);
     }
 
-    /// <summary>What the names begin with that the query is about.</summary>
+    /// <summary>Returns the prefix of all names that the query is about.</summary>
     private string NameOf(Query query, TaskRecord? task)
     {
         var name = query.Key.Name ?? (task is null ? query.Prefix : task.Definition.Name);
@@ -151,7 +184,7 @@ internal sealed class ListChangesOperation(StateAccess state)
     }
 
     /// <summary>A team gets its own part of a summary of several teams. Null if it may see nothing.</summary>
-    private ChangeEntry? Show(ChangeEntry entry, TaskRecord? task)
+    private ChangeEntry? VisiblePartOf(ChangeEntry entry, TaskRecord? task)
     {
         if (IsVisible(entry))
             return entry;
@@ -169,10 +202,18 @@ internal sealed class ListChangesOperation(StateAccess state)
         return part;
     }
 
-    private bool IsVisible(ChangeEntry entry) => state.Guard is not { Prefix: var prefix }
-        || entry.Kind == ChangeKind.Calendar
-        || (entry.Kind != ChangeKind.Node && prefix.Covers(entry.Name)
-            && (entry.FormerName.Length == 0 || prefix.Covers(entry.FormerName)));
+    private bool IsVisible(ChangeEntry entry)
+    {
+        if (state.Guard is not { } guard)
+            return true;
+        return entry.Kind switch
+        {
+            ChangeKind.Calendar => true,
+            ChangeKind.Node => false,
+            _ => guard.Prefix.Covers(entry.Name)
+                && (entry.FormerName.Length == 0 || guard.Prefix.Covers(entry.FormerName)),
+        };
+    }
 
     internal sealed class Query
     {

@@ -21,7 +21,11 @@ internal sealed class AcceptLossOperation(StateAccess state, IClusterView cluste
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request) => Reader.ReadDocument(body, request = new());
+    public ApiError? Read(ReadOnlyMemory<byte> body, out Request request)
+    {
+        request = new();
+        return Reader.ReadDocument(body, request);
+    }
 
     public async ValueTask<ApiResult<AcceptLossResponse>> RunAsync(Request request, ICaller caller)
     {

@@ -24,7 +24,7 @@ internal sealed class ListAlertsOperation(
     : IQueryOperation<ReadConsistency, AlertListResponse>
 {
     /// <summary>The highest number of incidents in a response. Others are only counted.</summary>
-    private const int MostIncidents = 100;
+    private const int MaxIncidents = 100;
 
     public static readonly FieldTable Parameters = new("", [ReadConsistency.Parameter]);
 
@@ -47,10 +47,10 @@ internal sealed class ListAlertsOperation(
             Addresses = targets.Select(static target => target.Name),
 
             // A flood of failed orders must not hide a settlement that is not done, or a node that is gone.
-            Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MostIncidents)
+            Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MaxIncidents)
                 .OrderByDescending(static incident => incident.Opened)
                 .Select(one => IncidentOf(one, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),
-            More = Math.Max(0, open.Length - MostIncidents),
+            More = Math.Max(0, open.Length - MaxIncidents),
             HeldBack = FindHeldBack(state, settings, recentRuns),
             Messages = alerts.Messages.Reverse().Select(message => MessageOf(message, targets)),
         };
@@ -66,7 +66,8 @@ internal sealed class ListAlertsOperation(
             ? DebtCauses.Describe(record, state.Tasks.Order.CauseOf, state.Tasks.ZoneOf(record) ?? Zone.Utc)
             : null;
         var detail = debts?.English ?? found.Detail ?? "";
-        var text = language == Language.English ? null
+        var translated = language == Language.English
+            ? null
             : debts?.Write(isChinese: true) ?? StoredErrors.InChinese(detail);
         return new IncidentResponse
         {
@@ -76,7 +77,7 @@ internal sealed class ListAlertsOperation(
             Family = record is null ? null : TaskRun.Due(record, 0).FamilyName,
             Since = new Moment(incident.BeganMs),
             Detail = ResponseValue.OrNull(detail),
-            DetailText = text == detail ? null : text,
+            DetailText = translated == detail ? null : translated,
             TaskId = isOfTask ? task.ToString() : null,
             RunId = incident.Kind == IncidentKind.TaskFailing ? RunId.Format(task, incident.RunSequence) : null,
             FailedRuns = incident.Count,
@@ -84,7 +85,10 @@ internal sealed class ListAlertsOperation(
         };
     }
 
-    /// <summary>Only a task with an old open run can have held another run back for long.</summary>
+    /// <summary>
+    /// Finds the periodic tasks without done_within in which an open run has held the next run back for late_after. It
+    /// reads only the tasks whose open run is at least that old.
+    /// </summary>
     public static HeldTask[] FindHeldBack(StateAccess state, ApiSettings settings, IRecentRuns recentRuns)
     {
         var lateMs = state.NowMs - (long)settings.LateAfter.TotalMilliseconds;
@@ -103,7 +107,7 @@ internal sealed class ListAlertsOperation(
                 Title = ResponseValue.OrNull(task.Definition.Title),
                 Since = new Moment(sinceMs),
             };
-        return [.. held.Take(MostIncidents)];
+        return [.. held.Take(MaxIncidents)];
     }
 
     private static SentAlert MessageOf(RecordAlert message, IReadOnlyList<AlertTarget> targets) => new()
@@ -138,13 +142,15 @@ internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
         ApiCode.Conflict,
         prefix is null ? ActionRefusals.NoAlertAddress : ActionRefusals.NoAlertAddressFor(prefix));
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request) =>
-        Reader.ReadDocument(body, request = new TestAlertRequest());
+    public ApiError? Read(ReadOnlyMemory<byte> body, out TestAlertRequest request)
+    {
+        request = new TestAlertRequest();
+        return Reader.ReadDocument(body, request);
+    }
 
     public async ValueTask<ApiResult<AlertTestResponse>> RunAsync(TestAlertRequest request, ICaller caller)
     {
-        var targets = sender.AlertTargets()
-            .Where(target => prefix is null || (target.Prefix is { } limit && prefix.Covers(limit.Text))).ToArray();
+        var targets = sender.AlertTargets().Where(IsVisible).ToArray();
         if (targets.Length == 0)
             return NoTarget;
         if (request.Address > targets.Length)
@@ -160,6 +166,8 @@ internal sealed class TestAlertOperation(TestSender sender, NamePrefix? prefix)
         {
             Results = tests.Select(static each => new AddressTest(each.Test!.ToResponse(), each.Name)),
         };
+
+        bool IsVisible(AlertTarget target) => prefix is null || (target.Prefix is { } own && prefix.Covers(own.Text));
     }
 }
 

@@ -13,7 +13,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Cluster;
 
-/// <summary>POST /xcron/addPeer, /xcron/removePeer and /xcron/transferLeader: one action each.</summary>
+/// <summary>
+/// POST /xcron/addPeer, /xcron/removePeer and /xcron/transferLeader, each with an instance of its own. It lets Raft
+/// make the change, and records the change in the journal with a separate command.
+/// </summary>
 internal sealed class MemberOperation(
     StateAccess state, IClusterView cluster, ChangeMembers changeMembers, Func<bool> hasNote, MemberAction action)
     : IBodyOperation<MemberBody, MemberChangeResponse>
@@ -33,8 +36,11 @@ internal sealed class MemberOperation(
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out MemberBody request) =>
-        Reader.ReadDocument(body, request = new());
+    public ApiError? Read(ReadOnlyMemory<byte> body, out MemberBody request)
+    {
+        request = new();
+        return Reader.ReadDocument(body, request);
+    }
 
     public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(MemberBody request, ICaller caller)
     {
@@ -43,17 +49,20 @@ internal sealed class MemberOperation(
 
         var before = cluster.Read();
         var member = request.FindIn(before)?.Id;
-        var (word, isChange) = action switch
+        var (journalAction, isChange) = action switch
         {
             MemberAction.Add => (ChangeAction.Add, member is null),
             MemberAction.Remove => (ChangeAction.Remove, true),
             _ => (ChangeAction.Lead, member != before.Leader),
         };
-        var entry = request.CommandOf(word, state.Tasks.Ownership, cluster);
+        var entry = request.CommandOf(journalAction, state.Tasks.Ownership, cluster);
 
-        // A removed node cannot write, so a node that removes itself writes the entry first.
+        // A removed node cannot write. So a node that removes itself writes the entry first, and withdraws the entry if
+        // the removal is refused.
         var isLeaving = action == MemberAction.Remove && member == before.Self;
-        var isRecorded = !isChange || (isLeaving && await TryRecordAsync(entry));
+        var lacksEntry = isChange;
+        if (isLeaving)
+            lacksEntry = !await TryRecordAsync(entry);
         var outcome = await changeMembers(action, request.Host, caller.Aborted);
         if (isLeaving && outcome is MemberOutcome.Refused)
             await TryRecordAsync(new ChangeNode(entry) { IsWithdrawn = true });
@@ -62,11 +71,12 @@ internal sealed class MemberOperation(
 
         if (action == MemberAction.Remove && member is { } removed)
             entry.Gone.Add(removed.Value);
-        isRecorded = isRecorded || (!isLeaving && await TryRecordAsync(entry));
+        if (isChange && !isLeaving)
+            lacksEntry = !await TryRecordAsync(entry);
         return new MemberChangeResponse
         {
             Host = request.Host,
-            Warnings = isRecorded ? null : [ChangeWarnings.NotInJournal],
+            Warnings = lacksEntry ? [ChangeWarnings.NotInJournal] : null,
         };
     }
 
@@ -79,17 +89,22 @@ internal sealed class MemberOperation(
         _ => throw new UnreachableException($"No answer: {answer}."),
     };
 
-    /// <summary>Tries twice, because the change may just have ended the term of the leader.</summary>
+    /// <summary>Returns false if the journal lacks the entry. A cluster that is too old for it needs none.</summary>
     private async Task<bool> TryRecordAsync(ChangeNode entry)
     {
+        if (!state.Tasks.Version.Has(Rule.DrainedNodes))
+            return true;
+
         var command = new TaskCommand { Node = entry }.ToByteArray();
-        return !state.Tasks.Version.Has(Rule.DrainedNodes)
-            || await state.Replica.ProposeAsync(command) is ProposeOutcome.Applied
-            || await state.Replica.ProposeAsync(command) is ProposeOutcome.Applied;
+        if (await state.Replica.ProposeAsync(command) is ProposeOutcome.Applied)
+            return true;
+
+        // The change may just have ended the term of the leader, so a second try is worth it.
+        return await state.Replica.ProposeAsync(command) is ProposeOutcome.Applied;
     }
 }
 
-/// <summary>POST /xcron/drainPeer.</summary>
+/// <summary>POST /xcron/drainPeer: hands the shards of a node to the other nodes, or ends such a drain.</summary>
 internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
     : IBodyOperation<MemberBody, MemberChangeResponse>
 {
@@ -98,8 +113,11 @@ internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
 
     public static FieldTable Fields => Reader.Fields;
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out MemberBody request) =>
-        Reader.ReadDocument(body, request = new());
+    public ApiError? Read(ReadOnlyMemory<byte> body, out MemberBody request)
+    {
+        request = new();
+        return Reader.ReadDocument(body, request);
+    }
 
     public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(MemberBody request, ICaller caller)
     {
@@ -143,7 +161,9 @@ internal sealed class MemberBody
     public MemberFigures? FindIn(ClusterFigures cluster) =>
         cluster.Members.FirstOrDefault(member => member.Host.Equals(Host, StringComparison.OrdinalIgnoreCase));
 
-    /// <summary>It also ends the drains of nodes that have left without a command, such as replaced ones.</summary>
+    /// <summary>
+    /// The command also ends the drains of nodes that have left without a command, such as replaced nodes.
+    /// </summary>
     public ChangeNode CommandOf(ChangeAction action, Ownership ownership, IClusterView cluster) => new()
     {
         Action = action,
@@ -151,9 +171,15 @@ internal sealed class MemberBody
         Gone = { ownership.Drained.Where(node => cluster.HostOf(node) is null).Select(static node => node.Value) },
     };
 
-    private static bool ReadHost(ref StrictJson json, FieldTable table, int field, MemberBody body) =>
-        json.String(table, field, out var text) && (IsHost(body.Host = text.ToLowerInvariant())
-            || json.Fail(ApiError.BadRequest(FieldRefusals.WrongHost(Shown.Text(body.Host), FieldRefusals.Host))));
+    private static bool ReadHost(ref StrictJson json, FieldTable table, int field, MemberBody body)
+    {
+        if (!json.String(table, field, out var text))
+            return false;
+
+        body.Host = text.ToLowerInvariant();
+        return IsHost(body.Host)
+            || json.Fail(ApiError.BadRequest(FieldRefusals.WrongHost(Shown.Text(body.Host), FieldRefusals.Host)));
+    }
 
     private static bool IsHost(string text)
     {

@@ -7,33 +7,35 @@ using XCron.Daemon.State.Runs;
 namespace XCron.Daemon.Api.Operations.Overview;
 
 /// <summary>
-/// Says how each endpoint responds, and whether retries wait for it. Each node has its own budgets, so this judges by
-/// what the log has: the results of attempts, and the retries that are overdue. Any node can then answer for all.
+/// Computes the endpoints for GET /xcron/targets: how each responds, and whether retries wait for it. An endpoint is a
+/// URL without its query and ids. Each node has its own budgets for retries, which the other nodes do not know. So this
+/// class judges by what the log has: the results of attempts, and the retries that are overdue. Any node can then
+/// answer for the whole cluster.
 /// </summary>
 internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
 {
     private const int MaxListed = 200;
-    private const long SpanMs = 3_600_000;
+    private const long MaxSpanMs = 3_600_000;
     private const long RateSpanMs = 60_000;
-    private const long ShortestSpanMs = 1000;
+    private const long MinSpanMs = 1000;
 
     /// <summary>An endpoint that catches up refuses a request now and then. It is down if this many fail.</summary>
     private const int FailuresInARow = 10;
 
     private readonly long _nowMs = state.NowMs;
 
-    /// <summary>Those in trouble come first, and then the busiest.</summary>
+    /// <summary>The endpoints in trouble come first, and then the busiest endpoints.</summary>
     public IEnumerable<EndpointResponse> Of(List<TaskRun> runs)
     {
-        var (retried, forgottenUntilMs) = recentRuns.ReadAllAttempts();
-        var attempts = AttemptsOf(runs, retried);
+        var (failedAttempts, forgottenUntilMs) = recentRuns.ReadAllAttempts();
+        var attempts = AttemptsOf(runs, failedAttempts);
         var waiting = recentRuns.FindUndone(new(Undone.Retrying) { IsByEndpoint = true })
             .Where(static one => one is { IsProblem: true, Name: not null })
             .ToDictionary(static one => one.Name!, StringComparer.Ordinal);
 
         // Failures are kept for longer than successes, so only the time for which both are known is counted.
         forgottenUntilMs = Math.Max(forgottenUntilMs, recentRuns.ForgottenUntilMs(onlyFailed: false));
-        var spanMs = Math.Clamp(_nowMs - forgottenUntilMs, ShortestSpanMs, SpanMs);
+        var spanMs = Math.Clamp(_nowMs - forgottenUntilMs, MinSpanMs, MaxSpanMs);
         return attempts.Select(static one => one.Key).Union(waiting.Keys)
             .Select(name => ResponseOf(name, attempts[name], waiting.GetValueOrDefault(name), spanMs))
             .OrderByDescending(static one => (one.Waiting, one.State != EndpointStates.Healthy, one.Requests))
@@ -41,9 +43,10 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
     }
 
     private static ILookup<string, FinishedRun> AttemptsOf(
-        List<TaskRun> runs, (TaskId Task, FinishedRun Attempt)[] retried)
+        List<TaskRun> runs, (TaskId Task, FinishedRun Attempt)[] failedAttempts)
     {
-        var earlier = retried.ToLookup(static one => (one.Task, one.Attempt.Sequence), static one => one.Attempt);
+        var earlier =
+            failedAttempts.ToLookup(static one => (one.Task, one.Attempt.Sequence), static one => one.Attempt);
         var all =
             from run in runs
             where run.Url.Length > 0
@@ -64,7 +67,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
         if (areRetriesHeldBack && latestFirst.Take(FailuresInARow).All(HasFailed))
             return EndpointStates.BackingOff;
 
-        // Runs that always fail are no backlog, even while others succeed.
+        // If all recent retries have failed, the endpoint is not catching up, even if first attempts succeed.
         var retries = latestFirst.FindAll(one => one.Attempt > 1 && one.EndMs > _nowMs - RateSpanMs);
         var haveAllRetriesFailed = retries.Count > 0 && retries.TrueForAll(HasFailed);
         if (areRetriesHeldBack && !haveAllRetriesFailed)
@@ -79,6 +82,9 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
         var counted = latestFirst.FindAll(one => one.EndMs > _nowMs - spanMs);
         long[] durationsMs = [.. counted.Select(static one => Math.Max(0, one.EndMs - one.StartMs)).Order()];
         var rateSpanMs = Math.Min(spanMs, RateSpanMs);
+
+        // If no attempt is recent enough to be counted, the error can still come from the latest attempt.
+        var lastFailure = latestFirst.Take(Math.Max(1, counted.Count)).FirstOrDefault(HasFailed);
         return new EndpointResponse
         {
             Endpoint = endpoint,
@@ -89,8 +95,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
             P50 = Percentile(50),
             P99 = Percentile(99),
             LastTime = Moment.OrNull(latestFirst.FirstOrDefault()?.EndMs ?? 0),
-            Error = (latestFirst.Take(Math.Max(1, counted.Count)).FirstOrDefault(HasFailed) ?? waiting?.Example.Last)
-                ?.Error,
+            Error = (lastFailure ?? waiting?.Example.Last)?.Error,
             Waiting = waiting?.Count ?? 0,
             WaitingSince = Moment.OrNull(waiting?.SinceMs ?? 0),
         };

@@ -100,12 +100,12 @@ internal sealed class TimelineOperation(StateAccess state, IRecentRuns recentRun
         recentRuns.AddOutcomes(timeline.FromMs, timeline.StepMs, timeline.Ended);
         foreach (var run in recentRuns.ReadOpen())
         {
-            var place = (run.ScheduledMs - timeline.FromMs) / timeline.StepMs;
-            if (run.ScheduledMs < timeline.FromMs || place >= timeline.Running.Length)
+            var step = (run.ScheduledMs - timeline.FromMs) / timeline.StepMs;
+            if (run.ScheduledMs < timeline.FromMs || step >= timeline.Running.Length)
                 continue;
 
-            timeline.Running[place]++;
-            timeline.Retrying[place] += run.Open!.IsFailing ? 1 : 0;
+            timeline.Running[step]++;
+            timeline.Retrying[step] += run.Open!.IsFailing ? 1 : 0;
         }
 
         timeline.IsComplete = await comingRuns.AddToAsync(

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Api.Operations.Overview;
 internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns)
     : IQueryOperation<NoParameters, TargetListResponse>
 {
-    private const int Most = 50;
+    private const int MaxTargets = 50;
 
     public ApiError? Read(QueryValues query, out NoParameters request) => NoParameters.Read(out request);
 
@@ -18,7 +18,7 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
         var runs = recentRuns.Read();
         return new(new TargetListResponse
         {
-            Targets = Figures(runs).Select(ResponseOf),
+            Targets = SlowestTargetsOf(runs).Select(ResponseOf),
             Endpoints = new EndpointFigures(state, recentRuns).Of(runs),
         });
     }
@@ -30,7 +30,7 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
         Failed = target.Failed,
         P50 = ResponseValue.Seconds(target.Percentile(50)),
         P99 = ResponseValue.Seconds(target.Percentile(99)),
-        LastError = ResponseValue.OrNull(target.Last?.Error ?? ""),
+        LastError = ResponseValue.OrNull(target.LastFailure?.Error ?? ""),
         FailingSince = Moment.OrNull(target.FailingSinceMs),
     };
 
@@ -43,25 +43,29 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
         return end < 0 ? url : url[..(host + end)];
     }
 
-    private static IEnumerable<Target> Figures(List<TaskRun> runs)
+    private static IEnumerable<Target> SlowestTargetsOf(List<TaskRun> runs)
     {
         var targets = new Dictionary<string, Target>(StringComparer.OrdinalIgnoreCase);
         foreach (var run in runs)
         {
             // Skipped runs have not called the service. Runs that are waiting for a retry have called it and failed.
-            if ((run.Ended ?? run.Open!.LastAttempt)
-                is not { StartMs: > 0, Status: not RunStatus.Cancelled } attempt || run.Url.Length == 0)
+            var attempt = run.Ended ?? run.Open!.LastAttempt;
+            if (attempt is not { StartMs: > 0, Status: not RunStatus.Cancelled } || run.Url.Length == 0)
                 continue;
             var name = TargetOf(run.Url);
             if (!targets.TryGetValue(name, out var target))
-                targets.Add(name, target = new Target(name));
+            {
+                target = new Target(name);
+                targets.Add(name, target);
+            }
+
             target.Add(attempt);
         }
 
         return targets.Values
             .OrderByDescending(static target => target.Percentile(99))
             .ThenBy(static target => target.Name, StringComparer.Ordinal)
-            .Take(Most);
+            .Take(MaxTargets);
     }
 
     private sealed class Target(string name)
@@ -76,8 +80,7 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
 
         public int Failed => _failedMs.Count;
 
-        /// <summary>The last one that failed.</summary>
-        public FinishedRun? Last { get; private set; }
+        public FinishedRun? LastFailure { get; private set; }
 
         /// <summary>The time of the first failure after the last success. 0 if the last call succeeded.</summary>
         public long FailingSinceMs => _failedMs.Where(ms => ms > _lastOkMs).DefaultIfEmpty(0).Min();
@@ -93,8 +96,8 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
             }
 
             _failedMs.Add(attempt.EndMs);
-            if (Last is null || attempt.EndMs >= Last.EndMs)
-                Last = attempt;
+            if (LastFailure is null || attempt.EndMs >= LastFailure.EndMs)
+                LastFailure = attempt;
         }
 
         public long Percentile(int percent)

@@ -28,8 +28,11 @@ internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
     private readonly OptimisticChange _change = new(
         state.Replica, MaxAttempts, new(ApiCode.Conflict, ActionRefusals.RestlessQueue, ApiReason.ConcurrentChange));
 
-    public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request) =>
-        QueueJson.ReadInto(body, request = new SetQueue());
+    public ApiError? Read(ReadOnlyMemory<byte> body, out SetQueue request)
+    {
+        request = new SetQueue();
+        return QueueJson.ReadInto(body, request);
+    }
 
     public async ValueTask<ApiResult<QueueResponse>> RunAsync(SetQueue request, ICaller caller)
     {
@@ -39,6 +42,7 @@ internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
             return await AnswerAsync(request, outcome, caller);
         }
 
+        // A lower role may only pause or resume a queue that exists.
         if (request.HasMaxConcurrent || request.HasMaxPerSecond)
             return caller.Role.Lacks(ApiRole.Write, ActionRefusals.ChangingLimits)!;
         if (!request.HasPaused)
@@ -122,7 +126,9 @@ internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentR
         return new QueueListResponse { Queues = state.Guard is null ? shown.Prepend(DefaultBeside(queues)) : shown };
     }
 
-    /// <summary>The default queue is not in the table. Its counts are those that no other queue has.</summary>
+    /// <summary>
+    /// The default queue is not in the table. Its counts are the totals minus those of all other queues.
+    /// </summary>
     private QueueResponse DefaultBeside(List<TaskQueue> others)
     {
         var counters = state.Tasks.Counters;

@@ -9,12 +9,15 @@ using Kind = XCron.Proto.Tasks.TaskCommand.KindOneofCase;
 namespace XCron.Daemon.Api.Operations.Teams;
 
 /// <summary>
-/// Lets only commands into the log that stay within a prefix. A command about another task gets the result of a task
-/// that does not exist. A kind of command that is not listed here is refused.
+/// The replica for a key with a prefix. It lets only commands into the log that stay within the prefix. A command about
+/// another task gets the same result as one about a task that does not exist. A kind of command that
+/// <see cref="Check"/> does not list is refused.
 /// </summary>
 internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, PrefixGuard guard) : IReplica
 {
-    /// <summary>Takes the place of a step whose task the key does not see.</summary>
+    /// <summary>
+    /// Replaces a step of a batch whose task the key does not see. It names no task, so it changes nothing.
+    /// </summary>
     private static readonly TaskCommand AboutNoTask = new() { Delete = new DeleteTask() };
 
     /// <exception cref="OutsidePrefixException">The key may not propose this command.</exception>
@@ -31,17 +34,19 @@ internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, Prefi
 
         if (NamesUnreadTask(command) && !await replica.ReadBarrierAsync(CancellationToken.None))
             return new ProposeOutcome.Rejected(RejectReason.NoLeader);
-        return Check(command) is not ResultCode.Ok and var code
-            ? new ProposeOutcome.Applied(default, default, new ApplyResult(code))
-            : await replica.ProposeAsync(encoded);
+        var code = Check(command);
+        if (code != ResultCode.Ok)
+            return new ProposeOutcome.Applied(default, default, new ApplyResult(code));
+        return await replica.ProposeAsync(encoded);
     }
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
         replica.ReadBarrierAsync(cancellationToken);
 
     /// <summary>
-    /// Whether the command has an id whose task may just have been created or renamed through another node. Updates,
-    /// resumes and repairs come after a read of their own, and the runs of runFailed must keep their order.
+    /// Whether this node must catch up before it checks the command. The task with the command's id may just have been
+    /// created or renamed through another node. Updates, resumes and repairs need no wait, because they have just read
+    /// their task. The runs of runFailed (Waits is true) must not wait, because they must keep their order.
     /// </summary>
     private static bool NamesUnreadTask(TaskCommand command) => command
         is { Delete.TaskId: not 0 } or { Pause.TaskId: not 0 } or { Run: { TaskId: not 0, Waits: false } }
@@ -72,8 +77,10 @@ internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, Prefi
         _ => Require(guard.WholeCluster),
     };
 
-    private int CheckTask(long id, string name = "") =>
-        (id == 0 ? guard.Prefix.Covers(name) : tasks.Find(new TaskId(id)) is not null)
-            ? ResultCode.Ok
-            : ResultCode.UnknownTask;
+    /// <summary>A command with the id 0 selects its task by name.</summary>
+    private int CheckTask(long id, string name = "")
+    {
+        var isVisible = id == 0 ? guard.Prefix.Covers(name) : tasks.Find(new TaskId(id)) is not null;
+        return isVisible ? ResultCode.Ok : ResultCode.UnknownTask;
+    }
 }

@@ -7,7 +7,11 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Teams;
 
-/// <summary>The state without the tasks outside a prefix. What describes all tasks together is refused.</summary>
+/// <summary>
+/// The state as a key with a prefix sees it: the tasks outside the prefix do not exist. Members that describe all tasks
+/// together throw <see cref="OutsidePrefixException"/>. Some tables pass through unfiltered, and their comments say why
+/// that is safe.
+/// </summary>
 internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskReader
 {
     public LogIndex Applied => all.Applied;
@@ -16,12 +20,12 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
 
     public Ownership Ownership => all.Ownership;
 
-    /// <summary>For the queue of a task. <see cref="VisibleQueues"/> has the queues to show.</summary>
+    /// <summary>Only for finding the queue of a task. To list queues, use <see cref="VisibleQueues"/>.</summary>
     public QueueTable Queues => all.Queues;
 
     public CalendarTable Calendars => all.Calendars;
 
-    /// <summary>It has only ids, which <see cref="Find"/> hides.</summary>
+    /// <summary>It has only ids, and <see cref="Find"/> returns null for the id of a hidden task.</summary>
     public TaskIndex Sets => all.Sets;
 
     /// <inheritdoc cref="Sets"/>
@@ -41,7 +45,7 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <inheritdoc cref="Sets"/>
     public TimeIndex PauseEnds => all.PauseEnds;
 
-    /// <summary>Whoever shows a hold asks whether the key sees its task.</summary>
+    /// <summary>Code that shows a hold must check that the key sees the task of the hold.</summary>
     public Order Order => all.Order;
 
     public ManualRunCheck ManualRuns => all.ManualRuns;
@@ -52,7 +56,7 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>listChanges decides which entries the key sees.</summary>
     public Journal Journal => all.Journal;
 
-    /// <summary>Status decides which of them the key sees.</summary>
+    /// <summary>Status decides which dropped failures the key sees.</summary>
     public DroppedFailures Dropped => all.Dropped;
 
     /// <summary>For the limit of memory, which all keys share.</summary>
@@ -78,11 +82,18 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
 
     public TaskRecord? FindByName(string name) => Visible(all.FindByName(name));
 
+    /// <summary>
+    /// The result 0 means that the shard has no more tasks, so this reads on until it finds a visible task.
+    /// </summary>
     public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs)
     {
-        int copied;
-        while ((copied = all.CopyFrames(shard, after, frames, dueByMs)) > 0)
+        while (true)
         {
+            var copied = all.CopyFrames(shard, after, frames, dueByMs);
+            if (copied <= 0)
+                return copied;
+
+            // Move the visible frames to the front of the buffer.
             var kept = 0;
             for (var rest = frames[..copied]; !rest.IsEmpty;)
             {
@@ -99,8 +110,6 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
             if (kept > 0)
                 return kept;
         }
-
-        return copied;
     }
 
     public FrozenTasks Freeze() => Refuse<FrozenTasks>();
@@ -119,7 +128,10 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
 
     private TaskRecord? Visible(TaskRecord? task) => guard.Prefix.Covers(task) ? task : null;
 
-    /// <summary>A follower that is gone since the view was taken may still be in it, so it is kept.</summary>
+    /// <summary>
+    /// Hides a task of another team, and the links to followers of other teams. A link to a follower that was deleted
+    /// after the view was taken stays, because the view may still have that follower.
+    /// </summary>
     private TaskRecord? WithoutOtherFollowers(TaskRecord task) => Visible(task) is null ? null : task with
     {
         Links = ChainLinks.Of(
