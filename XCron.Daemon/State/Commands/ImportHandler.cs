@@ -7,8 +7,9 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// The import command of 0.2, which carries only a part of a task's state. Old logs have it, and it is proposed while
-/// the cluster has the version of 0.2. Its rules must not change.
+/// Applies the import command of 0.2, which carries only a part of a task's state. It converts each task, and
+/// <see cref="RestoreHandler"/> adds it. Old logs have this command, and nodes propose it while the cluster has the
+/// version 0.2. So its rules must not change.
 /// </summary>
 internal static class ImportHandler
 {
@@ -20,7 +21,9 @@ internal static class ImportHandler
         return new ApplyResult(ResultCode.Ok, result.ToByteArray());
     }
 
-    /// <summary>Returns the item for this command, or null if the command would refuse it or lose a part.</summary>
+    /// <summary>
+    /// Converts an item of a backup for this command. Null if the command would refuse it or lose a part.
+    /// </summary>
     public static ImportTask? TaskOf(RestoreItem item)
     {
         if (item.Task is not { } whole || !IsAllowed(whole))
@@ -40,11 +43,21 @@ internal static class ImportHandler
             RunsByHand = whole.RunsByHand,
             OpenRuns = { RestoredTask.OpenRunsOf(whole).Select(RunOf) },
         };
+
+        // Converting the task back shows whether anything was lost.
         return MessageOf(task).Equals(whole) ? task : null;
     }
 
-    private static bool IsAllowed(TaskRecordMessage task) => RestoredTask.HasWork(task)
-        && (task.QueuedDueMs == 0 || Array.TrueForAll(RestoredTask.OpenRunsOf(task), static run => run.RetryAtMs == 0));
+    /// <summary>
+    /// 0.2 imports no finished task, and no task that has both a queued due time and a waiting retry.
+    /// </summary>
+    private static bool IsAllowed(TaskRecordMessage task)
+    {
+        if (!RestoredTask.HasWork(task))
+            return false;
+        return task.QueuedDueMs == 0
+            || Array.TrueForAll(RestoredTask.OpenRunsOf(task), static run => run.RetryAtMs == 0);
+    }
 
     private static TaskRecordMessage MessageOf(ImportTask task)
     {

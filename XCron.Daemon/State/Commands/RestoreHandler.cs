@@ -8,8 +8,13 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Adds the items of a backup or an export. Each has its own result. The same item again changes nothing. A different
-/// one with the same id or name is refused, unless the command deletes that task first.
+/// Adds the items of a backup or an export: tasks, queues, calendars, failed runs and entries of the journal. Each item
+/// has its own result. An item that exists already changes nothing. A different item with the same id or name is
+/// refused, unless the command replaces that task.
+/// <para>
+/// A command that replaces tasks lists the tasks that its proposer has read, in <c>Expected</c>. Such a command writes
+/// all its items or none.
+/// </para>
 /// </summary>
 internal static class RestoreHandler
 {
@@ -40,37 +45,42 @@ internal static class RestoreHandler
     /// <summary>Replaces the expected tasks and writes all items, or changes nothing.</summary>
     public static int[] RestoreTogether(StateTables tables, Restore command)
     {
-        if (command.Expected.Select(expected => Refuse(tables, expected)).Max() is not ResultCode.Ok and var refusal)
+        // If several expected tasks have a problem, all items get the highest code.
+        var refusal = command.Expected.Select(expected => CheckExpected(tables, expected)).Max();
+        if (refusal != ResultCode.Ok)
             return [.. command.Items.Select(_ => refusal)];
 
+        // The tables cannot undo a change, so the command is first tried on a copy.
         var trial = new RestoreTrial(tables);
         trial.CopyFor(command);
         var codes = Replace(trial.Tables, command);
-        return Array.TrueForAll(codes, static code => code == ResultCode.Ok)
-            ? Replace(tables, command)
-            : Array.ConvertAll(codes, static code => code == ResultCode.Ok ? ResultCode.ChainRefused : code);
+        if (Array.TrueForAll(codes, static code => code == ResultCode.Ok))
+            return Replace(tables, command);
+        return Array.ConvertAll(codes, static code => code == ResultCode.Ok ? ResultCode.ChainRefused : code);
     }
 
-    /// <summary>The <see cref="ResultCode"/> of a task whose id exists.</summary>
+    /// <summary>Returns the <see cref="ResultCode"/> for a task of a backup whose id exists in this cluster.</summary>
     public static int Compare(TaskRecordMessage task, TaskRecord known) =>
         task.Definition.Span.SequenceEqual(known.DefinitionBytes) ? ResultCode.Unchanged : ResultCode.IdTaken;
 
+    /// <summary>Adds one task, and returns a <see cref="ResultCode"/>.</summary>
     public static int Restore(StateTables tables, TaskRecordMessage task)
     {
         var id = new TaskId(task.TaskId);
         var isReadable = task.Definition.View.TryRead(out var type, out var name, out _);
-        if (task.TaskId <= 0 || !isReadable || type == TaskType.Unspecified
-            || RestoredTask.Refusal(task, tables.Version) is not null)
+        if (task.TaskId <= 0 || !isReadable || type == TaskType.Unspecified)
+            return ResultCode.Invalid;
+        if (RestoredTask.Refusal(task, tables.Version) is not null)
             return ResultCode.Invalid;
 
-        // As with a create, a newer version would accept it.
+        // A newer version would accept this task. So stop, as for an unknown command.
         if (type is not (TaskType.Periodic or TaskType.OneShot))
             throw new InvalidDataException($"Task {id} is of the type {(int)type}, unknown to this version.");
         if (tables.Tasks.Find(id) is { } known)
             return Compare(task, known);
         var holder = name.Length > 0 && tables.Names.Find(name) is { } holderId ? tables.Tasks.Find(holderId) : null;
 
-        // A failure that would give way to the holder must not be the reason why a restore fails.
+        // An old failed one-time task gives its name up to any other task. So it is left out, and that is no error.
         if (holder is not null && task.KeptUntilMs != 0)
             return ResultCode.Unchanged;
         if (holder is { GivesWay: false })
@@ -80,72 +90,105 @@ internal static class RestoreHandler
         if (!tables.Calendars.TryPlan(task.Definition.Span, task.Plan, out var plan))
             return ResultCode.NoSuchCalendar;
 
-        // Followers come before their predecessor, so that none of its runs can end without them.
         var linking = new Linking(tables).FindPredecessor(task.Definition.Span, id, out var predecessor);
-        var comesLater = linking == ResultCode.NoPredecessor && task.Predecessor > 0 && task.Predecessor != task.TaskId
-            && tables.Tasks.Find(new TaskId(task.Predecessor)) is null;
-        if (linking != ResultCode.Ok && !comesLater)
+        var waitsForPredecessor = linking == ResultCode.NoPredecessor && MayPredecessorComeLater(tables, task);
+        if (linking != ResultCode.Ok && !waitsForPredecessor)
             return linking;
-        if (RefuseChain(tables, task, comesLater) is not ResultCode.Ok and var code)
+        var code = CheckChain(tables, task, waitsForPredecessor);
+        if (code != ResultCode.Ok)
             return code;
 
         var backedUp = RestoredTask.RecordOf(task, queue, tables.Queues);
         var record = RestoredFailures.Settle(tables, backedUp);
-        var links = ChainLinks.Of(
-            comesLater ? record.Predecessor : predecessor,
-            record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id));
+        var followers = record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id);
+        var links = ChainLinks.Of(waitsForPredecessor ? record.Predecessor : predecessor, followers);
         tables.Displace(holder);
         tables.Create(record with { Links = links, Plan = plan }, name);
-        if (!ReferenceEquals(record, backedUp))
-            RestoredFailures.PassOn(tables, backedUp, record);
+        var hasSettledFailures = !ReferenceEquals(record, backedUp);
+        if (hasSettledFailures)
+            RestoredFailures.PassToFollowers(tables, backedUp, record);
         tables.Changes.Note(ChangeAction.Restore, record);
         return ResultCode.Ok;
     }
 
-    private static int Refuse(StateTables tables, ExpectedTask expected) =>
-        tables.Find(new TaskId(expected.TaskId)) is not { } task || task.Revision != expected.Revision
-            ? ResultCode.Changed
-        : expected.Replace && task.Runs.Any(static run => run is { IsUnderWay: true, IsUntouched: false })
-            ? ResultCode.RunGoingOn
-        : expected.Replace && Backfills.FirstOf(task, tables) is not null ? ResultCode.InBackfill
-        : ResultCode.Ok;
+    /// <summary>
+    /// A restore writes followers before their predecessor, so that no run of the predecessor can end without them. So
+    /// the predecessor may be missing, if the backup has its id and no task has that id yet.
+    /// </summary>
+    private static bool MayPredecessorComeLater(StateTables tables, TaskRecordMessage task) =>
+        task.Predecessor > 0 && task.Predecessor != task.TaskId
+        && tables.Tasks.Find(new TaskId(task.Predecessor)) is null;
 
-    /// <summary>Other followers of a replaced task wait for its name, and join the task that takes it.</summary>
+    /// <summary>
+    /// Returns a <see cref="ResultCode"/>. The task must be as the proposer has read it. It cannot be replaced while a
+    /// service may be working on one of its runs, or while it is in a backfill.
+    /// </summary>
+    private static int CheckExpected(StateTables tables, ExpectedTask expected)
+    {
+        if (tables.Find(new TaskId(expected.TaskId)) is not { } task || task.Revision != expected.Revision)
+            return ResultCode.Changed;
+        if (!expected.Replace)
+            return ResultCode.Ok;
+        if (task.Runs.Any(static run => run is { IsUnderWay: true, IsUntouched: false }))
+            return ResultCode.RunGoingOn;
+        return Backfills.FirstOf(task, tables) is not null ? ResultCode.InBackfill : ResultCode.Ok;
+    }
+
+    /// <summary>
+    /// Removes the tasks that the command replaces, and adds its items. A follower that is not replaced itself joins
+    /// the task that takes the name of its predecessor.
+    /// </summary>
     private static int[] Replace(StateTables tables, Restore command)
     {
         TaskRecord[] replaced =
         [
-            .. command.Expected.Where(static expected => expected.Replace).DistinctBy(static one => one.TaskId)
-                .Select(expected => tables.Find(new TaskId(expected.TaskId))).OfType<TaskRecord>(),
+            .. command.Expected
+                .Where(static expected => expected.Replace)
+                .DistinctBy(static expected => expected.TaskId)
+                .Select(expected => tables.Find(new TaskId(expected.TaskId)))
+                .OfType<TaskRecord>(),
         ];
 
-        // The journal gets no delete, because the name and the debts live on. Each removal changes its chain.
+        // A sweep writes no delete into the journal, which is right because the name and the debts live on. Each task
+        // is read again, because removing one task changes the records of its neighbours in the chain.
         foreach (var task in replaced)
             tables.Sweep(tables.Find(task.Id)!);
         var codes = Restore(tables, command.Items);
         foreach (var task in replaced)
         {
-            var name = task.Definition.Name;
-            var renamed = command.Items.Select(static item => item.Task).FirstOrDefault(one => one?.FormerName == name);
-            if ((tables.FindByName(name) ?? tables.Find(new TaskId(renamed?.TaskId ?? 0))) is { } successor)
-                RestoredFailures.Relist(tables, successor, task.Id);
+            if (FindSuccessor(tables, command, task.Definition.Name) is { } successor)
+                RestoredFailures.MoveToSuccessor(tables, successor, task.Id);
         }
 
         return codes;
     }
 
-    /// <summary>A task that started without one of its followers would never pass those runs on.</summary>
-    private static int RefuseChain(StateTables tables, TaskRecordMessage task, bool waitsForPredecessor)
+    /// <summary>
+    /// The task that has the name of a replaced task now, or else the restored task that had it before a rename.
+    /// </summary>
+    private static TaskRecord? FindSuccessor(StateTables tables, Restore command, string name)
+    {
+        var renamed = command.Items.Select(static item => item.Task).FirstOrDefault(task => task?.FormerName == name);
+        return tables.FindByName(name) ?? tables.Find(new TaskId(renamed?.TaskId ?? 0));
+    }
+
+    /// <summary>
+    /// Returns a <see cref="ResultCode"/>. All followers that the task has in the backup must be here already. A
+    /// follower that came later would miss the runs that have ended in between.
+    /// </summary>
+    private static int CheckChain(StateTables tables, TaskRecordMessage task, bool waitsForPredecessor)
     {
         if (!tables.Version.Has(Rule.WholeChainsAreRestored))
             return ResultCode.Ok;
         if (waitsForPredecessor && task.Definition.View.After is { } after
             && tables.Unlinked.CountOf(after.Name) >= ChainLinks.MaxFollowers)
             return ResultCode.TooManyFollowers;
-        var name = task.Followers.Count == 0 ? "" : task.Definition.View.Name;
-        return task.Followers.All(follower => tables.Unlinked.Contains(name, new TaskId(follower)))
-            ? ResultCode.Ok
-            : ResultCode.FollowerMissing;
+        if (task.Followers.Count == 0)
+            return ResultCode.Ok;
+
+        var name = task.Definition.View.Name;
+        var hasAllFollowers = task.Followers.All(follower => tables.Unlinked.Contains(name, new TaskId(follower)));
+        return hasAllFollowers ? ResultCode.Ok : ResultCode.FollowerMissing;
     }
 
     private static int Restore(StateTables tables, QueueMessage queue)

@@ -7,25 +7,30 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Tables on which <see cref="RestoreHandler"/> tries a restore. The tasks are too many to copy, so each item first
-/// gets what it can touch: its queue, its calendar, and the whole chains around its id and its names. A dry run uses
-/// this, and so does the log before it replaces a chain. Not thread-safe, but the real state may change meanwhile.
+/// A scratch copy of the state, on which <see cref="RestoreHandler"/> tries a restore. A dry run uses it, and so does
+/// the applier before it replaces a chain.
+/// <para>
+/// There are too many tasks to copy them all. So before an item is tried, the trial copies only what the item can
+/// touch: its queue, its calendar, and the whole chains around its id and its names. The trial is not thread-safe, but
+/// the real state may change while it runs.
+/// </para>
 /// </summary>
 internal sealed class RestoreTrial(ITaskLookup real)
 {
-    // The real tasks that were copied. From then on, only the copy counts, also if it is deleted.
+    // The real tasks that were copied. From then on, only the copy counts, even after the trial has deleted it.
     private readonly HashSet<TaskId> _copied = [];
 
     public StateTables Tables { get; } = new(new StateObservers(), new TaskIdSequence()) { Version = real.Version };
 
-    /// <summary>The part of the memory of the tables that the real state has too.</summary>
+    /// <summary>How much of the memory of <see cref="Tables"/> is taken by copies, and not by restored items.</summary>
     public long CopiedBytes { get; private set; }
 
-    public TaskRecord? Find(TaskId id) => Tables.Find(id) ?? Uncopied(real.Find(id));
+    /// <summary>Finds a task as it would be after the items so far.</summary>
+    public TaskRecord? Find(TaskId id) => Tables.Find(id) ?? UnlessCopied(real.Find(id));
 
-    public TaskRecord? FindByName(string name) => Tables.FindByName(name) ?? Uncopied(real.FindByName(name));
+    public TaskRecord? FindByName(string name) => Tables.FindByName(name) ?? UnlessCopied(real.FindByName(name));
 
-    /// <summary>Copies all that is not a task. Call this first, or never.</summary>
+    /// <summary>Copies the failed runs, the journal, the queues and the calendars. Call this first, or never.</summary>
     public void Load(SnapshotHeader header)
     {
         Tables.Failures.Load(header);
@@ -37,7 +42,7 @@ internal sealed class RestoreTrial(ITaskLookup real)
         CopiedBytes = Tables.TaskBytes;
     }
 
-    /// <summary>Returns a <see cref="ResultCode"/> for each item, as the log would.</summary>
+    /// <summary>Tries a command. Returns the <see cref="ResultCode"/> that the applier would give each item.</summary>
     public int[] Apply(Restore command)
     {
         if (command.Expected.Count == 0)
@@ -46,6 +51,7 @@ internal sealed class RestoreTrial(ITaskLookup real)
         return RestoreHandler.RestoreTogether(Tables, command);
     }
 
+    /// <summary>Copies everything that the command can touch.</summary>
     public void CopyFor(Restore command)
     {
         foreach (var expected in command.Expected)
@@ -56,14 +62,14 @@ internal sealed class RestoreTrial(ITaskLookup real)
 
     private int Apply(RestoreItem item)
     {
-        // Otherwise the check of a repeated restore would keep every task twice.
+        // A task that exists is only compared. Otherwise, the dry run of a repeated restore would copy every task.
         if (item.Task is { } task && Find(new TaskId(task.TaskId)) is { } known)
             return RestoreHandler.Compare(task, known);
         CopyFor(item);
         return RestoreHandler.Restore(Tables, [item])[0];
     }
 
-    private TaskRecord? Uncopied(TaskRecord? task) => task is null || _copied.Contains(task.Id) ? null : task;
+    private TaskRecord? UnlessCopied(TaskRecord? task) => task is null || _copied.Contains(task.Id) ? null : task;
 
     private void CopyFor(RestoreItem item)
     {
@@ -83,26 +89,60 @@ internal sealed class RestoreTrial(ITaskLookup real)
             CopyChain(named);
     }
 
-    /// <summary>The tasks that have its name or that of its predecessor, or wait for one of them.</summary>
+    /// <summary>
+    /// For the name of a definition and the name of its predecessor: the real task that has the name, and the unlinked
+    /// followers that wait for it.
+    /// </summary>
     private IEnumerable<TaskRecord?> TasksAtNamesOf(EncodedDefinition definition)
     {
         string[] names = [definition.Name, definition.After?.Name ?? ""];
-        return names.Where(static name => name.Length > 0).SelectMany(name =>
-            real.Unlinked.Of(name).Where(id => !_copied.Contains(id)).Select(real.Find).Append(real.FindByName(name)));
+        return names.Where(static name => name.Length > 0).SelectMany(TasksAtName);
     }
 
-    private void CopyChain(TaskRecord? first)
+    private IEnumerable<TaskRecord?> TasksAtName(string name)
     {
-        if (Uncopied(first) is null)
+        var waitingFollowers = real.Unlinked.Of(name).Where(id => !_copied.Contains(id)).Select(real.Find);
+        return waitingFollowers.Append(real.FindByName(name));
+    }
+
+    private void CopyChain(TaskRecord? start)
+    {
+        if (UnlessCopied(start) is null)
             return;
 
+        var chain = CollectChain(start);
+        var bytesBefore = Tables.TaskBytes;
+        foreach (var task in chain.Values)
+        {
+            // The real state may have changed during the walk, so a link counts only if both of its tasks have it.
+            var followers = task.Followers.Where(id => chain.GetValueOrDefault(id.Value)?.Predecessor == task.Id);
+            Put(task with { Links = ChainLinks.Of(task.Predecessor, followers) });
+            var isLinked = chain.TryGetValue(task.Predecessor.Value, out var predecessor)
+                && predecessor.HasFollower(task.Id);
+            if (task.IsFollower && !isLinked)
+                Tables.Unlinked.Add(task);
+        }
+
+        CopiedBytes += Tables.TaskBytes - bytesBefore;
+    }
+
+    /// <summary>
+    /// Finds the real tasks that are connected to a task by ids or names, and are not copied yet. It marks them as
+    /// copied, and copies their queues and calendars. The key of the result is the id.
+    /// </summary>
+    private SortedDictionary<long, TaskRecord> CollectChain(TaskRecord? start)
+    {
         var chain = new SortedDictionary<long, TaskRecord>();
-        var found = new Queue<TaskRecord?>([first]);
+        var found = new Queue<TaskRecord?>([start]);
         var names = new HashSet<string>(StringComparer.Ordinal);
         while (found.TryDequeue(out var task))
         {
-            if (task is null || !_copied.Add(task.Id) || !CanCopy(task, names))
+            if (task is null || !_copied.Add(task.Id))
                 continue;
+            CopyQueueAndCalendar(task.Definition);
+            if (!CanCopy(task, names))
+                continue;
+
             chain.Add(task.Id.Value, task);
             foreach (var id in task.Followers.Append(task.Predecessor))
                 found.Enqueue(real.Find(id));
@@ -110,25 +150,21 @@ internal sealed class RestoreTrial(ITaskLookup real)
                 found.Enqueue(named);
         }
 
-        var bytes = Tables.TaskBytes;
-        foreach (var task in chain.Values)
-        {
-            var followers = task.Followers.Where(id => chain.GetValueOrDefault(id.Value)?.Predecessor == task.Id);
-            Put(task with { Links = ChainLinks.Of(task.Predecessor, followers) });
-            if (task.IsFollower && chain.GetValueOrDefault(task.Predecessor.Value)?.HasFollower(task.Id) != true)
-                Tables.Unlinked.Add(task);
-        }
-
-        CopiedBytes += Tables.TaskBytes - bytes;
+        return chain;
     }
 
-    /// <summary>False only if the real state has changed during the trial.</summary>
-    private bool CanCopy(TaskRecord task, HashSet<string> names)
+    /// <summary>
+    /// Whether the id and the name of the task are free in the copy, and its queue and calendar are there. That is
+    /// false only if the real state has changed during the trial. Adds the name to the names of the chain.
+    /// </summary>
+    private bool CanCopy(TaskRecord task, HashSet<string> namesInChain)
     {
-        CopyQueueAndCalendar(task.Definition);
         var name = task.Definition.Name;
-        return Tables.Find(task.Id) is null && (name is "" || (Tables.FindByName(name) is null && names.Add(name)))
-            && Tables.Queues.TryFind(task.Definition, out _) && Tables.Calendars.TryPlan(task.Definition, null, out _);
+        if (Tables.Find(task.Id) is not null)
+            return false;
+        if (name.Length > 0 && (Tables.FindByName(name) is not null || !namesInChain.Add(name)))
+            return false;
+        return Tables.Queues.TryFind(task.Definition, out _) && Tables.Calendars.TryPlan(task.Definition, null, out _);
     }
 
     private void CopyQueueAndCalendar(EncodedDefinition definition)
@@ -140,7 +176,7 @@ internal sealed class RestoreTrial(ITaskLookup real)
             Tables.Calendars.Put(calendar);
     }
 
-    /// <summary>Stores a task as it is, like a snapshot. A create would change its chain.</summary>
+    /// <summary>Stores a task as it is, as loading a snapshot does. A create would also change its chain.</summary>
     private void Put(TaskRecord task)
     {
         task = task with { Queue = Tables.Queues.Of(task.Definition) };

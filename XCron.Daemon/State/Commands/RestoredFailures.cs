@@ -9,8 +9,13 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// The failures in a backup are old news. What this cluster has learned about them since wins, because work that is
-/// failed again would be done twice.
+/// Keeps a restore from bringing back failures that this cluster has settled since the backup. Otherwise, somebody
+/// would repeat work that is done. <see cref="RestoreHandler"/> uses it. The source is the log of failures, the
+/// cluster's list of failed runs, which still knows their repairs and dismissals after a task is deleted.
+/// <para>
+/// Example: Monday's run fails, and a backup is taken. On Tuesday, a retry succeeds, and then the task is deleted. A
+/// restore of the backup brings the task back with Monday as a success.
+/// </para>
 /// </summary>
 internal static class RestoredFailures
 {
@@ -20,29 +25,38 @@ internal static class RestoredFailures
             ? ResultCode.Unchanged
             : tables.Failures.Restore(restored, tables.Version);
 
-    /// <summary>Makes the log of failures agree with a task that has the runs of the one it has replaced.</summary>
-    public static void Relist(StateTables tables, TaskRecord task, TaskId replaced)
+    /// <summary>
+    /// A restored task has taken over the runs of the task that it replaces. This lists their failures under the id of
+    /// the new task, and removes or marks those that are settled by now.
+    /// </summary>
+    public static void MoveToSuccessor(StateTables tables, TaskRecord task, TaskId replaced)
     {
         var log = tables.Failures;
         var account = TaskAccount.WithoutFailureLog(task, tables.Version);
+
+        // Here, Reopen only takes a run off the lists of ended runs.
         foreach (var run in account.Runs.Select(static run => run.Ended).OfType<FinishedRun>().Reverse())
         {
-            var isListed = log.Find(task.Id, run.Sequence) is not null;
-            if (log.Find(replaced, run.Sequence) is not null)
+            var isListedForSuccessor = log.Find(task.Id, run.Sequence) is not null;
+            var isListedForReplaced = log.Find(replaced, run.Sequence) is not null;
+            if (isListedForReplaced)
             {
                 tables.Reopen(replaced, run.Sequence);
-                if (!isListed && account.At(run.ScheduledMs).IsUnsettled)
+                if (!isListedForSuccessor && account.At(run.ScheduledMs).IsUnsettled)
                     log.RunEnded(task, run, tables.Version);
             }
 
-            if (run.Status == RunStatus.Ok && isListed)
+            if (run.Status == RunStatus.Ok && isListedForSuccessor)
                 tables.Reopen(task.Id, run.Sequence);
             else if (run.IsDismissed)
                 log.Mark(task.Id, run.ScheduledMs, run.ScheduledMs, RunMarks.Dismissed);
         }
     }
 
-    /// <summary>Returns a task of a backup with the repairs and dismissals that it had before it was removed.</summary>
+    /// <summary>
+    /// Gives a task of a backup the repairs and dismissals that this cluster has seen since. Returns the same object if
+    /// there are none.
+    /// </summary>
     public static TaskRecord Settle(StateTables tables, TaskRecord task)
     {
         if (!task.HasAnyFailure || !tables.Version.Has(Rule.RepairsOutlastRestores))
@@ -56,7 +70,7 @@ internal static class RestoredFailures
             var failed = time.Latest?.Ended;
             var sequence = time.Latest?.Sequence ?? log.Between(task.Id, timeMs, timeMs).LastOrDefault().Sequence;
 
-            // An open run goes on under its own id.
+            // A run that was open in the backup is sent again under its own id, and gets its own result.
             if (time.Standing == Standing.Open)
                 continue;
             if (log.IsRepaired(task.Id, timeMs, failed?.EndMs ?? 0))
@@ -69,10 +83,10 @@ internal static class RestoredFailures
     }
 
     /// <summary>
-    /// The followers are from the backup too, so nobody knows what became of their runs for the times that
-    /// <see cref="Settle"/> has settled. They owe these times, and a person decides.
+    /// Reports the times that <see cref="Settle"/> has settled to the followers. The followers are from the backup too,
+    /// so nobody knows what became of their runs for these times. They owe these times, and a person decides.
     /// </summary>
-    public static void PassOn(StateTables tables, TaskRecord backedUp, TaskRecord settled)
+    public static void PassToFollowers(StateTables tables, TaskRecord backedUp, TaskRecord settled)
     {
         var account = TaskAccount.WithoutFailureLog(settled, tables.Version);
         var unsettled = TaskAccount.WithoutFailureLog(backedUp, tables.Version).Unsettled;
@@ -90,22 +104,36 @@ internal static class RestoredFailures
     }
 
     /// <summary>
-    /// Whether the run has succeeded since, or its task will not be written. Failed runs come before their tasks, so a
-    /// task that is here now is not from this restore.
+    /// Whether a failed run of the backup is not restored, because it has succeeded since, or because the restore will
+    /// not write its task.
     /// </summary>
     private static bool IsLeftOut(StateTables tables, RestoreFailure restored)
     {
+        // The log of failures refuses an invalid run itself.
         if (!FailureLog.IsValid(restored.Failed))
             return false;
+
+        // A backup has the failed runs before their tasks. So a task that exists now is not from this restore.
         var id = new TaskId(restored.Failed.TaskId);
+        if (tables.Find(id) is not null)
+            return true;
         var run = restored.Failed.Run;
-        return tables.Find(id) is not null || tables.Failures.IsRepaired(id, run.ScheduledMs, run.EndMs)
-            || (!restored.MayReplace && restored.Failed.Definition.View.Name is not "" and var name
-                && tables.FindByName(name) is not null);
+        if (tables.Failures.IsRepaired(id, run.ScheduledMs, run.EndMs))
+            return true;
+        if (restored.MayReplace)
+            return false;
+
+        var name = restored.Failed.Definition.View.Name;
+        var isNameTaken = name.Length > 0 && tables.FindByName(name) is not null;
+        return isNameTaken;
     }
 
+    /// <summary>
+    /// Turns the failure of a time into a success. <paramref name="failed"/> is null if the task has forgotten the run.
+    /// </summary>
     private static TaskRecord Succeed(StateTables tables, TaskRecord task, long timeMs, FinishedRun? failed)
     {
+        var hasOwnBody = task.OwnBodies?.Find(timeMs) is not null || failed is { HasOwnBody: true };
         var success = new FinishedRun
         {
             Sequence = failed?.Sequence ?? 0,
@@ -114,7 +142,7 @@ internal static class RestoredFailures
             AfterRun = failed?.AfterRun ?? "",
             Status = RunStatus.Ok,
             EndMs = tables.Failures.RepairedMs(task.Id, timeMs),
-            Marks = task.OwnBodies?.Find(timeMs) is not null || failed?.HasOwnBody == true ? RunMarks.OwnBody : default,
+            Marks = hasOwnBody ? RunMarks.OwnBody : RunMarks.None,
         };
         var isOpenFailure = task.ScheduledFailure?.ScheduledMs == timeMs;
         task = task with
@@ -127,7 +155,11 @@ internal static class RestoredFailures
                 ? task.Backfill with { StoppedRun = null }
                 : task.Backfill,
         };
-        task = Carry(tables, isOpenFailure ? FailureRules.ReplaceDismissed(task) : task);
+
+        // If this failure made the task a failing one, an earlier unrepaired failure now takes that role.
+        if (isOpenFailure)
+            task = FailureRules.ReplaceDismissed(task);
+        task = Carry(tables, task);
         return task with
         {
             JustEnded = [],
@@ -144,7 +176,9 @@ internal static class RestoredFailures
         return Carry(tables, MarkRules.Dismiss(task, timeMs, timeMs));
     }
 
-    /// <summary>Carries the end of a run into the rest of the record. Before 0.8, only the debts heard of it.</summary>
+    /// <summary>
+    /// Carries the end of a run into the rest of the record. Before 0.8, only the ledger was updated.
+    /// </summary>
     private static TaskRecord Carry(StateTables tables, TaskRecord task) => tables.Version.Has(Rule.RestoresEndRuns)
         ? RecordChange.Of(task, task, tables.Version, tables.Failures).After
         : DebtRules.Carry(task, tables.Version);

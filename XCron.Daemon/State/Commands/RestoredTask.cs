@@ -8,8 +8,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// The state of a task that comes from another cluster. Its runs keep their numbers, because receivers identify a run
-/// by its id. Pure functions.
+/// Checks and adapts a task as a backup or an export has it, and converts it into a record.
+/// <see cref="RestoreHandler"/> and the code that reads backups use these functions. People can edit a backup, so
+/// nothing in it is trusted. Runs keep their numbers, because receivers identify a run by its id.
 /// </summary>
 internal static class RestoredTask
 {
@@ -18,14 +19,20 @@ internal static class RestoredTask
         task is not { NextDueMs: 0, QueuedDueMs: 0, OpenRun: null };
 
     /// <summary>Whether the task has an open run, or a due time that has come.</summary>
-    public static bool StartsAtOnce(TaskRecordMessage task, long nowMs) => task.OpenRun is not null
-        || (task.Phase == (int)TaskPhase.Scheduled && HasWork(task)
-            && (task.QueuedDueMs != 0 || task.NextDueMs <= nowMs));
+    public static bool StartsAtOnce(TaskRecordMessage task, long nowMs)
+    {
+        if (task.OpenRun is not null)
+            return true;
+        if (task.Phase != (int)TaskPhase.Scheduled)
+            return false;
+        return task.QueuedDueMs != 0 || (task.NextDueMs != 0 && task.NextDueMs <= nowMs);
+    }
 
-    /// <summary>The queues in which workers hold slots for its runs.</summary>
+    /// <summary>The queues in which workers hold slots for the long jobs of the task.</summary>
     public static IEnumerable<string> QueuesOfJobs(TaskRecordMessage task) => OpenRunsOf(task)
         .Where(static run => run.Job is { AcceptedMs: not 0, Queue: not "" }).Select(static run => run.Job.Queue);
 
+    /// <summary>The message has the first open run in one field, and the others in a second field.</summary>
     public static OpenRunMessage[] OpenRunsOf(TaskRecordMessage task) =>
         task.OpenRun is null ? [] : [task.OpenRun, .. task.MoreRuns];
 
@@ -54,8 +61,8 @@ internal static class RestoredTask
     }
 
     /// <summary>
-    /// Takes out what does not apply to the state of a task, and says what that was. Nothing depends on these values,
-    /// so they must not keep a backup from being restored.
+    /// Clears a value that has no meaning in the task's phase, and returns a warning about it, or null. Nothing depends
+    /// on such a value, so it must not keep a backup from being restored.
     /// </summary>
     public static string? DropUnused(TaskRecordMessage task)
     {
@@ -74,7 +81,7 @@ internal static class RestoredTask
         return null;
     }
 
-    /// <summary>Says in the words of a line why no task can have this state, or returns null.</summary>
+    /// <summary>Returns why no task can have this state, or null. The text names the fields as a backup does.</summary>
     public static string? Refusal(TaskRecordMessage task, ClusterVersion version)
     {
         if (task.NextDueMs < 0 || task.QueuedDueMs < 0 || task.NextDelayMs is < 0 or > int.MaxValue)
@@ -91,26 +98,27 @@ internal static class RestoredTask
             return "open_failure.status must be failed";
         if (task.TakenTimes.Count > 0 && !TakenTimes.AreValid(task.TakenTimes))
             return $"taken_times must be sorted, must not overlap, and must be at most {TakenTimes.MaxRanges}";
-        return (task.Ledger is null ? null : RefuseDebts(task.Ledger)) ?? RefuseOwnBodies(task)
-            ?? (task.SettledTimes is null ? null : SettledTimes.Refusal(task.SettledTimes))
-            ?? (task.Backfill is null ? null : BackfillState.Refusal(task.Backfill))
-            ?? (task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task), version));
+        if (task.Ledger is not null && RefuseDebts(task.Ledger) is { } ofDebts)
+            return ofDebts;
+        if (RefuseOwnBodies(task) is { } ofBodies)
+            return ofBodies;
+        if (task.SettledTimes is not null && SettledTimes.Refusal(task.SettledTimes) is { } ofSettledTimes)
+            return ofSettledTimes;
+        if (task.Backfill is not null && BackfillState.Refusal(task.Backfill) is { } ofBackfill)
+            return ofBackfill;
+        return task.OpenRun is null ? null : RefuseRuns(task, OpenRunsOf(task), version);
     }
 
-    /// <summary>No process of this cluster has its attempts, so the task's owner claims them again.</summary>
+    /// <summary>Converts a task of a backup into a record for this cluster.</summary>
     /// <exception cref="InvalidDataException">The task has a value that this version does not know.</exception>
     public static TaskRecord RecordOf(TaskRecordMessage task, TaskQueue? queue, QueueTable queues)
     {
         var record = SnapshotFormat.RecordOf(task, queue);
         record.History?.Require();
 
-        // An export has no queues, so the one that a long job's task has left may not exist here.
-        var runs = record.Runs.Map(WithoutSession).Map(run =>
-            run.Job is { Queue: not "" } job && queues.Find(job.Queue) is null
-                ? run with { Job = job with { Queue = "" } }
-                : run);
+        var runs = record.Runs.Map(WithoutSession).Map(run => WithoutMissingQueue(run, queues));
 
-        // Somebody may have changed the state in the line.
+        // Somebody may have edited the state in the backup, and left the details of a pause in it.
         var pause = record.Phase == TaskPhase.Paused ? record.Pause : null;
         record = record with { Revision = 1, Runs = runs, Pause = pause };
 
@@ -118,10 +126,22 @@ internal static class RestoredTask
         return BackfillRules.Withdraw(BackfillRules.Stop(record, TaskWords.PausedByRestore));
     }
 
-    /// <summary>A run that waits for no time and for no worker had an attempt under way.</summary>
+    /// <summary>
+    /// A run that waits neither for a time nor for a worker had an attempt in progress. No session of this cluster has
+    /// that attempt, so it is given back, and the task's owner claims it again.
+    /// </summary>
     private static OpenRun WithoutSession(OpenRun run) =>
         run is { RetryAtMs: 0, IsWithWorker: false }
             ? run with { State = RunState.GivenBack, ClaimedBy = OwnerSession.None }
+            : run;
+
+    /// <summary>
+    /// A long job can hold a slot in a queue that its task has left. An export has no queues, so that queue may not
+    /// exist here.
+    /// </summary>
+    private static OpenRun WithoutMissingQueue(OpenRun run, QueueTable queues) =>
+        run.Job is { Queue: not "" } job && queues.Find(job.Queue) is null
+            ? run with { Job = job with { Queue = "" } }
             : run;
 
     private static string? RefuseDebts(LedgerMessage ledger)
@@ -132,8 +152,12 @@ internal static class RestoredTask
             return $"debts has {debts.Length} times; must be at most {Ledger.MaxDebts}";
         if (debts.Zip(debts.Skip(1)).Any(static pair => pair.First.ScheduledMs >= pair.Second.ScheduledMs))
             return "debts must be sorted by scheduled_time, and have each time once";
-        return hasOlder == (ledger.OlderUntilMs != 0)
-            && (!hasOlder || debts is [{ State: not DebtState.Dismissed }, ..])
+
+        // The first debt stands for the older times, which are only counted.
+        var areOlderFieldsValid = hasOlder
+            ? ledger.OlderUntilMs != 0 && debts is [{ State: not DebtState.Dismissed }, ..]
+            : ledger.OlderUntilMs == 0;
+        return areOlderFieldsValid
             ? null
             : "ledger.older_count needs ledger.older_until and a first debt that is not dismissed";
     }
@@ -149,28 +173,40 @@ internal static class RestoredTask
         {
             if (own.Body.Length is 0 or > OwnBodies.MaxBodyBytes)
                 return $"own_bodies.body_text has {own.Body.Length} bytes; must have 1 to {OwnBodies.MaxBodyBytes}";
-            if (own.Failure is { } failure && (failure.Status != (int)RunStatus.Failed
-                || failure.ScheduledMs != own.ScheduledMs || !HasOwnBody(failure.Marks)))
+            if (own.Failure is { } failure && !IsFailureOfOwnBody(failure, own.ScheduledMs))
                 return "own_bodies.failure must be a failed run with own_body and the same scheduled_time";
         }
 
-        return Array.Find(OpenRunsOf(task), run => HasOwnBody(run.Marks) && !times.Contains(run.ScheduledMs)) is { } bad
-            ? $"run {bad.Sequence} has own_body; own_bodies must have its scheduled_time"
-            : null;
+        var bodiless = Array.Find(OpenRunsOf(task), run => HasOwnBody(run.Marks) && !times.Contains(run.ScheduledMs));
+        return bodiless is null
+            ? null
+            : $"run {bodiless.Sequence} has own_body; own_bodies must have its scheduled_time";
+    }
 
-        static bool HasOwnBody(int marks) => ((RunMarks)marks).HasFlag(RunMarks.OwnBody);
+    private static bool IsFailureOfOwnBody(FinishedRunMessage run, long scheduledMs) =>
+        run.Status == (int)RunStatus.Failed && run.ScheduledMs == scheduledMs && HasOwnBody(run.Marks);
+
+    private static bool HasOwnBody(int marks) => ((RunMarks)marks).HasFlag(RunMarks.OwnBody);
+
+    private static int MaxOpenRuns(OpenRunMessage[] runs, ClusterVersion version)
+    {
+        var isFollower = Array.Exists(runs, static run => run.AfterRun.Length > 0);
+        if (isFollower)
+            return OrderRules.MostOfFollower(version);
+        return version.Has(Rule.SpareRoom) ? OpenRuns.MostInOrder : OpenRuns.Most;
     }
 
     private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs, ClusterVersion version)
     {
-        var most = Array.Exists(runs, static run => run.AfterRun.Length > 0) ? OrderRules.MostOfFollower(version)
-            : version.Has(Rule.SpareRoom) ? OpenRuns.MostInOrder
-            : OpenRuns.Most;
+        var most = MaxOpenRuns(runs, version);
         var ofBackfill = runs.Count(static run => ((RunMarks)run.Marks).HasFlag(RunMarks.Backfill));
 
-        // Before this rule, a backfill went on beside the open run of a step that was done by hand.
+        // Before StepsDoneByHand, a backfill went on beside the open run of a step that was done by hand. So an older
+        // backup can have several runs of a backfill. Only a cluster with that rule accepts them.
         if (ofBackfill > 1 && !version.Has(Rule.StepsDoneByHand))
             return $"open_runs has {ofBackfill} runs of a backfill; must be at most 1";
+
+        // One run of a backfill does not count towards the limit.
         if (runs.Length - Math.Min(ofBackfill, 1) > most)
             return $"open_runs has {runs.Length} runs; must be at most {most}";
 
@@ -182,18 +218,30 @@ internal static class RestoredTask
                 return $"open_runs has run {run.Sequence}; must be from 1 to run_sequence ({task.RunSequence})";
             if (!known.Add(run.Sequence))
                 return $"open_runs has run {run.Sequence} twice";
-            var isNew = run is { Attempt: 0, RetryAtMs: > 0 } and ({ ByHand: true } or { AfterRun: not "" });
-            if (run.ScheduledMs <= 0 || (run.Attempt <= 0 && !isNew) || run.DelayMs < 0 || run.RetryAtMs < 0)
-                return $"open_runs has run {run.Sequence} with a time or an attempt that no run has";
-            if (run.Failures < 0 || run.Failures > run.Attempt)
-                return $"failures of run {run.Sequence} is {run.Failures}; must be at most attempt ({run.Attempt})";
-            if (run.Job is { AcceptedMs: not 0 } && (run.Job.Revoked || (run.Job.Stopping && run.RetryAtMs != 0)))
-                return $"the job of run {run.Sequence} has an accept_time; must not be revoked, or stop and be retried";
-            byHand += run is { ByHand: true, Reopened: false } ? 1 : 0;
+            if (RefuseRun(run) is { } refusal)
+                return refusal;
+            if (run is { ByHand: true, Reopened: false })
+                byHand++;
         }
 
         return byHand <= task.RunsByHand
             ? null
             : $"open_runs has {byHand} runs by hand; must be at most runs_by_hand ({task.RunsByHand})";
+    }
+
+    private static string? RefuseRun(OpenRunMessage run)
+    {
+        // A due time opens its run with the first attempt. Only other runs can still wait for that attempt.
+        var isFromSchedule = !run.ByHand && run.AfterRun.Length == 0;
+        var waitsForFirstAttempt = !isFromSchedule && run is { Attempt: 0, RetryAtMs: > 0 };
+        var hasValidAttempt = run.Attempt > 0 || waitsForFirstAttempt;
+        var hasValidTimes = run is { ScheduledMs: > 0, DelayMs: >= 0, RetryAtMs: >= 0 };
+        if (!hasValidAttempt || !hasValidTimes)
+            return $"open_runs has run {run.Sequence} with a time or an attempt that no run has";
+        if (run.Failures < 0 || run.Failures > run.Attempt)
+            return $"failures of run {run.Sequence} is {run.Failures}; must be at most attempt ({run.Attempt})";
+        if (run.Job is { AcceptedMs: not 0 } job && (job.Revoked || (job.Stopping && run.RetryAtMs != 0)))
+            return $"the job of run {run.Sequence} has an accept_time; must not be revoked, or stop and be retried";
+        return null;
     }
 }
