@@ -7,8 +7,9 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Begins, continues and cancels backfills. The proposer has judged the runs of the chain, so a new backfill is refused
-/// if one of its tasks has changed since.
+/// Applies the commands that start, resume and cancel a backfill. A backfill sends a range of past times through a
+/// chain, one run after the other. The first task of the backfill stores it, and its <c>Plan</c> is a hash that
+/// identifies it.
 /// </summary>
 internal static class BackfillHandler
 {
@@ -19,7 +20,9 @@ internal static class BackfillHandler
         if (command.Backfill is not { } backfill)
             return new ApplyResult(ResultCode.Invalid);
 
-        if (backfill.Times.Count == 0)
+        // A command without times resumes the backfill that has the same plan.
+        var isResume = backfill.Times.Count == 0;
+        if (isResume)
         {
             if (first.Backfill?.Active is not { } active || active.Plan != backfill.Plan)
                 return new ApplyResult(ResultCode.Changed);
@@ -28,7 +31,8 @@ internal static class BackfillHandler
         }
         else
         {
-            if (Refuse(tables, command) is not ResultCode.Ok and var code)
+            var code = CheckStart(tables, command);
+            if (code != ResultCode.Ok)
                 return new ApplyResult(code);
             tables.Backfills.Start(first, backfill, command.NowMs);
         }
@@ -41,7 +45,9 @@ internal static class BackfillHandler
         return new ApplyResult(ResultCode.Ok);
     }
 
-    /// <summary>The data of the result is the backfill as it was, which says what is not sent.</summary>
+    /// <summary>
+    /// The result carries the backfill as it was before, so the caller can see which times stay unsent.
+    /// </summary>
     public static ApplyResult Apply(StateTables tables, CancelBackfill command)
     {
         if (tables.Find(new TaskId(command.TaskId)) is not { } first)
@@ -55,7 +61,11 @@ internal static class BackfillHandler
         return new ApplyResult(ResultCode.Ok, active.ToByteArray());
     }
 
-    private static int Refuse(StateTables tables, StartBackfill command)
+    /// <summary>
+    /// Returns a <see cref="ResultCode"/>. The proposer has planned the backfill from the runs of the chain, so the
+    /// backfill is refused if one of these tasks has changed since.
+    /// </summary>
+    private static int CheckStart(StateTables tables, StartBackfill command)
     {
         if (!BackfillState.IsValid(command.Backfill) || command.Backfill.Steps[0].TaskId != command.TaskId)
             return ResultCode.Invalid;

@@ -10,13 +10,23 @@ namespace XCron.Daemon.State.Commands;
 /// <summary>
 /// Finds out whether the steps of an atomic batch would succeed, without changing anything. The proposer uses it to
 /// explain errors, and the applier to decide. All tasks of such a batch have names.
+/// <para>
+/// The check remembers what the earlier steps would have changed. So a batch can create "export", and then a task that
+/// follows "export". Only one step may create, update or delete each name.
+/// </para>
 /// </summary>
 internal sealed class BatchCheck(ITaskLookup state)
 {
-    // What the steps so far have changed. A task has the name of its predecessor, "" for none, or null if it is gone.
-    private readonly Dictionary<string, string?> _tasks = new(StringComparer.Ordinal);
+    // What earlier steps have made of each name that they have defined or removed.
+    private readonly Dictionary<string, PlannedTask> _planned = new(StringComparer.Ordinal);
+
+    // The number of followers of each name for which earlier steps have changed that number.
     private readonly Dictionary<string, int> _followers = new(StringComparer.Ordinal);
+
+    // The updates of earlier steps, by the id of their task.
     private readonly Dictionary<long, UpdateTask> _updates = [];
+
+    // The names that renamed tasks have given up.
     private readonly List<string> _formerNames = [];
     private readonly HashSet<string> _newQueues = new(StringComparer.Ordinal);
     private readonly HashSet<string> _newCalendars = new(StringComparer.Ordinal);
@@ -34,7 +44,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         Kind.Update => Update(step.Update),
         Kind.Delete => Delete(step.Delete),
         Kind.Pause or Kind.Resume when !state.Version.Has(Rule.CheckedPauses) => ResultCode.Ok,
-        Kind.Pause => FindStaying(step.Pause.TaskId) is null ? ResultCode.UnknownTask : ResultCode.Ok,
+        Kind.Pause => FindSurviving(step.Pause.TaskId) is null ? ResultCode.UnknownTask : ResultCode.Ok,
         Kind.Resume => Resume(step.Resume),
         Kind.SetQueue => SetQueue(step.SetQueue),
         Kind.SetCalendar => SetCalendar(step.SetCalendar),
@@ -61,17 +71,20 @@ internal sealed class BatchCheck(ITaskLookup state)
             : ResultCode.Ok;
     }
 
+    /// <summary>In a batch, a create replaces the task that has the same name.</summary>
     private int Create(CreateTask task)
     {
         EncodedDefinition definition = task.Definition;
-        if (!definition.TryRead(out var type, out var utf8Name, out _)
-            || type is not (TaskType.Periodic or TaskType.OneShot) || task.MostDelayMs is < 0 or > int.MaxValue)
+        if (!definition.TryRead(out var type, out var utf8Name, out _))
             return ResultCode.Invalid;
+        if (type is not (TaskType.Periodic or TaskType.OneShot) || task.MostDelayMs is < 0 or > int.MaxValue)
+            return ResultCode.Invalid;
+
         var name = Encoding.UTF8.GetString(utf8Name);
         return state.FindByName(name) switch
         {
             { Runs.IsEmpty: false } => ResultCode.RunGoingOn,
-            { } former when Backfills.FirstOf(former, state) is not null => ResultCode.InBackfill,
+            { } replaced when Backfills.FirstOf(replaced, state) is not null => ResultCode.InBackfill,
             null when SweptTimes.MayHaveRun(state, definition, task.FirstDueMs, task.CreateTimeMs) =>
                 ResultCode.MayHaveRun,
             _ => Define(name, definition),
@@ -82,102 +95,138 @@ internal sealed class BatchCheck(ITaskLookup state)
     {
         if (state.Find(new TaskId(update.TaskId)) is not { } task)
             return ResultCode.UnknownTask;
-        if (UpdateTaskHandler.Refuse(task, update) is not ResultCode.Ok and var code)
+        var code = UpdateTaskHandler.Refuse(task, update);
+        if (code != ResultCode.Ok)
             return code;
         if (UpdateTaskHandler.RelinksStep(state, task, update.Definition.Span))
             return ResultCode.InBackfill;
+
         _updates[update.TaskId] = update;
         var name = task.Definition.Name;
         var newName = update.Definition.View.Name;
         if (name == newName)
             return Define(name, update.Definition.Span);
-        if (!update.Renames || name.Length == 0 || _tasks.ContainsKey(name) || state.FindHolder(newName) is not null)
-            return ResultCode.Invalid;
 
-        Link(name, null);
+        var mayRename = update.Renames && MayChange(name) && state.FindHolder(newName) is null;
+        if (!mayRename)
+            return ResultCode.Invalid;
+        Plan(name, PlannedTask.Absent);
         _formerNames.Add(name);
         return Define(newName, update.Definition.Span);
     }
 
     private int Resume(ResumeTask resume)
     {
-        if (FindStaying(resume.TaskId) is not { } task)
+        if (FindSurviving(resume.TaskId) is not { } task)
             return ResultCode.UnknownTask;
         if (_updates.TryGetValue(resume.TaskId, out var update))
             task = UpdateTaskHandler.Preview(task, update, state.Version);
         return PauseHandler.IsValid(resume, task) ? ResultCode.Ok : ResultCode.Invalid;
     }
 
-    /// <summary>Null also if an earlier step has deleted or replaced the task.</summary>
-    private TaskRecord? FindStaying(long id) => state.Find(new TaskId(id)) is { } task
-        && (_updates.ContainsKey(id) || !_tasks.ContainsKey(task.Definition.Name))
-            ? task
-            : null;
+    /// <summary>Returns null if the task does not exist, or if an earlier step has deleted or replaced it.</summary>
+    private TaskRecord? FindSurviving(long id)
+    {
+        if (state.Find(new TaskId(id)) is not { } task)
+            return null;
+        var isDeletedOrReplaced = !_updates.ContainsKey(id) && _planned.ContainsKey(task.Definition.Name);
+        return isDeletedOrReplaced ? null : task;
+    }
 
     private int Delete(DeleteTask delete)
     {
         if (state.Find(new TaskId(delete.TaskId)) is not { } task)
             return ResultCode.UnknownTask;
         var name = task.Definition.Name;
-        if (name.Length == 0 || _tasks.ContainsKey(name))
+        if (!MayChange(name))
             return ResultCode.Invalid;
-        Link(name, null);
-        return CountFollowers(name) > 0 ? ResultCode.HasFollowers
-            : task.FindJobAtWork(state.Version) is not null ? ResultCode.JobAtWork
-            : Backfills.FirstOf(task, state) is not null ? ResultCode.InBackfill
-            : ResultCode.Ok;
+
+        Plan(name, PlannedTask.Absent);
+        if (CountFollowers(name) > 0)
+            return ResultCode.HasFollowers;
+        if (task.FindJobAtWork(state.Version) is not null)
+            return ResultCode.JobAtWork;
+        return Backfills.FirstOf(task, state) is not null ? ResultCode.InBackfill : ResultCode.Ok;
     }
 
+    /// <summary>Gives a name a definition, and checks the predecessor, queue and calendar that it refers to.</summary>
     private int Define(string name, EncodedDefinition definition)
     {
-        if (name.Length == 0 || _tasks.ContainsKey(name))
+        if (!MayChange(name))
             return ResultCode.Invalid;
         var predecessor = definition.After?.Name ?? "";
         var isCycle = IsCycle(name, predecessor);
-        Link(name, isCycle ? "" : predecessor);
+        Plan(name, PlannedTask.After(isCycle ? "" : predecessor));
         if (isCycle)
             return ResultCode.Cycle;
-        if (predecessor.Length > 0 && PredecessorOf(predecessor) is null)
+        if (predecessor.Length > 0 && !Find(predecessor).Exists)
             return ResultCode.NoPredecessor;
         if (predecessor.Length > 0 && CountFollowers(predecessor) > ChainLinks.MaxFollowers)
             return ResultCode.TooManyFollowers;
-        if (!state.Queues.TryFind(definition, out _)
-            && !_newQueues.Contains(Encoding.UTF8.GetString(definition.Queue)))
+
+        var hasQueue = state.Queues.TryFind(definition, out _)
+            || _newQueues.Contains(Encoding.UTF8.GetString(definition.Queue));
+        if (!hasQueue)
             return ResultCode.NoSuchQueue;
-        return definition.Calendar is { Name: var calendar }
-            && state.Calendars.Find(calendar) is null && !_newCalendars.Contains(calendar)
-                ? ResultCode.NoSuchCalendar
-                : ResultCode.Ok;
+        if (definition.Calendar is not { Name: var calendar })
+            return ResultCode.Ok;
+        var hasCalendar = state.Calendars.Find(calendar) is not null || _newCalendars.Contains(calendar);
+        return hasCalendar ? ResultCode.Ok : ResultCode.NoSuchCalendar;
     }
 
-    /// <summary>Walks the chain only if it must, because a batch can have a chain of thousands.</summary>
+    private bool MayChange(string name) => name.Length > 0 && !_planned.ContainsKey(name);
+
+    /// <summary>Whether the task would follow itself, directly or through other tasks.</summary>
     private bool IsCycle(string name, string predecessor)
     {
-        if (predecessor.Length == 0 || predecessor == PredecessorOf(name) || CountFollowers(name) == 0)
+        // A chain can have thousands of tasks. Walk along it only if a task with followers gets a new predecessor.
+        if (predecessor.Length == 0 || predecessor == Find(name).Predecessor || CountFollowers(name) == 0)
             return predecessor == name;
 
-        // Unlinked followers of 0.3 can have a cycle of names.
+        // Unlinked followers of 0.3 can have a cycle of names, so the walk also stops at a name that it has seen.
         var earlier = predecessor;
         var seen = new HashSet<string>(StringComparer.Ordinal);
-        while (earlier is not (null or "") && earlier != name && seen.Add(earlier))
-            earlier = PredecessorOf(earlier);
+        while (earlier.Length > 0 && earlier != name && seen.Add(earlier))
+            earlier = Find(earlier).Predecessor;
         return earlier == name;
     }
 
-    private void Link(string name, string? predecessor)
+    /// <summary>Records what a step makes of a name, and corrects the numbers of followers.</summary>
+    private void Plan(string name, PlannedTask task)
     {
-        if (PredecessorOf(name) is [_, ..] former)
-            _followers[former] = CountFollowers(former) - 1;
-        if (predecessor is [_, ..])
-            _followers[predecessor] = CountFollowers(predecessor) + 1;
-        _tasks[name] = predecessor;
+        var formerPredecessor = Find(name).Predecessor;
+        if (formerPredecessor.Length > 0)
+            _followers[formerPredecessor] = CountFollowers(formerPredecessor) - 1;
+        if (task.Predecessor.Length > 0)
+            _followers[task.Predecessor] = CountFollowers(task.Predecessor) + 1;
+        _planned[name] = task;
     }
 
-    private string? PredecessorOf(string name) => _tasks.TryGetValue(name, out var predecessor) ? predecessor
-        : state.FindByName(name) is { } task ? task.Definition.After?.Name ?? ""
-        : null;
+    private PlannedTask Find(string name)
+    {
+        if (_planned.TryGetValue(name, out var planned))
+            return planned;
+        return state.FindByName(name) is { } task
+            ? PlannedTask.After(task.Definition.After?.Name ?? "")
+            : PlannedTask.Absent;
+    }
 
-    private int CountFollowers(string name) => _followers.TryGetValue(name, out var count) ? count
-        : (state.FindByName(name)?.Followers.Length ?? 0)
-            + (!state.Version.Has(Rule.AdoptedFollowers) ? 0 : state.Unlinked.CountOf(name));
+    private int CountFollowers(string name)
+    {
+        if (_followers.TryGetValue(name, out var count))
+            return count;
+        var linked = state.FindByName(name)?.Followers.Length ?? 0;
+        var unlinked = state.Version.Has(Rule.AdoptedFollowers) ? state.Unlinked.CountOf(name) : 0;
+        return linked + unlinked;
+    }
+
+    /// <summary>
+    /// A name after the steps so far: whether a task has it, and the name of that task's predecessor, or "".
+    /// </summary>
+    private readonly record struct PlannedTask(bool Exists, string Predecessor)
+    {
+        public static PlannedTask Absent => new(Exists: false, Predecessor: "");
+
+        public static PlannedTask After(string predecessor) => new(Exists: true, predecessor);
+    }
 }

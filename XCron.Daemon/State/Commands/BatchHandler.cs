@@ -9,107 +9,151 @@ using Kind = XCron.Proto.Tasks.TaskCommand.KindOneofCase;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Applies several commands in one log entry. The data of the result has a <see cref="StepResult"/> for each step.
-/// </summary>
-/// <remarks>
+/// Applies several commands, the steps, in one log entry. The result has a <see cref="StepResult"/> for each step. An
+/// atomic batch applies all its steps or none. In any other batch, each step succeeds or fails by itself.
+/// <para>
 /// The tables cannot undo a change. So an atomic batch is first checked completely, and changes nothing unless every
-/// step will succeed. Being one entry, it is whole or absent after any crash or change of the leader. If the check
-/// should miss a failure, the batch has the code of that step. Its proposer then plans again from what was applied.
-/// </remarks>
+/// step will succeed. If the check should miss a failure, the batch gets the code of the failed step. Its proposer then
+/// plans again from what was applied.
+/// </para>
+/// </summary>
 internal static class BatchHandler
 {
-    public static ApplyResult Apply(StateTables tables, Batch batch, LogIndex index)
-    {
-        if (!batch.Atomic)
-        {
-            return ResultOf(ResultCode.Ok, batch.Steps.Select(step =>
-                step.KindCase is not (Kind.Delete or Kind.Pause or Kind.Resume) ? Refused(ResultCode.Invalid)
-                : Rebase(tables, step) is { } rebased ? Run(tables, rebased, index, isChecked: false)
-                : Refused(ResultCode.Changed)));
-        }
+    public static ApplyResult Apply(StateTables tables, Batch batch, LogIndex index) => batch.Atomic
+        ? ApplyAtomically(tables, batch, index)
+        : ResultOf(ResultCode.Ok, batch.Steps.Select(step => ApplyAlone(tables, step, index)));
 
+    private static StepResult ApplyAlone(StateTables tables, TaskCommand step, LogIndex index)
+    {
+        if (step.KindCase is not (Kind.Delete or Kind.Pause or Kind.Resume))
+            return StepResult.Of(ResultCode.Invalid);
+        return Rebase(tables, step) is { } rebased
+            ? ApplyStep(tables, rebased, index, isChecked: false)
+            : StepResult.Of(ResultCode.Changed);
+    }
+
+    private static ApplyResult ApplyAtomically(StateTables tables, Batch batch, LogIndex index)
+    {
         TaskCommand[] steps = [.. batch.Steps.Select(step => Rebase(tables, step)).OfType<TaskCommand>()];
-        var check = new BatchCheck(tables);
-        var isRight = steps.Length == batch.Steps.Count
-            && batch.Expected.All(expected => Expectations.Holds(expected, tables))
-            && Array.TrueForAll(steps, step => check.Next(step) == ResultCode.Ok) && !check.LosesFollowers
-            && !new OrderCheck(tables).Change(steps).Errors.Any();
-        if (!isRight)
+        var areAllRebased = steps.Length == batch.Steps.Count;
+        if (!areAllRebased || !WouldSucceed(tables, batch, steps))
             return new ApplyResult(ResultCode.Changed);
 
-        var answers = tables.Chains.AsOneChange(
-            () => Array.ConvertAll(steps, step => Run(tables, step, index, isChecked: true)));
-        var failed = Array.Find(answers, static answer =>
-            answer.Code is not (ResultCode.Ok or ResultCode.NothingToPause or ResultCode.NotPaused));
-        return ResultOf(failed.Code, answers);
+        var results = tables.Chains.AsOneChange(
+            () => Array.ConvertAll(steps, step => ApplyStep(tables, step, index, isChecked: true)));
+        var codeOfBatch = results.Select(static result => result.Code).FirstOrDefault(IsFailure, ResultCode.Ok);
+        return ResultOf(codeOfBatch, results);
     }
 
-    private static ApplyResult ResultOf(int code, IEnumerable<StepResult> answers) =>
-        new(code, StepResults.Encode([.. answers]));
+    private static bool WouldSucceed(StateTables tables, Batch batch, TaskCommand[] steps)
+    {
+        if (!batch.Expected.All(expected => Expectations.Holds(expected, tables)))
+            return false;
+        var check = new BatchCheck(tables);
+        if (!Array.TrueForAll(steps, step => check.Next(step) == ResultCode.Ok) || check.LosesFollowers)
+            return false;
+        return !new OrderCheck(tables).Change(steps).Errors.Any();
+    }
 
-    private static StepResult Refused(int code) => new(code, default, false);
+    private static bool IsFailure(int code) =>
+        code is not (ResultCode.Ok or ResultCode.NothingToPause or ResultCode.NotPaused);
+
+    private static ApplyResult ResultOf(int code, IEnumerable<StepResult> results) =>
+        new(code, StepResults.Encode([.. results]));
 
     /// <summary>
-    /// Adapts a step to the runs that its task has had since the proposer read it. Some task of a large batch has
-    /// nearly always had one, so revisions alone would refuse the batch for ever. Returns null if that is not possible.
+    /// Adapts a step to the runs that its task has had since the proposer read it. Returns null if that is not
+    /// possible. In a large batch, some task has nearly always had a run, so comparing revisions would refuse the batch
+    /// for ever.
     /// </summary>
-    private static TaskCommand? Rebase(StateTables tables, TaskCommand step) => step switch
+    private static TaskCommand? Rebase(StateTables tables, TaskCommand step)
     {
-        { Update: { } update } when IsNewer(tables, update.TaskId, update.Revision, out var task) =>
-            Rebase(update, task) is { } rebased ? new TaskCommand { Update = rebased } : null,
-        { Resume: { PauseMs: not 0 } resume } when IsNewer(tables, resume.TaskId, resume.Revision, out var task)
-            && task.Pause is { } pause && pause.TimeMs != resume.PauseMs => null,
-        { Resume: { ReplacesDue: true } resume } when IsNewer(tables, resume.TaskId, resume.Revision, out var task) =>
-            resume is { Skipped: not null } or { NextDueMs: 0, Missed: 0 }
-            && task.NextDueMs == (resume.Skipped?.FirstMs ?? 0) ? step : null,
-        _ => step,
-    };
-
-    private static bool IsNewer(StateTables tables, long id, long revision, out TaskRecord task)
-    {
-        task = tables.Find(new TaskId(id))!;
-        return task is not null && task.Revision != revision;
+        if (step.Update is { } update && FindChanged(tables, update.TaskId, update.Revision) is { } updated)
+            return RebaseUpdate(update, updated) is { } rebased ? new TaskCommand { Update = rebased } : null;
+        if (step.Resume is { } resume && FindChanged(tables, resume.TaskId, resume.Revision) is { } resumed)
+            return StillFits(resume, resumed) ? step : null;
+        return step;
     }
 
-    /// <summary>No due time may be used twice, and max_runs must hold. A one-time task may have had its run.</summary>
-    private static UpdateTask? Rebase(UpdateTask update, TaskRecord task)
+    /// <summary>Returns the task if it exists and has another revision by now, and otherwise null.</summary>
+    private static TaskRecord? FindChanged(StateTables tables, long id, long revision) =>
+        tables.Find(new TaskId(id)) is { } task && task.Revision != revision ? task : null;
+
+    private static bool StillFits(ResumeTask resume, TaskRecord task)
     {
+        var isAnotherPause = resume.PauseMs != 0 && task.Pause is { } pause && pause.TimeMs != resume.PauseMs;
+        if (isAnotherPause)
+            return false;
+        if (!resume.ReplacesDue)
+            return true;
+
+        // The task must still have the next due time that the proposer saw. Only these two forms show that time.
+        if (resume.Skipped is { } skipped)
+            return task.NextDueMs == skipped.FirstMs;
+        return resume is { NextDueMs: 0, Missed: 0 } && task.NextDueMs == 0;
+    }
+
+    /// <summary>
+    /// Adapts an update so that no due time is used twice and max_runs holds. Returns null if that is not possible.
+    /// <para>
+    /// Example: the update keeps the expression, and names Monday as the next due time. Monday's run starts before the
+    /// batch is applied. The update then takes Tuesday, which the owner has already computed.
+    /// </para>
+    /// </summary>
+    private static UpdateTask? RebaseUpdate(UpdateTask update, TaskRecord task)
+    {
+        // A one-time task may have had its only run.
         if (!update.Definition.View.TryRead(out var type, out _, out _) || type != TaskType.Periodic)
             return null;
         if (!update.ReplacesDue)
             return update;
-
-        // What the update skips or keeps of the old schedule must still be due.
-        var isStillDue = (update.Skipped is null || update.Skipped.FirstMs == task.NextDueMs)
-            && (update.QueuedDueMs == 0 || update.QueuedDueMs == task.QueuedDueMs
-                || (task.NextDueMs != 0 && task.NextDueMs <= update.QueuedDueMs));
-        if (!isStillDue)
+        if (!AreOldTimesStillDue(update, task))
             return null;
+
         var terms = update.Definition.View.Terms;
-        var runs = task.CountedRuns + ((update.DropsQueued ? update.QueuedDueMs : task.QueuedDueMs) != 0 ? 1 : 0);
+        var queuedMs = update.DropsQueued ? update.QueuedDueMs : task.QueuedDueMs;
+        var runs = task.CountedRuns + (queuedMs != 0 ? 1 : 0);
         if (terms.MaxRuns != 0 && runs >= terms.MaxRuns)
             return null;
 
-        // A plan remembers the runs that the proposer saw, so it is wrong after another one.
         var usedMs = new RecordAccount(task).LastDueMs;
-        if (update.KeepsDay && usedMs != update.UsedMs)
+        if (usedMs == update.UsedMs)
+            return update;
+
+        // The task has used another due time. With KeepsDay, the proposer computed the next one from the last run.
+        if (update.KeepsDay)
             return null;
-        if (usedMs == update.UsedMs || update.NextDueMs == 0 || (update.NextDueMs > usedMs && update.Plan is null))
+
+        // A calendar plan remembers the runs that the proposer saw, so the plan is wrong after another run.
+        var isNextDueStillRight = update.NextDueMs == 0 || (update.NextDueMs > usedMs && update.Plan is null);
+        if (isNextDueStillRight)
             return update;
 
         // If the expression stays, the owner has already found its next due time.
-        var isAllowed = task.NextDueMs > terms.StartAtMs && (terms.EndAtMs == 0 || task.NextRunMs <= terms.EndAtMs);
-        return !update.DropsQueued && isAllowed
+        var keepsExpression = !update.DropsQueued;
+        var isWithinTerms = task.NextDueMs > terms.StartAtMs && (terms.EndAtMs == 0 || task.NextRunMs <= terms.EndAtMs);
+        return keepsExpression && isWithinTerms
             ? new UpdateTask(update) { NextDueMs = task.NextDueMs, NextDelayMs = task.NextDelayMs, Plan = null }
             : null;
     }
 
-    private static StepResult Run(StateTables tables, TaskCommand step, LogIndex index, bool isChecked)
+    /// <summary>Whether no run has used the times of the old schedule that the update skips or keeps.</summary>
+    private static bool AreOldTimesStillDue(UpdateTask update, TaskRecord task)
+    {
+        if (update.Skipped is { } skipped && skipped.FirstMs != task.NextDueMs)
+            return false;
+        var keptMs = update.QueuedDueMs;
+        if (keptMs == 0 || keptMs == task.QueuedDueMs)
+            return true;
+        return task.NextDueMs != 0 && task.NextDueMs <= keptMs;
+    }
+
+    private static StepResult ApplyStep(StateTables tables, TaskCommand step, LogIndex index, bool isChecked)
     {
         if (step.Create is { } create)
             return Create(tables, create.Tasks[0]);
 
-        // An earlier step may have changed the task, for example its followers.
+        // An earlier step may have changed the task, for example its followers. That must not refuse this step.
         if (step.Update is { } update)
             update.Revision = tables.Find(new TaskId(update.TaskId))!.Revision;
         if (step.Resume is { } resume)
@@ -123,10 +167,10 @@ internal static class BatchHandler
             Kind.SetQueue => QueueHandlers.Apply(tables, step.SetQueue, index),
             _ => CalendarHandlers.Apply(tables, step.SetCalendar),
         };
-        return new StepResult((int)result.Code, default, false);
+        return StepResult.Of((int)result.Code);
     }
 
-    /// <summary>The new task takes the place of one with its name, and inherits its followers.</summary>
+    /// <summary>The new task replaces the task that has its name, and inherits the followers of that task.</summary>
     private static StepResult Create(StateTables tables, CreateTask task)
     {
         var former = tables.FindHolder(task.Definition.View.Name);
@@ -143,7 +187,7 @@ internal static class BatchHandler
         };
         var created = CreateTasksHandler.Create(tables, entry, isChecked: true);
 
-        // From 0.4 on, every create does this by itself.
+        // Since AdoptedFollowers, the create has linked the followers already.
         if (former is { Followers.IsEmpty: false } && !tables.Version.Has(Rule.AdoptedFollowers))
             tables.Chains.HandOver(former.Followers, created.Id);
         return created;

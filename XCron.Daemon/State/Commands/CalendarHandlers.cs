@@ -24,8 +24,11 @@ internal static class CalendarHandlers
         {
             tables.Calendars.Put(new StoredCalendar(command));
             tables.Observers.CalendarChanged(command.Name);
+
+            // A day off can change which time a task with needs waits for, so the owners check all these tasks again.
             tables.Observers.WaitsChanged([.. tables.Needs.Names().SelectMany(tables.Needs.Of).Order()]);
-            var action = isRestored ? ChangeAction.Restore : known is null ? ChangeAction.Create : ChangeAction.Update;
+            var createOrUpdate = known is null ? ChangeAction.Create : ChangeAction.Update;
+            var action = isRestored ? ChangeAction.Restore : createOrUpdate;
             tables.Changes.Note(ChangeKind.Calendar, command.Name, action, known?.Message, command);
         }
 
@@ -45,8 +48,10 @@ internal static class CalendarHandlers
     }
 
     /// <summary>Adds the calendar of a backup. Returns a <see cref="ResultCode"/>.</summary>
-    public static int Restore(StateTables tables, CalendarMessage calendar) =>
-        tables.Calendars.Find(calendar.Name) is not { } known ? (int)Apply(tables, calendar, isRestored: true).Code
-        : known.Message.Equals(calendar) ? ResultCode.Unchanged
-        : ResultCode.NameTaken;
+    public static int Restore(StateTables tables, CalendarMessage calendar)
+    {
+        if (tables.Calendars.Find(calendar.Name) is { } known)
+            return known.Message.Equals(calendar) ? ResultCode.Unchanged : ResultCode.NameTaken;
+        return (int)Apply(tables, calendar, isRestored: true).Code;
+    }
 }

@@ -8,8 +8,9 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Cancels a run. If a worker has it or may have it, the run keeps its slot until that worker has stopped, or until it
-/// is cancelled again. Any other run ends at once, and the result of a request in progress is ignored.
+/// Applies cancelRun. If a worker has the run or may have it, the run becomes <see cref="RunState.Stopping"/>. It keeps
+/// its slot until the worker has stopped, or until a second cancel. Any other run ends at once, and the result of a
+/// request in progress is ignored.
 /// </summary>
 internal static class CancelHandler
 {
@@ -21,7 +22,8 @@ internal static class CancelHandler
         var answer = new ChangeResult(record.Id, command.RunSequence);
         if (record.Runs.Find(command.RunSequence) is not { } run)
         {
-            return new RecordAccount(record).Rows.Find(ended => ended.Sequence == command.RunSequence)?.Status switch
+            var endedRun = new RecordAccount(record).Rows.Find(ended => ended.Sequence == command.RunSequence);
+            return endedRun?.Status switch
             {
                 null => new ApplyResult(ResultCode.UnknownRun),
                 RunStatus.Cancelled => new ApplyResult(ResultCode.Ok, (answer with { Existing = true }).Encode()),
@@ -29,17 +31,18 @@ internal static class CancelHandler
             };
         }
 
-        var mayBeAtWork = run.State != RunState.Stopping && run.MayBeAtWork;
+        var waitsForWorker = run.State != RunState.Stopping && run.MayBeAtWork;
         var cancelled = WorkRules.AsCancelled(run, command.NowMs);
-        tables.Change(
-            record,
-            mayBeAtWork
-                ? record.WithRun(run.Stop(command.NowMs, record.Queue?.Name ?? ""))
-                : RunEnding.End(record, cancelled, command.ExpireAtMs));
+        var after = waitsForWorker
+            ? record.WithRun(run.Stop(command.NowMs, record.Queue?.Name ?? ""))
+            : RunEnding.End(record, cancelled, command.ExpireAtMs);
+        tables.Change(record, after);
         tables.Changes.Note(
             ChangeAction.Cancel, record, new() { RunSequence = run.Sequence, ScheduledMs = run.ScheduledMs });
+
+        // The session that has claimed the attempt may not have sent it yet, and must learn that it is cancelled.
         if (run.State == RunState.Claimed)
             tables.Owners.Recalled(session => session == run.ClaimedBy, index);
-        return new ApplyResult(ResultCode.Ok, (answer with { Running = mayBeAtWork }).Encode());
+        return new ApplyResult(ResultCode.Ok, (answer with { Running = waitsForWorker }).Encode());
     }
 }

@@ -8,14 +8,22 @@ namespace XCron.Daemon.State.Commands;
 
 /// <summary>
 /// Makes a chain forget the runs that a wrong clock has sent early, so that their times are sent when they come.
-/// <c>ClockRules</c> corrects only what repeats no work. A rewind can repeat work, so a person asks for it.
+/// <c>ClockRules</c> corrects only what repeats no work. A rewind can repeat work, so a person asks for it in an
+/// update.
+/// <para>
+/// Example: on Monday, a clock is a day ahead, and Tuesday's run is sent. After a rewind on Monday, no task of the
+/// chain remembers that run, so it is sent again on Tuesday.
+/// </para>
 /// </summary>
 internal static class ChainRewind
 {
-    /// <summary>Whether a service has an early run now. Its result would come for a run that is forgotten.</summary>
+    /// <summary>
+    /// Whether an early run is in progress. A rewind must wait, or a result would come for a forgotten run.
+    /// </summary>
     public static bool IsBusy(StateTables tables, TaskRecord first, long nowMs) =>
         tables.Order.Down(first).Exists(step => step.Runs.Any(run => run.ScheduledMs > nowMs && run.IsUnderWay));
 
+    /// <summary>Rewinds a task and all tasks after it. <paramref name="nowMs"/> is the time by a right clock.</summary>
     public static void Apply(StateTables tables, TaskId first, long nowMs)
     {
         foreach (var id in tables.Order.Down(tables.Find(first)!).Select(static step => step.Id))
@@ -36,7 +44,7 @@ internal static class ChainRewind
     private static TaskRecord Forget(TaskRecord task, long nowMs)
     {
         var early = new RecordAccount(task).Rows.FindAll(row => row.ScheduledMs > nowMs);
-        var runs = early.Count(static row => row.Status != RunStatus.Skipped);
+        var earlyRunCount = early.Count(static row => row.Status != RunStatus.Skipped);
         return task with
         {
             Revision = task.Revision + 1,
@@ -45,16 +53,18 @@ internal static class ChainRewind
             KeptFailure = task.KeptFailure?.ScheduledMs > nowMs ? null : task.KeptFailure,
             ForgottenMs = Math.Min(task.ForgottenMs, nowMs),
             Settled = SettledRules.Rewind(task.Settled, nowMs),
-            RunCount = Math.Max(0, task.RunCount - runs),
+            RunCount = Math.Max(0, task.RunCount - earlyRunCount),
             FailCount = Math.Max(0, task.FailCount - early.Count(static row => row.IsFailure)),
             Ledger = task.Ledger is { } ledger ? Forget(ledger, nowMs) : null,
         };
     }
 
-    /// <summary>A dismissal that was meant for the future stays.</summary>
+    /// <summary>Removes the debts of future times. A future time that a person has dismissed stays dismissed.</summary>
     private static Ledger Forget(Ledger ledger, long nowMs)
     {
         var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > nowMs && debt.State != DebtState.Dismissed);
+
+        // The first debt can stand for several older times. Their count stays unless that debt is in the future.
         var hasOlder = ledger.OlderCount != 0 && ledger.Debts[0].ScheduledMs <= nowMs;
         return ledger with
         {

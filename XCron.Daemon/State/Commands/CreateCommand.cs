@@ -4,13 +4,17 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// The encoded TaskCommand that creates tasks, read in place: every create passes here. The generated classes read the
-/// same bytes.
+/// Reads the tasks of an encoded create command for <see cref="CreateTasksHandler"/>. Every create passes here, so it
+/// reads the protobuf bytes directly and copies no definition. The generated TaskCommand reads the same bytes.
 /// </summary>
 internal readonly ref struct CreateCommand
 {
+    // A tag of protobuf is the number of a field, followed by three bits for its wire type. The first tag is that of
+    // the create within TaskCommand, and the second is that of each task within the create.
     private const uint CommandTag = (1 << 3) | WireTag.Bytes;
     private const uint TaskTag = (1 << 3) | WireTag.Bytes;
+
+    // The fields of a CreateTask.
     private const uint CreateTimeTag = (1 << 3) | WireTag.Varint;
     private const uint FirstDueTag = (2 << 3) | WireTag.Varint;
     private const uint DefinitionTag = (3 << 3) | WireTag.Bytes;
@@ -32,6 +36,8 @@ internal readonly ref struct CreateCommand
         _body = outer.ReadBytes();
         if (outer.AtEnd)
             return;
+
+        // Only the author may follow.
         Author = RestParser.Parse(outer.Rest) is { KindCase: TaskCommand.KindOneofCase.None, Author: { } author }
             ? author
             : throw new InvalidDataException("A second command follows the one that creates tasks.");
@@ -39,7 +45,9 @@ internal readonly ref struct CreateCommand
 
     public Author? Author { get; }
 
-    /// <summary>Whether an author would leave a trace. One-time tasks have none, unless they are paused.</summary>
+    /// <summary>
+    /// Whether the state would store an author. It stores none for one-time tasks, unless they are paused.
+    /// </summary>
     public bool NeedsAuthor()
     {
         foreach (var entry in this)
@@ -111,7 +119,8 @@ internal readonly ref struct CreateCommand
         {
             if (_reader.AtEnd)
                 return false;
-            if (_reader.ReadTag() is not TaskTag and var tag)
+            var tag = _reader.ReadTag();
+            if (tag != TaskTag)
                 throw Unknown(tag);
             Current = ReadTask(_reader.ReadBytes());
             return true;
@@ -123,6 +132,8 @@ internal readonly ref struct CreateCommand
 internal ref struct CreateEntry
 {
     public long CreateTimeMs;
+
+    /// <summary>0 if the task has no due time.</summary>
     public long FirstDueMs;
 
     /// <summary>The most by which jitter delays the first run.</summary>

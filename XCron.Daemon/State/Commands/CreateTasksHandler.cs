@@ -6,7 +6,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State.Commands;
 
-/// <summary>Creates tasks. Each has its own answer. The code of the result is the first one that is not 0.</summary>
+/// <summary>
+/// Applies a command that creates tasks. Each task succeeds or fails by itself, and has its own
+/// <see cref="StepResult"/>. The code of the whole result is that of the first task that was refused, or Ok.
+/// </summary>
 internal static class CreateTasksHandler
 {
     private const int AnswersOnStack = 16;
@@ -28,29 +31,38 @@ internal static class CreateTasksHandler
         return new ApplyResult(code, StepResults.Encode(answers[..count]));
     }
 
+    /// <summary>
+    /// Creates one task. <paramref name="isChecked"/> says that <see cref="BatchHandler"/> has checked it with its
+    /// batch.
+    /// </summary>
     public static StepResult Create(StateTables tables, CreateEntry entry, bool isChecked = false)
     {
-        if (!entry.Definition.TryRead(out var type, out var name, out var isPaused)
-            || type == TaskType.Unspecified || entry.MostDelayMs is < 0 or > int.MaxValue)
-            return new(ResultCode.Invalid, default, false);
+        if (!entry.Definition.TryRead(out var type, out var name, out var isPaused))
+            return StepResult.Of(ResultCode.Invalid);
+        if (type == TaskType.Unspecified || entry.MostDelayMs is < 0 or > int.MaxValue)
+            return StepResult.Of(ResultCode.Invalid);
 
         // A newer version would create this task. So stop, as for an unknown command.
         if (type is not (TaskType.Periodic or TaskType.OneShot))
             throw new InvalidDataException($"This version does not know the task type {(int)type}.");
 
+        // If a task has the name already, the same definition means a repeated request, and another one is refused.
+        // Only an old failed one-time task gives way: it is removed, so that its name becomes free.
         var holder = name.Length > 0 && tables.Names.Find(name) is { } holderId ? tables.Tasks.Find(holderId) : null;
         if (holder is { GivesWay: false })
         {
             var isSame = holder.Definition.Bytes.SequenceEqual(entry.Definition.Bytes);
-            return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder.Id, isSame);
+            return new(isSame ? ResultCode.Ok : ResultCode.NameTaken, holder.Id, Existing: isSame);
         }
 
-        if (Refuse(tables, entry, isChecked ? null : tables.Order, out var links) is not ResultCode.Ok and var code)
-            return new(code, default, false);
+        var code = Refuse(tables, entry, isChecked ? null : tables.Order, out var links);
+        if (code != ResultCode.Ok)
+            return StepResult.Of(code);
 
         tables.Displace(holder, entry.CreateTimeMs);
         var (queue, plan, predecessor) = links;
         var hasFuture = entry.FirstDueMs != 0 || predecessor != default || entry.Definition.IsManual;
+        var phaseWithFuture = isPaused ? TaskPhase.Paused : TaskPhase.Scheduled;
         var id = tables.NewId(entry.CreateTimeMs);
         var record = new TaskRecord
         {
@@ -59,7 +71,7 @@ internal static class CreateTasksHandler
             DefinitionBytes = entry.Definition.Bytes.ToArray(),
             Queue = queue,
             Revision = 1,
-            Phase = !hasFuture ? TaskPhase.Completed : isPaused ? TaskPhase.Paused : TaskPhase.Scheduled,
+            Phase = hasFuture ? phaseWithFuture : TaskPhase.Completed,
             Links = predecessor == default ? null : new ChainLinks(predecessor, []),
             Plan = plan,
             FormerName = entry.FormerName ?? "",
@@ -69,11 +81,14 @@ internal static class CreateTasksHandler
         };
         tables.Create(record, name);
         tables.Changes.Note(ChangeAction.Create, record);
-        return new(ResultCode.Ok, id, false);
+        return new(ResultCode.Ok, id, Existing: false);
     }
 
-    /// <summary>Judges a task with a free name. Without an order, it was checked as part of a batch.</summary>
-    /// <returns>A <see cref="ResultCode"/>.</returns>
+    /// <summary>
+    /// Checks a task whose name is free, and finds its queue, calendar plan and predecessor. Returns a
+    /// <see cref="ResultCode"/>. <paramref name="order"/> is null for a step of a batch. The check of the whole batch
+    /// has then covered swept times, in_order and needs.
+    /// </summary>
     public static int Refuse(
         ITaskLookup state, CreateEntry entry, Order? order,
         out (TaskQueue? Queue, CalendarPlan? Plan, TaskId Predecessor) links)
@@ -86,8 +101,9 @@ internal static class CreateTasksHandler
         if (!state.Calendars.TryPlan(entry.Definition, entry.Plan, out links.Plan))
             return ResultCode.NoSuchCalendar;
         var linking = new Linking(state).FindPredecessor(entry.Definition, default, out links.Predecessor);
-        return linking == ResultCode.Ok && order?.Refuses(null, entry.Definition) == true
-            ? ResultCode.BreaksOrder
-            : linking;
+        if (linking != ResultCode.Ok)
+            return linking;
+        var breaksOrder = order is not null && order.Refuses(before: null, entry.Definition);
+        return breaksOrder ? ResultCode.BreaksOrder : ResultCode.Ok;
     }
 }

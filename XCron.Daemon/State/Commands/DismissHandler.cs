@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using XCron.Daemon.State.Accounts;
 using XCron.Daemon.State.Rules;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
@@ -8,7 +9,12 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State.Commands;
 
-/// <summary>Ends the debts of some times, and marks their runs. The data of the result is a DismissResult.</summary>
+/// <summary>
+/// Applies dismissRun, by which a person says that a time needs no success. The command names either one time
+/// (<c>ScheduledMs</c>) or all times up to <c>UntilMs</c>, which can be in the future; the other field is 0. The
+/// handler ends the debts of these times, marks their runs as dismissed, and notifies the followers. The result carries
+/// a DismissResult.
+/// </summary>
 internal static class DismissHandler
 {
     public static ApplyResult Apply(StateTables tables, DismissRun command)
@@ -18,33 +24,38 @@ internal static class DismissHandler
         if (record.Revision != command.Revision)
             return new ApplyResult(ResultCode.Changed);
 
-        var before = Name(record, command);
-        var (after, debts) = EndDebts(before, command, DebtOf(tables, before, command.ScheduledMs), tables.Version);
-        var others = 0;
+        var before = AddOwedTimes(record, command);
+        var debtMs = DebtTimeOf(tables, before, command.ScheduledMs);
+        var (after, endedDebts) = EndDebts(before, command, debtMs, tables.Version);
         if (command.UntilMs != 0 && after.Settled is not null)
             after = SettledRules.DismissDebts(before, after, command.NowMs);
+        var timesWithoutDebt = 0;
         if (tables.Version.Has(Rule.StoredDismissals))
-            (after, others) = MarkRuns(tables, before, after, command);
-        if (!record.IsWatched && ReferenceEquals(after, before))
-            return new ApplyResult(ResultCode.NotWatched);
-        if (!ReferenceEquals(after, before))
-        {
-            after = record.Ordering.DismissalStopsSending ? OrderRules.EndDismissed(after, command) : after;
-            after = record.RetriesForTime ? RetryWindow.EndDismissed(after, command) : after;
+            (after, timesWithoutDebt) = MarkRuns(tables, before, after, command);
 
-            // The person who has dismissed an old failure may still want to look at it.
-            after = record.KeptUntilMs != 0 ? after with { ExpireAtMs = command.ExpireAtMs } : after;
-            after = tables.Change(record, after with { Revision = record.Revision + 1 });
-            PassOn(tables, record.IsFollower ? record : before, after, command.NowMs);
+        // Each step above returns the same object if it has nothing to change.
+        var hasChanged = !ReferenceEquals(after, before);
+        if (!record.IsWatched && !hasChanged)
+            return new ApplyResult(ResultCode.NotWatched);
+        if (hasChanged)
+        {
+            after = Store(tables, record, after, command);
+            PassToFollowers(tables, record.IsFollower ? record : before, after, command.NowMs);
             if (command.Coming is not null)
                 tables.Chains.TimesDismissedAhead(record.Id, command.Coming, command.NowMs);
         }
 
-        GoOn(tables, tables.Find(record.Id)!, command);
-        var dismissed = before.Ledger is { Terms.OnlyLatest: true } ? Math.Min(debts + others, 1) : debts + others;
-        if (dismissed > 0 || PlannedUntilMs(before) != PlannedUntilMs(after))
+        ContinueChain(tables, tables.Find(record.Id)!, command);
+
+        // With only_latest, users see all unsettled times as one.
+        var dismissed = endedDebts + timesWithoutDebt;
+        if (before.Ledger is { Terms.OnlyLatest: true })
+            dismissed = Math.Min(dismissed, 1);
+        var changesFuture = DismissedAheadUntilMs(before, command.NowMs, tables.Version)
+            != DismissedAheadUntilMs(after, command.NowMs, tables.Version);
+        if (dismissed > 0 || changesFuture)
         {
-            tables.Changes.NoteEndedDebts(debts);
+            tables.Changes.NoteEndedDebts(endedDebts);
             tables.Changes.Note(
                 ChangeAction.Dismiss, record, new() { ScheduledMs = command.ScheduledMs, UntilMs = command.UntilMs });
         }
@@ -52,24 +63,12 @@ internal static class DismissHandler
         var outstanding = new RecordAccount(after).OutstandingCount;
         var result = new DismissResult { Dismissed = dismissed, Outstanding = outstanding };
         return new ApplyResult(ResultCode.Ok, result.ToByteArray());
-
-        // From 0.5 on, the ledger also keeps an until that has passed.
-        long PlannedUntilMs(TaskRecord task) => task.Ledger?.DismissedUntilMs is { } untilMs
-            && (untilMs > command.NowMs || !tables.Version.Has(Rule.StoredDismissals)) ? untilMs : 0;
     }
 
     /// <summary>
-    /// With only_latest, the ledger lacks the times between its oldest and its newest. One without a run has nothing
-    /// else to keep its dismissal, so it means the debt that stands for it.
+    /// Adds the due times that the proposer has computed to the ledger, so that they can be dismissed.
     /// </summary>
-    private static long DebtOf(StateTables tables, TaskRecord task, long timeMs) =>
-        task.Ledger is { Terms.OnlyLatest: true, Debts: [var oldest, .., var newest] }
-        && tables.Version.Has(Rule.StoredDismissals) && oldest.ScheduledMs < timeMs && timeMs < newest.ScheduledMs
-        && tables.AccountOf(task).At(timeMs) is { Latest: null, IsUnsettled: true }
-            ? oldest.ScheduledMs
-            : timeMs;
-
-    private static TaskRecord Name(TaskRecord task, DismissRun command)
+    private static TaskRecord AddOwedTimes(TaskRecord task, DismissRun command)
     {
         task = DebtRules.Name(task, command.Owed);
         if (command.Ahead)
@@ -79,103 +78,204 @@ internal static class DismissHandler
             : task;
     }
 
-    /// <summary>A backfill goes on with its next run. So do the followers, if the work was done by hand.</summary>
-    private static void GoOn(StateTables tables, TaskRecord task, DismissRun command)
+    /// <summary>
+    /// Returns the time of the debt that a dismissal of this time ends. Usually, that is the same time.
+    /// <para>
+    /// With only_latest, the ledger lists only its oldest and its newest debt, say Monday and Wednesday. If Tuesday has
+    /// no run, nothing could store its dismissal. So dismissing Tuesday ends Monday's debt, which stands for Tuesday.
+    /// </para>
+    /// </summary>
+    private static long DebtTimeOf(StateTables tables, TaskRecord task, long timeMs)
     {
-        var done = command.RunsFollowers
-            && tables.AccountOf(task).At(command.ScheduledMs) is { Standing: Standing.Dismissed } time
-                ? time
-                : null;
-        if (task.Backfill is not null)
-            tables.Backfills.Dismissed(task.Id, done?.ScheduledMs ?? 0, command.NowMs);
-        if (done is not null && !Backfills.HasYetToDo(task, done.ScheduledMs, tables))
-            tables.Chains.DoneByHand(task, done, command.NowMs);
+        if (!tables.Version.Has(Rule.StoredDismissals))
+            return timeMs;
+        if (task.Ledger is not { Terms.OnlyLatest: true, Debts: [var oldest, .., var newest] })
+            return timeMs;
+        var isBetween = oldest.ScheduledMs < timeMs && timeMs < newest.ScheduledMs;
+        if (!isBetween)
+            return timeMs;
+        var isUnsettledWithoutRun = tables.AccountOf(task).At(timeMs) is { Latest: null, IsUnsettled: true };
+        return isUnsettledWithoutRun ? oldest.ScheduledMs : timeMs;
     }
 
-    /// <summary>In order, a time that is still to come is passed on when the schedule skips it.</summary>
-    private static void PassOn(StateTables tables, TaskRecord before, TaskRecord after, long nowMs)
-    {
-        if (after.Followers.IsEmpty || (!after.Ordering.WaitsForEarlierTimes && tables.Needs.IsEmpty))
-            return;
-
-        foreach (var timeMs in new RecordAccount(before).Debts.Select(static debt => debt.ScheduledMs))
-        {
-            if (before.Ledger!.Owes(timeMs) && !after.Ledger!.Owes(timeMs)
-                && !(after.Ordering.DismissalStopsSending && after.IsStillDue(timeMs)))
-                tables.Chains.TimeDismissed(after.Id, timeMs, nowMs);
-        }
-    }
-
-    private static (TaskRecord Task, long Debts) EndDebts(
+    private static (TaskRecord Task, long EndedDebts) EndDebts(
         TaskRecord task, DismissRun command, long debtMs, ClusterVersion version)
     {
         if (task.Ledger is not { } before)
             return (task, 0);
 
-        // The coming times of a follower have not passed, so a later call can still take their dismissal back.
+        // The future debts of a follower must not count as passed times, so that a later call can still take their
+        // dismissal back.
         var passed = version.Has(Rule.OwedComingTimes)
             ? DebtRules.WithoutComing(task, command.NowMs, command.UntilMs)
             : before;
         var after = command.UntilMs != 0
             ? DebtRules.DismissUntil(passed, command.UntilMs, command.NowMs)
             : DebtRules.Dismiss(before, debtMs, command.NowMs);
-        var debts = before.Terms.OnlyLatest
-            ? before.Debts.Length == after.Debts.Length ? 0 : 1
-            : before.CountDebts() - after.CountDebts();
-        return (ReferenceEquals(after, before) ? task : task with { Ledger = after }, debts);
+        if (ReferenceEquals(after, before))
+            return (task, 0);
+        return (task with { Ledger = after }, CountEndedDebts(before, after));
     }
 
-    /// <returns>The task, and how many times were dismissed that were no debts.</returns>
-    private static (TaskRecord Task, int Others) MarkRuns(
+    private static long CountEndedDebts(Ledger before, Ledger after)
+    {
+        if (before.Terms.OnlyLatest)
+            return before.Debts.Length == after.Debts.Length ? 0 : 1;
+        return before.CountDebts() - after.CountDebts();
+    }
+
+    /// <summary>
+    /// Marks the runs and skips of the dismissed times. Also counts the dismissed times that were no debts.
+    /// </summary>
+    private static (TaskRecord Task, int TimesWithoutDebt) MarkRuns(
         StateTables tables, TaskRecord before, TaskRecord after, DismissRun command)
     {
         var firstMs = command.ScheduledMs;
         var lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
         if (after.Ledger is { } ledger)
         {
-            // The ledger has kept its older debts, because they end only together.
+            // The older debts are only counted, and end only together. This command has not ended them.
             if (lastMs <= ledger.OlderUntilMs)
                 return (after, 0);
 
-            // The ledger remembers several times at once, for those that have no run yet.
+            // Times without a run cannot get a mark, so the ledger remembers up to when they are dismissed.
             var former = before.Ledger!;
-            var untilMs = ledger.FreeUntilMs > former.FreeUntilMs
-                ? ledger.FreeUntilMs
-                : Math.Min(former.DismissedUntilMs, ledger.FreeUntilMs);
+            var hasFreedTimes = ledger.FreeUntilMs > former.FreeUntilMs;
+            var untilMs = hasFreedTimes ? ledger.FreeUntilMs : Math.Min(former.DismissedUntilMs, ledger.FreeUntilMs);
             if (untilMs > ledger.DismissedUntilMs)
                 after = after with { Ledger = ledger with { DismissedUntilMs = untilMs } };
-            if (ledger.FreeUntilMs > former.FreeUntilMs && command.UntilMs == 0)
+
+            // With only_latest, the dismissal of one time can free several times. All of them get the mark.
+            if (hasFreedTimes && command.UntilMs == 0)
             {
                 firstMs = Math.Min(firstMs, former.FreeUntilMs + 1);
                 lastMs = ledger.FreeUntilMs;
             }
         }
 
-        // Without a ledger, a row of skipped times can only be dismissed as a whole.
         var account = tables.AccountOf(before);
-        var times = account.Times.Where(timeMs => firstMs <= timeMs && timeMs <= lastMs).Select(account.At)
-            .Where(time => time.Standing != Standing.Succeeded && (before.IsWatched || time.Latest is not null
-                || (time.Skip is { } skip && firstMs <= skip.ScheduledMs && skip.LastScheduledMs <= lastMs)))
-            .DistinctBy(static time => time.ScheduledMs).ToList();
+        var times = account.Times
+            .Where(timeMs => firstMs <= timeMs && timeMs <= lastMs)
+            .Select(account.At)
+            .Where(time => CanBeMarked(before, time, firstMs, lastMs))
+            .DistinctBy(static time => time.ScheduledMs)
+            .ToList();
 
-        // A follower can still come to owe a time that has not reached it, so that row stays as it is.
+        // A follower can still come to owe a time that has not reached it, so such a time gets no mark.
         if (before is { IsFollower: true, IsWatched: true })
             times.RemoveAll(static time => time is { Standing: Standing.NotOwed, Latest: null });
         if (times.Count == 0)
             return (after, 0);
 
-        var others = times.Count(time => time is { Debt: null, Standing: not Standing.Dismissed }
-            && (time.Latest is not null || time.IsUnsettled) && time.ScheduledMs > account.OlderDebts.UntilMs);
-        (firstMs, lastMs) = account.IsOneTime ? (0, long.MaxValue) : (firstMs, times[^1].ScheduledMs);
-
-        // With only_latest, one time stands for others, but not for those of runs with their own body.
-        foreach (var own in times.Where(time =>
-            time.HasOwnBody && command.UntilMs == 0 && time.ScheduledMs != command.ScheduledMs))
+        var timesWithoutDebt = times.Count(time => CountsWithoutDebt(account, time));
+        lastMs = times[^1].ScheduledMs;
+        if (account.IsOneTime)
         {
-            after = firstMs < own.ScheduledMs ? tables.Dismiss(after, firstMs, own.ScheduledMs - 1) : after;
-            firstMs = own.ScheduledMs + 1;
+            // All runs of a one-time task do the same work, so all of them are dismissed.
+            firstMs = 0;
+            lastMs = long.MaxValue;
         }
 
-        return (firstMs <= lastMs ? tables.Dismiss(after, firstMs, lastMs) : after, others);
+        var spared = times.Where(time => IsSpared(time, command));
+        return (MarkRange(tables, after, firstMs, lastMs, spared), timesWithoutDebt);
+    }
+
+    private static bool CanBeMarked(TaskRecord task, TimeAccount time, long firstMs, long lastMs)
+    {
+        if (time.Standing == Standing.Succeeded)
+            return false;
+        if (task.IsWatched || time.Latest is not null)
+            return true;
+
+        // One row of the history can stand for several skipped times. Without a ledger, only the whole row can be
+        // dismissed.
+        return time.Skip is { } skip && firstMs <= skip.ScheduledMs && skip.LastScheduledMs <= lastMs;
+    }
+
+    /// <summary>Whether the time is newly dismissed, and is not already counted among the ended debts.</summary>
+    private static bool CountsWithoutDebt(TaskAccount account, TimeAccount time)
+    {
+        if (time.Debt is not null || time.Standing == Standing.Dismissed)
+            return false;
+        var hasSomethingToDismiss = time.Latest is not null || time.IsUnsettled;
+        return hasSomethingToDismiss && time.ScheduledMs > account.OlderDebts.UntilMs;
+    }
+
+    /// <summary>
+    /// With only_latest, the dismissal of one time also covers other times. It does not cover a run with its own body,
+    /// because that run is separate work.
+    /// </summary>
+    private static bool IsSpared(TimeAccount time, DismissRun command) =>
+        time.HasOwnBody && command.UntilMs == 0 && time.ScheduledMs != command.ScheduledMs;
+
+    /// <summary>Marks all times from the first to the last as dismissed, except for the spared times.</summary>
+    private static TaskRecord MarkRange(
+        StateTables tables, TaskRecord task, long firstMs, long lastMs, IEnumerable<TimeAccount> spared)
+    {
+        foreach (var time in spared)
+        {
+            if (firstMs < time.ScheduledMs)
+                task = tables.Dismiss(task, firstMs, time.ScheduledMs - 1);
+            firstMs = time.ScheduledMs + 1;
+        }
+
+        return firstMs <= lastMs ? tables.Dismiss(task, firstMs, lastMs) : task;
+    }
+
+    /// <summary>Ends the open runs that a dismissal stops, and stores the task. Returns the stored record.</summary>
+    private static TaskRecord Store(StateTables tables, TaskRecord record, TaskRecord after, DismissRun command)
+    {
+        if (record.Ordering.DismissalStopsSending)
+            after = OrderRules.EndDismissed(after, command);
+        if (record.RetriesForTime)
+            after = RetryWindow.EndDismissed(after, command);
+
+        // The person who has dismissed an old failure may still want to look at it, so the task expires anew.
+        if (record.KeptUntilMs != 0)
+            after = after with { ExpireAtMs = command.ExpireAtMs };
+        return tables.Change(record, after with { Revision = record.Revision + 1 });
+    }
+
+    /// <summary>Reports each ended debt to the followers, if the task is in order or some task has needs.</summary>
+    private static void PassToFollowers(StateTables tables, TaskRecord before, TaskRecord after, long nowMs)
+    {
+        if (after.Followers.IsEmpty)
+            return;
+        if (!after.Ordering.WaitsForEarlierTimes && tables.Needs.IsEmpty)
+            return;
+
+        foreach (var timeMs in new RecordAccount(before).Debts.Select(static debt => debt.ScheduledMs))
+        {
+            var hasEnded = before.Ledger!.Owes(timeMs) && !after.Ledger!.Owes(timeMs);
+            if (!hasEnded)
+                continue;
+
+            // In order, a time that is still to come is reported later, when the schedule skips it.
+            var isReportedLater = after.Ordering.DismissalStopsSending && after.IsStillDue(timeMs);
+            if (!isReportedLater)
+                tables.Chains.TimeDismissed(after.Id, timeMs, nowMs);
+        }
+    }
+
+    /// <summary>
+    /// Lets a backfill go on with its next run. If the person says that the work was done by hand
+    /// (<c>RunsFollowers</c>), the followers start as after a success.
+    /// </summary>
+    private static void ContinueChain(StateTables tables, TaskRecord task, DismissRun command)
+    {
+        var time = command.RunsFollowers ? tables.AccountOf(task).At(command.ScheduledMs) : null;
+        var doneByHand = time is { Standing: Standing.Dismissed } ? time : null;
+        if (task.Backfill is not null)
+            tables.Backfills.Dismissed(task.Id, doneByHand?.ScheduledMs ?? 0, command.NowMs);
+        if (doneByHand is not null && !Backfills.HasYetToDo(task, doneByHand.ScheduledMs, tables))
+            tables.Chains.DoneByHand(task, doneByHand, command.NowMs);
+    }
+
+    /// <summary>The time up to which future due times are dismissed, or 0 for none.</summary>
+    private static long DismissedAheadUntilMs(TaskRecord task, long nowMs, ClusterVersion version)
+    {
+        // With StoredDismissals, the ledger also keeps a limit that has passed.
+        var untilMs = task.Ledger?.DismissedUntilMs ?? 0;
+        return version.Has(Rule.StoredDismissals) && untilMs <= nowMs ? 0 : untilMs;
     }
 }

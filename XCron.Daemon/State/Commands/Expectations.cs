@@ -7,8 +7,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// What the proposer of an atomic batch has read. Runs and pauses of tasks are no part of it, so only a change by a
-/// user makes an expectation fail.
+/// Lets an atomic batch notice that something has changed since its proposer read it. An expectation has the name of a
+/// task, queue, calendar or set, and a hash of what the proposer saw. The hash is 0 if nothing had that name.
+/// <see cref="BatchHandler"/> refuses the batch unless all expectations hold. The hash of a task covers only its id and
+/// its definition, so a run or a pause does not refuse the batch.
 /// </summary>
 internal static class Expectations
 {
@@ -29,15 +31,20 @@ internal static class Expectations
     public static Expectation OfCalendar(string name, StoredCalendar? calendar) =>
         new() { Calendar = name, Hash = calendar?.Hash ?? 0 };
 
-    /// <summary>Together with an expectation for each of these tasks, it says that the set has no other.</summary>
+    /// <summary>
+    /// Only counts the tasks. With an expectation for each of them, this proves that the set has no others.
+    /// </summary>
     public static Expectation OfSet(string name, TaskId[] tasks) => new() { Set = name, Hash = tasks.Length };
 
-    public static bool Holds(Expectation expected, ITaskLookup state) => expected.Equals(expected.SubjectCase switch
+    public static bool Holds(Expectation expected, ITaskLookup state) => expected.Equals(CurrentOf(expected, state));
+
+    /// <summary>What a proposer would expect of the same subject now. Null if the expectation has no subject.</summary>
+    private static Expectation? CurrentOf(Expectation expected, ITaskLookup state) => expected.SubjectCase switch
     {
         Expectation.SubjectOneofCase.Task => OfTask(expected.Task, state.FindHolder(expected.Task)),
         Expectation.SubjectOneofCase.Queue => OfQueue(expected.Queue, state.Queues.Find(expected.Queue)?.Limits),
         Expectation.SubjectOneofCase.Calendar => OfCalendar(expected.Calendar, state.Calendars.Find(expected.Calendar)),
         Expectation.SubjectOneofCase.Set => OfSet(expected.Set, state.Sets.Of(expected.Set)),
         _ => null,
-    });
+    };
 }

@@ -20,6 +20,9 @@ internal static class FinishHandler
             FinishRules.RequireKnown(attempt.Outcome);
             if (tables.Tasks.Find(new TaskId(attempt.TaskId)) is not { } record)
                 continue;
+
+            // OneTimeRules is a fast path for the usual success of a one-time task. If neither rule returns a record,
+            // the result is ignored, for example because the session no longer has this attempt.
             var after = OneTimeRules.Succeed(record, attempt, session)
                 ?? FinishRules.Record(record, attempt, session, tables.Version);
             if (after is null)

@@ -5,14 +5,17 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State.Commands;
 
-/// <summary>Creates, changes and deletes queues.</summary>
+/// <summary>
+/// Applies the commands that create, change and delete queues, and stores how many runs wait in each.
+/// </summary>
 internal static class QueueHandlers
 {
     public static bool IsValid(SetQueue command) =>
-        command.Name is not ("" or TaskQueue.Default) && LimitsAfter(command, null).AreValid;
+        command.Name is not ("" or TaskQueue.Default) && LimitsAfter(command, before: null).AreValid;
 
-    /// <param name="command">The command.</param>
-    /// <param name="before">Null for a new queue.</param>
+    /// <summary>
+    /// A limit that the command leaves out stays as it was. <paramref name="before"/> is null for a new queue.
+    /// </summary>
     public static QueueLimits LimitsAfter(SetQueue command, QueueLimits? before) => new()
     {
         MaxConcurrent = command.HasMaxConcurrent ? command.MaxConcurrent : before?.MaxConcurrent ?? 0,
@@ -34,10 +37,11 @@ internal static class QueueHandlers
             tables.Queues.Add(command.Name, limits);
         else
             queue.Limits = limits;
-        Note(tables, command.Name, queue is null ? null : before, limits);
+        NoteInJournal(tables, command.Name, queue is null ? null : before, limits);
         tables.Observers.QueueChanged();
 
-        // Shards may have moved: any process may have claimed a callback that it has not sent yet.
+        // A pause also stops the attempts that are claimed and not yet sent. Shards may have moved, so any session may
+        // have such an attempt.
         if (limits.IsPaused && !before.IsPaused && queue is { Running: > 0 })
             tables.Owners.Recalled(static _ => true, index);
         return new ApplyResult(ResultCode.Ok);
@@ -47,13 +51,15 @@ internal static class QueueHandlers
     {
         if (tables.Queues.Find(command.Name) is not { } queue)
             return new ApplyResult(ResultCode.NoSuchQueue);
+
+        // Old failed one-time tasks do not keep a queue in use. They are removed with it.
         if (queue.Tasks > tables.KeptInQueues.CountOf(queue.Name) || queue.Running > 0)
             return new ApplyResult(ResultCode.QueueInUse);
         foreach (var kept in tables.KeptInQueues.Of(queue.Name))
             tables.Displace(tables.Find(kept));
 
         tables.Queues.Remove(queue);
-        Note(tables, command.Name, queue.Limits, null);
+        NoteInJournal(tables, command.Name, queue.Limits, after: null);
         tables.Observers.QueueChanged();
         return new ApplyResult(ResultCode.Ok);
     }
@@ -68,20 +74,27 @@ internal static class QueueHandlers
             queue.Waiting = wait.Waiting;
     }
 
-    private static void Note(StateTables tables, string name, QueueLimits? before, QueueLimits? after)
+    /// <summary>The limits are null before a create, and after a delete.</summary>
+    private static void NoteInJournal(StateTables tables, string name, QueueLimits? before, QueueLimits? after)
     {
-        if (before == after)
-            return;
-        var action = before is null ? ChangeAction.Create
-            : after is null ? ChangeAction.Delete
-            : before with { IsPaused = after.IsPaused } != after ? ChangeAction.Update
-            : after.IsPaused ? ChangeAction.Pause
-            : ChangeAction.Resume;
-        tables.Changes.Note(ChangeKind.Queue, name, action, MessageOf(before), MessageOf(after));
-
-        static QueueMessage? MessageOf(QueueLimits? limits) => limits is null ? null : new QueueMessage
-        {
-            MaxConcurrent = limits.MaxConcurrent, MaxPerSecond = limits.MaxPerSecond, Paused = limits.IsPaused,
-        };
+        if (before != after)
+            tables.Changes.Note(ChangeKind.Queue, name, ActionOf(before, after), MessageOf(before), MessageOf(after));
     }
+
+    private static ChangeAction ActionOf(QueueLimits? before, QueueLimits? after)
+    {
+        if (before is null)
+            return ChangeAction.Create;
+        if (after is null)
+            return ChangeAction.Delete;
+        var changesMoreThanPause = (before with { IsPaused = after.IsPaused }) != after;
+        if (changesMoreThanPause)
+            return ChangeAction.Update;
+        return after.IsPaused ? ChangeAction.Pause : ChangeAction.Resume;
+    }
+
+    private static QueueMessage? MessageOf(QueueLimits? limits) => limits is null ? null : new QueueMessage
+    {
+        MaxConcurrent = limits.MaxConcurrent, MaxPerSecond = limits.MaxPerSecond, Paused = limits.IsPaused,
+    };
 }

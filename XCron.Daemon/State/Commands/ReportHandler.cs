@@ -5,7 +5,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State.Commands;
 
-/// <summary>Applies the report of a worker.</summary>
+/// <summary>
+/// Applies what the worker of a long job reports: that it is still running, has succeeded or has failed.
+/// <see cref="ReportRules"/> decides the response, and whether the task changes.
+/// </summary>
 internal static class ReportHandler
 {
     public static ApplyResult Apply(StateTables tables, ReportRun report)

@@ -8,8 +8,8 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Opens a failed or cancelled run again if <see cref="ManualRunCheck"/> allows it. It waits for its turn like a
-/// manual run. An open run in order gets its next attempt now.
+/// Applies retryRun as <see cref="ManualRunCheck"/> decides. A failed or cancelled run is opened again with its id, and
+/// waits for its turn like a manual run. A run that is open and waits for a retry can get its next attempt now.
 /// </summary>
 internal static class RetryRunHandler
 {

@@ -10,9 +10,13 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Opens a manual run if <see cref="ManualRunCheck"/> allows it. It is granted immediately to the owner of the task.
-/// In a named queue, and for a repair, it waits for its turn. The schedule does not change. A finished task is finished
-/// again when the run ends.
+/// Applies runTask, which opens a manual run if <see cref="ManualRunCheck"/> allows it. The first attempt is granted to
+/// the owner of the task at once. In a named queue, and for a repair, the run waits for its turn instead. The schedule
+/// does not change. A finished task is finished again when the run ends.
+/// <para>
+/// The command asks for a run now (<c>ScheduledMs</c> is 0), for a past time, or for the repetition of an ended run
+/// (<c>Again</c> has the id of that run).
+/// </para>
 /// </summary>
 internal static class RunTaskHandler
 {
@@ -39,40 +43,43 @@ internal static class RunTaskHandler
         var nowMs = command.NowMs;
         var (scheduledMs, afterRun, body, owner) = open;
 
-        // With the id of its time, a run with its own body could come back with the task's body once it is forgotten.
+        // A run with its own body is numbered like a repetition. If it had the id of its time and was forgotten, a
+        // later run could send the same id with the task's body.
         var sequence = command.Again.Length > 0 || !body.IsEmpty
             ? RunSequences.OfRepetition(record, scheduledMs, nowMs, tables.Version)
             : RunSequences.OfRunByHand(record, scheduledMs, nowMs, tables.Version);
+        var marks = body.IsEmpty ? MarksOfKind(account, command, scheduledMs, tables.Version) : RunMarks.OwnBody;
+        marks |= InheritedMarks(account, command, scheduledMs, sequence, tables.Version);
+
+        // A person who runs a one-time task again takes its dismissal back.
+        if (account.IsOneTime && tables.Version.Has(Rule.DismissalsFailNothing))
+            marks &= ~RunMarks.Dismissed;
+
         var run = OpenRun.New(sequence, scheduledMs, nowMs - scheduledMs, nowMs, tables.Version) with
         {
             IsByHand = true,
             AfterRun = afterRun,
-            Marks = body.IsEmpty ? KindOf(account, command, scheduledMs, tables.Version) : RunMarks.OwnBody,
+            Marks = marks,
         };
-        if (tables.Version.Has(Rule.StoredDismissals) && command is not { ScheduledMs: 0, Again: "" }
-            && account.At(scheduledMs) is var time && time.ScheduledMs == scheduledMs
-            && (time is not { Result: null, Debt: null } || record.Settled?.IsDismissed(scheduledMs) == true))
-            run = run with { Marks = run.Marks | MarksOf(time, sequence != scheduledMs, tables.Version) };
-        if (account.IsOneTime && tables.Version.Has(Rule.DismissalsFailNothing))
-            run = run with { Marks = run.Marks & ~RunMarks.Dismissed };
-
         if (command.ScheduledMs != 0 && tables.Version.Has(Rule.RetriesById))
         {
-            // A forgotten failure is open again if its id comes back.
+            // The task may have forgotten a failed run with this id, which the log of failures still lists. That run is
+            // now open again.
             run = WorkRules.Begin(account, run);
             if (tables.Failures.IsUnrepeated(record.Id.Value, scheduledMs, sequence))
                 tables.Reopen(record.Id, sequence);
         }
 
+        var addsBody = !body.IsEmpty && record.OwnBodies?.Find(scheduledMs) is null;
         var after = DueRules.Open(record, run, owner, nowMs) with
         {
             Revision = record.Revision + 1,
             Phase = record.IsFinished ? TaskPhase.Scheduled : record.Phase,
             ExpireAtMs = 0,
             History = RunHistory.AddByHand(record.History, 1),
-            OwnBodies = body.IsEmpty || record.OwnBodies?.Find(scheduledMs) is not null
-                ? record.OwnBodies
-                : OwnBodies.Add(record.OwnBodies, new OwnBody(scheduledMs, body), record.Runs),
+            OwnBodies = addsBody
+                ? OwnBodies.Add(record.OwnBodies, new OwnBody(scheduledMs, body), record.Runs)
+                : record.OwnBodies,
         };
         tables.Change(record, after);
         tables.Changes.NoteRun(record, run, body);
@@ -83,20 +90,58 @@ internal static class RunTaskHandler
 
     private static ApplyResult Ok(ChangeResult answer) => new(ResultCode.Ok, answer.Encode());
 
-    /// <summary>All runs of a one-time task do the same work. A repetition is extra if its first run was.</summary>
-    private static RunMarks KindOf(TaskAccount account, RunTask command, long timeMs, ClusterVersion version) =>
-        !version.Has(Rule.SettledTimes) ? RunMarks.None
-        : account.IsOneTime
-            ? account.At(timeMs).Standing == Standing.Succeeded ? RunMarks.RepeatsSuccess : RunMarks.None
-        : command.Again.Length > 0 ? (account.At(timeMs).Latest?.Marks ?? RunMarks.None) & RunMarks.OffSchedule
-        : (command.Extra || command.ScheduledMs == 0) && SettledRules.AreKeptBy(account.Task) ? RunMarks.OffSchedule
-        : RunMarks.None;
+    /// <summary>Marks a run that repeats a one-time task's success, or whose time the schedule does not have.</summary>
+    private static RunMarks MarksOfKind(TaskAccount account, RunTask command, long timeMs, ClusterVersion version)
+    {
+        if (!version.Has(Rule.SettledTimes))
+            return RunMarks.None;
 
-    /// <summary>A new run of a dismissed time is dismissed too. One with the id of a failure continues it.</summary>
-    private static RunMarks MarksOf(TimeAccount time, bool isRepetition, ClusterVersion version) =>
-        time.Standing == Standing.Dismissed ? RunMarks.Dismissed
-        : time is { HasFailed: true, IsUnsettled: true } && !isRepetition ? RunMarks.HadFailed
-        : !isRepetition || !version.Has(Rule.MarkedRepetitions) ? RunMarks.None
-        : time.Standing == Standing.Succeeded ? RunMarks.RepeatsSuccess
-        : (time.Latest?.Marks ?? RunMarks.None) & RunMarks.RepeatsSuccess;
+        // All runs of a one-time task do the same work.
+        if (account.IsOneTime)
+            return account.At(timeMs).Standing == Standing.Succeeded ? RunMarks.RepeatsSuccess : RunMarks.None;
+
+        // A repetition is off the schedule if the run before it was.
+        if (command.Again.Length > 0)
+            return LatestMarksOf(account.At(timeMs)) & RunMarks.OffSchedule;
+
+        var isOffSchedule = command.Extra || command.ScheduledMs == 0;
+        return isOffSchedule && SettledRules.AreKeptBy(account.Task) ? RunMarks.OffSchedule : RunMarks.None;
+    }
+
+    /// <summary>
+    /// The marks that a new run gets from what has happened to its time before.
+    /// <para>
+    /// Example: Monday was dismissed, so a new run for Monday is dismissed too. Tuesday has failed, so a new run with
+    /// the id of that failure is marked as having failed until it succeeds.
+    /// </para>
+    /// </summary>
+    private static RunMarks InheritedMarks(
+        TaskAccount account, RunTask command, long timeMs, long sequence, ClusterVersion version)
+    {
+        var isRunForNow = command is { ScheduledMs: 0, Again: "" };
+        if (isRunForNow || !version.Has(Rule.StoredDismissals))
+            return RunMarks.None;
+
+        var time = account.At(timeMs);
+        if (time.ScheduledMs != timeMs)
+            return RunMarks.None;
+        var hasPast = time.Result is not null || time.Debt is not null
+            || account.Task.Settled?.IsDismissed(timeMs) == true;
+        if (!hasPast)
+            return RunMarks.None;
+        if (time.Standing == Standing.Dismissed)
+            return RunMarks.Dismissed;
+
+        // The first run of a time has that time as its number.
+        var isRepetition = sequence != timeMs;
+        if (!isRepetition)
+            return time is { HasFailed: true, IsUnsettled: true } ? RunMarks.HadFailed : RunMarks.None;
+        if (!version.Has(Rule.MarkedRepetitions))
+            return RunMarks.None;
+        return time.Standing == Standing.Succeeded
+            ? RunMarks.RepeatsSuccess
+            : LatestMarksOf(time) & RunMarks.RepeatsSuccess;
+    }
+
+    private static RunMarks LatestMarksOf(TimeAccount time) => time.Latest?.Marks ?? RunMarks.None;
 }

@@ -3,14 +3,21 @@ using XCron.Daemon.State.Encodings;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Writes and reads a CreateTasksResult without the generated classes, because this is needed for every create.
+/// Writes and reads the results of a create or a batch, one <see cref="StepResult"/> for each task or step. The bytes
+/// are a CreateTasksResult of protobuf. Every create needs them, so the generated classes are not used.
 /// </summary>
 internal static class StepResults
 {
-    private const uint AnswerTag = (1 << 3) | WireTag.Bytes;
-    private const uint CodeTag = (1 << 3) | WireTag.Varint;
-    private const uint IdTag = (2 << 3) | WireTag.Varint;
-    private const uint ExistingTag = (3 << 3) | WireTag.Varint;
+    private const int AnswerField = 1;
+    private const uint AnswerTag = (AnswerField << 3) | WireTag.Bytes;
+
+    // The fields within an answer.
+    private const int CodeField = 1;
+    private const int IdField = 2;
+    private const int ExistingField = 3;
+    private const uint CodeTag = (CodeField << 3) | WireTag.Varint;
+    private const uint IdTag = (IdField << 3) | WireTag.Varint;
+    private const uint ExistingTag = (ExistingField << 3) | WireTag.Varint;
 
     public static byte[] Encode(ReadOnlySpan<StepResult> answers)
     {
@@ -22,10 +29,10 @@ internal static class StepResults
         var writer = new WireWriter(encoded);
         foreach (var answer in answers)
         {
-            writer.WriteLength(1, SizeOf(answer));
-            writer.WriteNumber(1, (ulong)answer.Code);
-            writer.WriteNumber(2, (ulong)answer.Id.Value);
-            writer.WriteNumber(3, answer.Existing ? 1UL : 0);
+            writer.WriteLength(AnswerField, SizeOf(answer));
+            writer.WriteNumber(CodeField, (ulong)answer.Code);
+            writer.WriteNumber(IdField, (ulong)answer.Id.Value);
+            writer.WriteNumber(ExistingField, answer.Existing ? 1UL : 0);
         }
 
         return encoded;
@@ -89,8 +96,12 @@ internal static class StepResults
         + WireWriter.SizeOfNumber(answer.Existing ? 1UL : 0);
 }
 
-/// <summary>The result of creating one task.</summary>
+/// <summary>The result of creating one task, or of one step of a batch.</summary>
 /// <param name="Code">A <see cref="ResultCode"/>.</param>
 /// <param name="Id">The id of the new task, or of an existing task with the same name.</param>
 /// <param name="Existing">Whether the same task already existed under this name.</param>
-internal readonly record struct StepResult(int Code, TaskId Id, bool Existing);
+internal readonly record struct StepResult(int Code, TaskId Id, bool Existing)
+{
+    /// <summary>A result that has only a code, and names no task.</summary>
+    public static StepResult Of(int code) => new(code, Id: default, Existing: false);
+}

@@ -8,20 +8,25 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Deletes a task unless it has followers, is needed, or a worker may have one of its runs. Runs that were not claimed
-/// before this point in the log never will be. A later result finds no task and is ignored.
+/// Deletes a task, unless it has followers, another task names it in needs, a worker may have one of its runs, or it is
+/// in a backfill. Runs that were not claimed before this point in the log never will be. A later result finds no task
+/// and is ignored.
 /// </summary>
 internal static class DeleteTaskHandler
 {
+    /// <paramref name="isChecked"/> says that the delete is a step of a batch that was checked as a whole.
     public static ApplyResult Apply(StateTables tables, DeleteTask command, LogIndex index, bool isChecked = false)
     {
         if (tables.Find(command.TaskId, command.Name) is not { } record)
             return new ApplyResult(ResultCode.UnknownTask);
 
-        if (Refuse(tables, record, isChecked ? null : tables.Order) is not ResultCode.Ok and var code)
+        var code = Refuse(tables, record, isChecked ? null : tables.Order);
+        if (code != ResultCode.Ok)
             return new ApplyResult(code);
 
         tables.Delete(record);
+
+        // A session may have claimed an attempt and not sent it yet. It must learn that the task is gone.
         var isRunning = record.Runs.CountUnderWay() > 0;
         if (isRunning)
             tables.Owners.Recalled(record.Runs.HasClaimOf, index);
@@ -29,17 +34,25 @@ internal static class DeleteTaskHandler
         return new ApplyResult(ResultCode.Ok, answer.Encode());
     }
 
-    /// <summary>Returns a <see cref="ResultCode"/>. Without an order, needs are not judged.</summary>
-    public static int Refuse(ITaskLookup state, TaskRecord record, Order? order) =>
-        !record.Followers.IsEmpty ? ResultCode.HasFollowers
-        : order?.Refuses(record, default) == true ? ResultCode.BreaksOrder
-        : record.FindJobAtWork(state.Version) is not null ? ResultCode.JobAtWork
-        : Backfills.FirstOf(record, state) is not null ? ResultCode.InBackfill
-        : ResultCode.Ok;
+    /// <summary>
+    /// Returns a <see cref="ResultCode"/>. If <paramref name="order"/> is null, the needs of other tasks are not
+    /// checked.
+    /// </summary>
+    public static int Refuse(ITaskLookup state, TaskRecord record, Order? order)
+    {
+        if (!record.Followers.IsEmpty)
+            return ResultCode.HasFollowers;
+        if (order is not null && order.Refuses(record, after: default))
+            return ResultCode.BreaksOrder;
+        if (record.FindJobAtWork(state.Version) is not null)
+            return ResultCode.JobAtWork;
+        return Backfills.FirstOf(record, state) is not null ? ResultCode.InBackfill : ResultCode.Ok;
+    }
 }
 
 /// <summary>
-/// Pauses and resumes tasks. The next due time stays unchanged. After the resume, it counts as missed if it has passed.
+/// Pauses and resumes tasks. A pause leaves the next due time as it is. If that time has passed by the resume, it
+/// counts as missed. A pause can have an end (<c>UntilMs</c>); 0 means that it lasts until a person resumes the task.
 /// </summary>
 internal static class PauseHandler
 {
@@ -52,18 +65,26 @@ internal static class PauseHandler
         if (stopsBackfill)
             tables.Backfills.Paused(record.Id, BackfillWords.Pause);
 
-        // This can be a repeated call of a client that got no response.
+        // Pausing a paused task is no error, because a client that got no response repeats its call.
         var changesTask = !record.IsPausedWithoutEnd && record.CanPause;
         if (!changesTask && !stopsBackfill && !record.IsPausedOnPurpose)
             return new ApplyResult(ResultCode.NothingToPause);
 
+        // The details of the pause are null if the command has no author.
         var pause = tables.Changes.Pause;
         var untilMs = TakesEnd(record) ? command.UntilMs : 0;
         if (untilMs != 0 || record.RetriesForTime)
-            (pause ??= new()).UntilMs = untilMs;
+        {
+            pause ??= new PauseMessage();
+            pause.UntilMs = untilMs;
+        }
+
         if (changesTask)
-            tables.Change(
-                record, record with { Revision = record.Revision + 1, Phase = TaskPhase.Paused, Pause = pause });
+        {
+            var paused = record with { Revision = record.Revision + 1, Phase = TaskPhase.Paused, Pause = pause };
+            tables.Change(record, paused);
+        }
+
         if (changesTask || stopsBackfill)
             tables.Changes.Note(ChangeAction.Pause, record, new() { UntilMs = untilMs });
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
@@ -88,12 +109,19 @@ internal static class PauseHandler
     }
 
     /// <summary>
-    /// Nobody puts an end to a pause that another person, a restore or a service has begun without one.
+    /// Whether a pause command may set the end of the pause. It may for a new pause, and for a pause that has an end
+    /// already. If another person, a restore or a service has paused the task without an end, it stays that way.
     /// </summary>
-    public static bool TakesEnd(TaskRecord record) =>
-        record is { Phase: not TaskPhase.Paused, CanPause: true } or { Pause.UntilMs: not 0 };
+    public static bool TakesEnd(TaskRecord record)
+    {
+        var isNewPause = record is { Phase: not TaskPhase.Paused, CanPause: true };
+        return isNewPause || record.Pause is { UntilMs: not 0 };
+    }
 
-    /// <summary>A backfill can begin on a paused task, so a pause of such a task stops it too.</summary>
+    /// <summary>
+    /// Whether the task is in a running backfill, which a pause stops. A backfill can begin on a paused task, so this
+    /// can be true even if the task is paused already.
+    /// </summary>
     public static bool StopsBackfill(TaskRecord record, ITaskLookup state) =>
         Backfills.FirstOf(record, state) is { Backfill.Active.StoppedBy: "" };
 
@@ -111,16 +139,18 @@ internal static class PauseHandler
         if (!command.ReplacesDue)
             return after;
 
+        // The command has the times that the pause has cost in one of two forms: only their number, or their range.
         if (command.Missed > 0)
         {
-            var skipped = RunEnding.Skipped(record.NextDueMs, SkipReason.Misfire, command.Missed, command.NowMs, 0);
+            var skipped = RunEnding.Skipped(
+                record.NextDueMs, SkipReason.Misfire, command.Missed, command.NowMs, node: 0);
             after = RunEnding.Overtake(after, record.NextDueMs, version).WithEnded(skipped);
         }
 
         if (command.Skipped is { } times)
         {
             after = RunEnding.Overtake(DebtRules.Name(after, command.Owed), record.NextDueMs, version);
-            after = RunEnding.Miss(after, times, SkipReason.Pause, command.NowMs, 0);
+            after = RunEnding.Miss(after, times, SkipReason.Pause, command.NowMs, node: 0);
         }
 
         after = after with

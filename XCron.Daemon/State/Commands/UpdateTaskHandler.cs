@@ -10,15 +10,13 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Commands;
 
 /// <summary>
-/// Changes the definition of a task and, if the schedule has changed, its due time. A new name replaces the old one,
-/// which is then free. Runs that have begun continue with their bodies. If the time of a one-time task has come, it
-/// cannot change, because the task would run twice.
+/// Changes the definition of a task. If the schedule has changed, the command has <c>ReplacesDue</c> and the new due
+/// time. A new name replaces the old name, which is then free. Runs that have begun keep their bodies. Once the time of
+/// a one-time task has come, that time cannot change, because the task would run twice.
 /// </summary>
 internal static class UpdateTaskHandler
 {
-    /// <param name="tables">The state.</param>
-    /// <param name="command">The update.</param>
-    /// <param name="isChecked">Whether it is a step of a batch whose links were checked as a whole.</param>
+    /// <paramref name="isChecked"/> says that the update is a step of a batch that was checked as a whole.
     public static ApplyResult Apply(StateTables tables, UpdateTask command, bool isChecked = false)
     {
         if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
@@ -31,7 +29,13 @@ internal static class UpdateTaskHandler
 
         EncodedDefinition definition = command.Definition;
         var name = definition.Utf8Name;
-        var proposed = command.ReplacesDue ? command.Plan ?? PlanRules.Outdate(record.Plan) : record.Plan;
+
+        // New due times need a new calendar plan. If the command has none, the owner plans the task again.
+        var proposed = record.Plan;
+        if (command.ReplacesDue)
+            proposed = command.Plan ?? PlanRules.Outdate(record.Plan);
+
+        // Refuse has checked these three lookups.
         tables.Queues.TryFind(definition, out var queue);
         tables.Calendars.TryPlan(definition, proposed, out var plan);
         new Linking(tables).FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: false);
@@ -41,52 +45,38 @@ internal static class UpdateTaskHandler
         var after = Update(record, command, queue, tables.Version) with { Plan = plan };
         after = after with { Links = ChainLinks.OfSorted(predecessor, record.Followers) };
 
-        if (definition.Watch.OnlyLatest && tables.Version.Has(Rule.LastingDismissals))
-            after = DebtRules.FreeDismissed(after, tables.Failures, tables.Version);
+        after = UpdateWatch(tables, record, after, command);
 
-        // A follower has no option of its own. Its chain decides whether it stays watched.
-        if (!after.IsFollower || (!record.IsFollower && !tables.Version.Has(Rule.FollowersKeepDebts)))
-            after = DebtRules.Watch(after, definition.Watch, command.NowMs);
-        if (!name.IsEmpty && !name.SequenceEqual(record.Definition.Utf8Name))
+        // An old failed one-time task may still have the new name, and gives it up.
+        var hasNewName = !name.IsEmpty && !name.SequenceEqual(record.Definition.Utf8Name);
+        if (hasNewName)
             tables.Displace(tables.FindByName(definition.Name));
-        tables.Redefine(record, OrderRules.Switch(record, WaitForEnds(after)), name);
-        if (command is { ReplacesDue: true, Skipped: { } skipped })
-            tables.Chains.TimesPassed(record, command.Owed, skipped.LastMs, command.NowMs);
-        if (command.Coming is not null)
-            tables.Chains.TimesDismissedAhead(record.Id, command.Coming, command.NowMs);
-        if (command.CorrectedMs != 0)
-        {
-            foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(record.Id)!, tables.Find, command.CorrectedMs))
-                tables.Change(ahead, right);
-        }
-
-        if (command.Rewinds)
-            ChainRewind.Apply(tables, record.Id, command.CorrectedMs);
+        tables.Redefine(record, OrderRules.Switch(record, ClearDueIfWaiting(after)), name);
+        UpdateChain(tables, record, command);
         return new ApplyResult(ResultCode.Ok, record.ToChangeResult().Encode());
     }
 
-    /// <summary>Null if the update is possible. Without an order, its links were checked as part of a batch.</summary>
+    /// <summary>
+    /// Returns the refusal, or null if the update is possible. <paramref name="order"/> is null for a step of a batch.
+    /// The check of the whole batch has then covered cycles, in_order and needs.
+    /// </summary>
     public static ApplyResult? Refuse(ITaskLookup state, TaskRecord record, UpdateTask command, Order? order)
     {
-        if (Refuse(record, command) is not ResultCode.Ok and var own)
-            return own == ResultCode.TimeIsOver ? new(own, record.ToChangeResult().Encode()) : new ApplyResult(own);
+        var code = Refuse(record, command);
+        if (code == ResultCode.TimeIsOver)
+            return new ApplyResult(code, record.ToChangeResult().Encode());
+        if (code != ResultCode.Ok)
+            return new ApplyResult(code);
 
-        EncodedDefinition definition = command.Definition;
-        if (definition.Name is not "" and var name && state.FindHolder(name) is { } holder && holder.Id != record.Id)
-            return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder.Id, 0).Encode());
-        var code = !state.Queues.TryFind(definition, out _) ? ResultCode.NoSuchQueue
-            : !state.Calendars.TryPlan(definition, null, out _) ? ResultCode.NoSuchCalendar
-            : !record.Followers.IsEmpty && definition.Name != record.Definition.Name
-                && !(command.Renames && order is null) ? ResultCode.HasFollowers
-            : new Linking(state).FindPredecessor(definition, record.Id, out _, mayBeCycle: order is not null);
-        if (code == ResultCode.Ok && order?.Refuses(record, definition) == true)
-            code = ResultCode.BreaksOrder;
-        if (code == ResultCode.Ok && RelinksStep(state, record, definition))
-            code = ResultCode.InBackfill;
+        var name = command.Definition.View.Name;
+        if (name.Length > 0 && state.FindHolder(name) is { } holder && holder.Id != record.Id)
+            return new ApplyResult(ResultCode.NameTaken, new ChangeResult(holder.Id, RunSequence: 0).Encode());
+
+        code = CheckLinks(state, record, command, order);
         return code == ResultCode.Ok ? null : new ApplyResult(code);
     }
 
-    /// <summary>Whether a step of a backfill would get another place in its chain.</summary>
+    /// <summary>Whether the task is in a backfill, and the update changes what it runs after.</summary>
     public static bool RelinksStep(ITaskLookup state, TaskRecord record, EncodedDefinition definition) =>
         Backfills.FirstOf(record, state) is not null && definition.After != record.Definition.After;
 
@@ -96,16 +86,20 @@ internal static class UpdateTaskHandler
     public static int Refuse(TaskRecord record, UpdateTask command)
     {
         EncodedDefinition definition = command.Definition;
-        if (!definition.TryRead(out var type, out _, out _)
-            || type != record.Definition.Type
-            || !DueChange.IsValid(command.NextDueMs, command.NextDelayMs, 0)
-            || (command is { ReplacesDue: true, NextDueMs: 0 } && definition.After is null
-                && !definition.IsManual))
+        if (!definition.TryRead(out var type, out _, out _) || type != record.Definition.Type)
             return ResultCode.Invalid;
-        if (!record.IsInOrder && definition.IsInOrder && HasSettledTimeToCome(record, command))
+        if (!DueChange.IsValid(command.NextDueMs, command.NextDelayMs, 0))
+            return ResultCode.Invalid;
+
+        // Only a follower and a task with @manual can do without a due time.
+        var removesDueTime = command is { ReplacesDue: true, NextDueMs: 0 };
+        if (removesDueTime && definition.After is null && !definition.IsManual)
+            return ResultCode.Invalid;
+
+        var beginsOrder = !record.IsInOrder && definition.IsInOrder;
+        if (beginsOrder && HasSettledTimeToCome(record, command))
             return ResultCode.SettledTimeToCome;
-        if (record.Runs.HasOwnBody
-            && !(record with { DefinitionBytes = command.Definition.ToByteArray() }).TakesOwnBodies)
+        if (record.Runs.HasOwnBody && !TakesOwnBodiesAfter(record, command))
             return ResultCode.BodyStillNeeded;
         return command.ReplacesDue && type == TaskType.OneShot && record.NextDueMs == 0
             ? ResultCode.TimeIsOver
@@ -118,20 +112,90 @@ internal static class UpdateTaskHandler
     public static TaskRecord Preview(TaskRecord record, UpdateTask command, ClusterVersion version)
     {
         var after = Update(record, command, record.Queue, version);
-        return WaitForEnds(after with
+        return ClearDueIfWaiting(after with
         {
             Plan = command.ReplacesDue ? command.Plan : record.Plan,
 
-            // Only whether it follows matters here, and the predecessor may not have an id yet.
+            // Any id will do: it only matters that the task is a follower, and its predecessor may have no id yet.
             Links = after.Definition.After is null ? null : new ChainLinks(record.Id, []),
         });
     }
 
-    /// <summary>A follower has no next due time, so any dismissal of its future counts.</summary>
-    private static bool HasSettledTimeToCome(TaskRecord task, UpdateTask command) =>
-        OrderRules.SendsSettledTime(command.ReplacesDue ? ReplaceDue(task, command) : task)
-        || (task is { IsFollower: true, Ledger: { } ledger }
-            && ledger.DismissedUntilMs > Math.Max(command.NowMs, ledger.SkipUntilMs));
+    /// <summary>
+    /// Checks what the new definition refers to, and who refers to the task. Returns a <see cref="ResultCode"/>.
+    /// </summary>
+    private static int CheckLinks(ITaskLookup state, TaskRecord record, UpdateTask command, Order? order)
+    {
+        EncodedDefinition definition = command.Definition;
+        if (!state.Queues.TryFind(definition, out _))
+            return ResultCode.NoSuchQueue;
+        if (!state.Calendars.TryPlan(definition, null, out _))
+            return ResultCode.NoSuchCalendar;
+
+        // Followers refer to the task by its name. Only a batch can give them the new name in the same log entry.
+        var isInBatch = order is null;
+        var renamesPredecessor = !record.Followers.IsEmpty && definition.Name != record.Definition.Name;
+        if (renamesPredecessor && !(command.Renames && isInBatch))
+            return ResultCode.HasFollowers;
+
+        var linking = new Linking(state).FindPredecessor(definition, record.Id, out _, mayBeCycle: !isInBatch);
+        if (linking != ResultCode.Ok)
+            return linking;
+        if (order is not null && order.Refuses(record, definition))
+            return ResultCode.BreaksOrder;
+        return RelinksStep(state, record, definition) ? ResultCode.InBackfill : ResultCode.Ok;
+    }
+
+    private static bool TakesOwnBodiesAfter(TaskRecord record, UpdateTask command) =>
+        (record with { DefinitionBytes = command.Definition.ToByteArray() }).TakesOwnBodies;
+
+    /// <summary>
+    /// Whether the task would still send a time that owes nothing, which in_order does not allow. Example: on Monday,
+    /// somebody dismisses Tuesday. in_order cannot begin until Tuesday's run has passed.
+    /// </summary>
+    private static bool HasSettledTimeToCome(TaskRecord task, UpdateTask command)
+    {
+        if (OrderRules.SendsSettledTime(command.ReplacesDue ? ReplaceDue(task, command) : task))
+            return true;
+
+        // A follower has no next due time, so any dismissal of its future counts.
+        return task is { IsFollower: true, Ledger: { } ledger }
+            && ledger.DismissedUntilMs > Math.Max(command.NowMs, ledger.SkipUntilMs);
+    }
+
+    /// <summary>Starts, changes or ends the ledger, as done_within and only_latest of the new definition say.</summary>
+    private static TaskRecord UpdateWatch(StateTables tables, TaskRecord before, TaskRecord after, UpdateTask command)
+    {
+        var terms = command.Definition.View.Watch;
+        if (terms.OnlyLatest && tables.Version.Has(Rule.LastingDismissals))
+            after = DebtRules.FreeDismissed(after, tables.Failures, tables.Version);
+
+        // A follower has no done_within of its own. Its chain decides whether it stays watched. Without
+        // FollowersKeepDebts, a task first loses its ledger when it becomes a follower.
+        var keepsLedger = after.IsFollower && (before.IsFollower || tables.Version.Has(Rule.FollowersKeepDebts));
+        return keepsLedger ? after : DebtRules.Watch(after, terms, command.NowMs);
+    }
+
+    /// <summary>
+    /// Reports skipped and dismissed times to the followers, and corrects the chain after a wrong clock.
+    /// </summary>
+    private static void UpdateChain(StateTables tables, TaskRecord before, UpdateTask command)
+    {
+        if (command is { ReplacesDue: true, Skipped: { } skipped })
+            tables.Chains.TimesPassed(before, command.Owed, skipped.LastMs, command.NowMs);
+        if (command.Coming is not null)
+            tables.Chains.TimesDismissedAhead(before.Id, command.Coming, command.NowMs);
+
+        // CorrectedMs is the right time after a clock was ahead, or 0.
+        if (command.CorrectedMs != 0)
+        {
+            foreach (var (ahead, right) in ClockRules.Rewind(tables.Find(before.Id)!, tables.Find, command.CorrectedMs))
+                tables.Change(ahead, right);
+        }
+
+        if (command.Rewinds)
+            ChainRewind.Apply(tables, before.Id, command.CorrectedMs);
+    }
 
     private static TaskRecord Update(
         TaskRecord record, UpdateTask command, TaskQueue? queue, ClusterVersion version)
@@ -144,35 +208,47 @@ internal static class UpdateTaskHandler
             Queue = queue,
             FormerName = command.Renames ? record.Definition.Name : record.FormerName,
             Runs = KeepBodies(record, definition, version),
-            HasForgotten = record.HasForgotten || (version.Has(Rule.NotedForgetting)
-                && definition.KeptRuns > record.Definition.KeptRuns
-                && new RecordAccount(record).ForgottenUntilMs != 0),
+            HasForgotten = record.HasForgotten || HidesForgetting(record, definition, version),
         };
-        if (version.Has(Rule.FormerUrls)
-            && definition.Url != record.Definition.Url)
+        if (version.Has(Rule.FormerUrls) && definition.Url != record.Definition.Url)
             after = MarkUrlChanged(after);
         if (!command.ReplacesDue)
             return after;
 
         after = ReplaceDue(after, command);
-        return version.Has(Rule.FutureDebtsEnd) && command.NowMs != 0
-            && after is { IsFollower: false, Ledger.Debts: [.., var last] } && last.ScheduledMs > command.NowMs
-            ? DebtRules.EndSchedule(after, command.NowMs, command.NowMs, version)
-            : after;
+        if (!version.Has(Rule.FutureDebtsEnd) || command.NowMs == 0 || after.IsFollower)
+            return after;
+
+        // Debts of future times belong to the old schedule.
+        var hasFutureDebts = after.Ledger is { Debts: [.., var last] } && last.ScheduledMs > command.NowMs;
+        return hasFutureDebts ? DebtRules.EndSchedule(after, command.NowMs, command.NowMs, version) : after;
     }
 
+    /// <summary>
+    /// Whether the history has dropped runs and now gets more room. It then no longer looks full, so the record must
+    /// store that runs are missing.
+    /// </summary>
+    private static bool HidesForgetting(TaskRecord record, EncodedDefinition definition, ClusterVersion version) =>
+        version.Has(Rule.NotedForgetting)
+        && definition.KeptRuns > record.Definition.KeptRuns
+        && new RecordAccount(record).ForgottenUntilMs != 0;
+
+    /// <summary>Moves the task to its new schedule, and records the times of the old schedule that it skips.</summary>
     private static TaskRecord ReplaceDue(TaskRecord task, UpdateTask command)
     {
         task = DebtRules.Name(task, command.Owed);
         var queuedMs = command.DropsQueued ? command.QueuedDueMs : task.QueuedDueMs;
-        if (command.NowMs != 0 && task.QueuedDueMs != 0 && task.QueuedDueMs != queuedMs)
+        var losesQueuedTime = task.QueuedDueMs != 0 && task.QueuedDueMs != queuedMs;
+
+        // Before 0.4, the command had no time, and a dropped time was not recorded.
+        if (losesQueuedTime && command.NowMs != 0)
         {
             var dropped = new SkippedTimes { FirstMs = task.QueuedDueMs, LastMs = task.QueuedDueMs, Count = 1 };
-            task = RunEnding.Miss(task, dropped, SkipReason.NewSchedule, command.NowMs, 0);
+            task = RunEnding.Miss(task, dropped, SkipReason.NewSchedule, command.NowMs, node: 0);
         }
 
         if (command.Skipped is { } skipped)
-            task = RunEnding.Miss(task, skipped, SkipReason.NewSchedule, command.NowMs, 0);
+            task = RunEnding.Miss(task, skipped, SkipReason.NewSchedule, command.NowMs, node: 0);
         return task with
         {
             NextDueMs = command.NextDueMs,
@@ -192,21 +268,32 @@ internal static class UpdateTaskHandler
         OwnBodies = task.OwnBodies?.MapFailures(static run => run with { IsUrlChanged = true }),
     };
 
-    /// <summary>A follower has no due time, and neither has a task with @delay while a run is open.</summary>
-    private static TaskRecord WaitForEnds(TaskRecord task) =>
-        task.IsFollower || (task.Runs.Any(static run => !run.HasOwnBody) && task.Definition.DelayMs != 0)
-            ? task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }
-            : task;
+    /// <summary>
+    /// Removes the due time of a task that waits for the end of a run. A follower waits for its predecessor, and a task
+    /// with @delay for its own open run.
+    /// </summary>
+    private static TaskRecord ClearDueIfWaiting(TaskRecord task)
+    {
+        var waitsForEndOfRun = task.IsFollower
+            || (task.Runs.Any(static run => !run.HasOwnBody) && task.Definition.DelayMs != 0);
+        return waitsForEndOfRun ? task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 } : task;
+    }
 
+    /// <summary>
+    /// If the task gets a new body, each open run that has begun keeps the body that it has sent so far.
+    /// </summary>
     private static OpenRuns KeepBodies(TaskRecord record, EncodedDefinition definition, ClusterVersion version)
     {
         var body = record.Definition.Body;
         if (record.Runs.IsEmpty || body.SequenceEqual(definition.Body))
             return record.Runs;
 
-        var kept = body.ToArray();
-        var mayTake = version.Has(Rule.WaitingRunsTakeUpdates);
+        var oldBody = body.ToArray();
+        var mayTakeNewBody = version.Has(Rule.WaitingRunsTakeUpdates);
         return record.Runs.Map(run =>
-            run with { Body = run.HasOwnBody || (mayTake && run.IsUntouched) ? null : run.Body ?? kept });
+        {
+            var needsOldBody = !run.HasOwnBody && !(mayTakeNewBody && run.IsUntouched);
+            return run with { Body = needsOldBody ? run.Body ?? oldBody : null };
+        });
     }
 }

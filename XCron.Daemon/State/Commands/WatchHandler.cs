@@ -5,10 +5,19 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State.Commands;
 
-/// <summary>Names the due times of tasks that do not move, and makes debts outstanding.</summary>
+/// <summary>
+/// Applies the command by which <c>DebtWatch</c> marks debts as outstanding when their deadline has passed. Usually, a
+/// claim adds a due time to the ledger. A paused or waiting task has no claims, so this command also adds its due
+/// times.
+/// <para>
+/// Example: a task is paused on Monday. At Tuesday's deadline, the command adds Tuesday as a debt, and marks it.
+/// </para>
+/// </summary>
 internal static class WatchHandler
 {
-    /// <summary>Returns Changed if a task has changed since it was read. Its times are then not named.</summary>
+    /// <summary>
+    /// Returns Changed if a task has changed since it was read. The due times of that task are then not added.
+    /// </summary>
     public static ApplyResult Apply(StateTables tables, WatchDebts command)
     {
         tables.Observers.DeadlinesJudged(command.NowMs);
@@ -24,7 +33,7 @@ internal static class WatchHandler
             else if (hasTimes)
                 code = ResultCode.Changed;
 
-            // A deadline holds whatever has happened since.
+            // A deadline has passed even if the task has changed, so this does not depend on the revision.
             ledger = DebtRules.Mark(ledger, command.NowMs);
             if (!ReferenceEquals(ledger, record.Ledger))
                 tables.Change(record, record with { Revision = record.Revision + 1, Ledger = ledger });
