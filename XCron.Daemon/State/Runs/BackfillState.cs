@@ -3,13 +3,17 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
 
-/// <summary>What a task remembers about backfills. Immutable. Do not modify its messages.</summary>
+/// <summary>
+/// What a task remembers about backfills. A backfill sends a range of past times through a chain, one run after the
+/// other. Each task that takes part is a step, and the first task stores the backfill itself. <c>Backfills</c> and
+/// <c>BackfillRules</c> change this state. Immutable. Do not modify its messages.
+/// </summary>
 internal sealed record BackfillState
 {
     public const int MaxTimes = 1000;
     public const int MaxSteps = 200;
 
-    /// <summary>For all steps of a backfill together.</summary>
+    /// <summary>How many times all steps of a backfill together can leave out.</summary>
     public const int MaxLeftOut = 10_000;
 
     /// <summary>How many of its backfills a task remembers.</summary>
@@ -17,21 +21,23 @@ internal sealed record BackfillState
 
     public static BackfillState None { get; } = new();
 
-    /// <summary>While the task is a step of a backfill: the task that has that backfill. Otherwise 0.</summary>
+    /// <summary>While this task is a step of a backfill: the task that stores the backfill. Otherwise 0.</summary>
     public TaskId FirstTask { get; init; }
 
-    /// <summary>Its run at which the backfill has stopped, or null. The history may have forgotten that run.</summary>
+    /// <summary>
+    /// The run of this task at which the backfill has stopped, or null. The history may have forgotten it.
+    /// </summary>
     public FinishedRun? StoppedRun { get; init; }
 
     /// <summary>
-    /// Times up to this one have waited for the run of a backfill, so none is skipped for being late.
+    /// Due times up to this time had to wait for a run of a backfill, so they are not skipped for being late.
     /// </summary>
     public long DelayedUntilMs { get; init; }
 
-    /// <summary>Those that began at this task, oldest first. Invariant: all but the last have ended.</summary>
+    /// <summary>The backfills that began at this task, oldest first. Invariant: all but the last have ended.</summary>
     public ImmutableArray<Backfill> All { get; init; } = [];
 
-    /// <summary>The one that has not ended, or null.</summary>
+    /// <summary>The backfill that has not ended, or null. A backfill has ended when it has no times left.</summary>
     public Backfill? Active => All is [.., { Times.Count: > 0 } last] ? last : null;
 
     /// <summary>Null if there is nothing to store.</summary>
@@ -49,18 +55,33 @@ internal sealed record BackfillState
             All = [.. message.Backfills],
         };
 
-    /// <summary>Says in the words of a line why no task can have this state, or returns null.</summary>
-    public static string? Refusal(BackfillStateMessage message) =>
-        message.Backfills.Count > MaxKept || message.Backfills.SkipLast(1).Any(static one => one.Times.Count > 0)
-            ? $"backfill.all must have at most {MaxKept} elements, and only the last can have times"
-        : message.Backfills is [.., { Times.Count: > 0 } active] && !IsValid(active)
-            ? "the last of backfill.all must have sorted times that fit total and done, and a step among its steps"
-        : null;
+    /// <summary>Returns why no task can have this state, or null. The text names the fields as a backup does.</summary>
+    public static string? Refusal(BackfillStateMessage message)
+    {
+        var backfills = message.Backfills;
+        if (backfills.Count > MaxKept || backfills.SkipLast(1).Any(static earlier => earlier.Times.Count > 0))
+            return $"backfill.all must have at most {MaxKept} elements, and only the last can have times";
+        if (backfills is [.., { Times.Count: > 0 } active] && !IsValid(active))
+            return "the last of backfill.all must have sorted times that fit total and done, and a step among its "
+                + "steps";
+        return null;
+    }
 
-    public static bool IsValid(Backfill active) =>
-        active is { Times: [> 0, ..], Total: <= MaxTimes, Done: >= 0, Steps.Count: <= MaxSteps, Step: >= 0 }
-        && active.Step < active.Steps.Count && active.Done + active.Times.Count == active.Total
-        && active.Times.Zip(active.Times.Skip(1)).All(static pair => pair.First < pair.Second);
+    /// <summary>
+    /// Checks a backfill that has not ended. Its <c>Times</c> are the times that are not done yet, and its <c>Step</c>
+    /// is the index of the step whose turn it is.
+    /// </summary>
+    public static bool IsValid(Backfill active)
+    {
+        if (active is not { Total: <= MaxTimes, Steps.Count: <= MaxSteps })
+            return false;
+        var times = active.Times;
+        var hasCurrentStep = active.Step >= 0 && active.Step < active.Steps.Count;
+        var countsAddUp = active.Done >= 0 && active.Done + times.Count == active.Total;
+        var beginsWithValidTime = times.Count > 0 && times[0] > 0;
+        return hasCurrentStep && countsAddUp && beginsWithValidTime
+            && times.Zip(times.Skip(1)).All(static pair => pair.First < pair.Second);
+    }
 
     public BackfillStateMessage ToMessage() => new()
     {

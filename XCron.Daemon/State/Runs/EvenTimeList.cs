@@ -4,18 +4,30 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// A set of exact times, as rows with even gaps. So a schedule takes one row for as long as it keeps its rhythm.
-/// Invariant: each row begins after the last time of the row before it.
+/// Treats a list of <see cref="EvenTimes"/> as a set of times, for <see cref="SettledTimes"/>. Each row has a first
+/// time, a step, and the number of times that follow the first (<c>More</c>). Invariant: each row begins after the last
+/// time of the row before it.
+/// <para>
+/// Example: Monday to Friday at 06:00 is one row, with a step of one day and 4 more times. Without Wednesday, it is two
+/// rows: Monday and Tuesday, and Thursday and Friday.
+/// </para>
 /// </summary>
 internal static class EvenTimeList
 {
     public static long LastMs(this EvenTimes row) => row.FirstMs + (row.StepMs * row.More);
 
-    public static bool Has(this RepeatedField<EvenTimes> rows, long timeMs) =>
-        IndexAt(rows, timeMs) is >= 0 and var index && rows[index] is var row && timeMs <= row.LastMs()
-        && (row.More == 0 || (timeMs - row.FirstMs) % row.StepMs == 0);
+    public static bool Has(this RepeatedField<EvenTimes> rows, long timeMs)
+    {
+        var index = IndexAt(rows, timeMs);
+        if (index < 0)
+            return false;
+        var row = rows[index];
+        if (timeMs > row.LastMs())
+            return false;
+        return row.More == 0 || (timeMs - row.FirstMs) % row.StepMs == 0;
+    }
 
-    /// <summary>The times from one up to and including another, oldest first.</summary>
+    /// <summary>The times of the set within a range, which includes both ends. Oldest first.</summary>
     public static IEnumerable<long> Between(this RepeatedField<EvenTimes> rows, long firstMs, long lastMs)
     {
         foreach (var row in rows.Skip(Math.Max(0, IndexAt(rows, firstMs))).TakeWhile(row => row.FirstMs <= lastMs))
@@ -33,13 +45,17 @@ internal static class EvenTimeList
         var index = SplitAfter(rows, timeMs);
         rows.Insert(index, new EvenTimes { FirstMs = timeMs });
 
-        // The parts of a row that was split may fit their other neighbours now.
-        var at = Math.Max(0, index - 2);
-        for (var joins = 0; joins < 4 && at + 1 < rows.Count; joins++)
-            at += TryJoin(rows, at) ? 0 : 1;
+        // The new row may fit its neighbours, and the parts of a split row may now fit their other neighbours. So try
+        // the four boundaries between the two rows before the new row and the two rows after it.
+        var left = Math.Max(0, index - 2);
+        for (var boundary = 0; boundary < 4 && left + 1 < rows.Count; boundary++)
+        {
+            if (!TryJoin(rows, left))
+                left++;
+        }
     }
 
-    /// <summary>Takes out the times from one up to and including another.</summary>
+    /// <summary>Removes the times within a range, which includes both ends.</summary>
     public static void Exclude(this RepeatedField<EvenTimes> rows, long firstMs, long lastMs)
     {
         if (!rows.Between(firstMs, lastMs).Any())
@@ -50,11 +66,18 @@ internal static class EvenTimeList
     }
 
     public static bool AreValid(RepeatedField<EvenTimes> rows, long maxMs) =>
-        rows.All(row => row is { FirstMs: > 0, More: >= 0 } && (row.More == 0 ? row.StepMs == 0 : row.StepMs > 0)
-            && row.FirstMs + ((Int128)row.StepMs * row.More) <= maxMs)
+        rows.All(row => IsValid(row, maxMs))
         && rows.Zip(rows.Skip(1)).All(static pair => pair.First.LastMs() < pair.Second.FirstMs);
 
-    /// <summary>The last row that begins at this time or before it, or -1.</summary>
+    private static bool IsValid(EvenTimes row, long maxMs)
+    {
+        if (row.FirstMs <= 0 || row.More < 0)
+            return false;
+        var hasValidStep = row.More == 0 ? row.StepMs == 0 : row.StepMs > 0;
+        return hasValidStep && row.FirstMs + ((Int128)row.StepMs * row.More) <= maxMs;
+    }
+
+    /// <summary>The index of the last row that begins at this time or before it, or -1.</summary>
     private static int IndexAt(RepeatedField<EvenTimes> rows, long timeMs)
     {
         var index = rows.Count - 1;
@@ -63,15 +86,29 @@ internal static class EvenTimeList
         return index;
     }
 
-    private static long CountUpTo(EvenTimes row, long timeMs) => timeMs < row.FirstMs ? 0
-        : timeMs >= row.LastMs() ? row.More + 1L
-        : ((timeMs - row.FirstMs) / row.StepMs) + 1;
+    /// <summary>How many times of the row are at this time or before it.</summary>
+    private static long CountUpTo(EvenTimes row, long timeMs)
+    {
+        if (timeMs < row.FirstMs)
+            return 0;
+        if (timeMs >= row.LastMs())
+            return row.More + 1L;
+        return ((timeMs - row.FirstMs) / row.StepMs) + 1;
+    }
 
-    /// <summary>Lets no row reach across a time. Returns the index of the first row after it.</summary>
+    /// <summary>
+    /// Splits the row that goes on past this time, if any. Returns the index of the first row after the time.
+    /// </summary>
     private static int SplitAfter(RepeatedField<EvenTimes> rows, long timeMs)
     {
         var index = IndexAt(rows, timeMs);
-        if (index >= 0 && rows[index] is var row && CountUpTo(row, timeMs) is var count && count <= row.More)
+        if (index < 0)
+            return 0;
+
+        var row = rows[index];
+        var count = CountUpTo(row, timeMs);
+        var hasLaterTimes = count <= row.More;
+        if (hasLaterTimes)
         {
             rows[index] = RowOf(row.FirstMs, row.StepMs, count - 1);
             rows.Insert(index + 1, RowOf(row.FirstMs + (count * row.StepMs), row.StepMs, row.More - count));
@@ -80,18 +117,22 @@ internal static class EvenTimeList
         return index + 1;
     }
 
+    /// <summary>Joins a row with the next row, if all their times have the same gap.</summary>
     private static bool TryJoin(RepeatedField<EvenTimes> rows, int index)
     {
-        var one = rows[index];
+        var row = rows[index];
         var next = rows[index + 1];
-        var gapMs = next.FirstMs - one.LastMs();
-        var more = one.More + 1L + next.More;
-        if ((one.More != 0 && one.StepMs != gapMs) || (next.More != 0 && next.StepMs != gapMs) || more > int.MaxValue)
+        var gapMs = next.FirstMs - row.LastMs();
+        var more = row.More + 1L + next.More;
+        if (!FitsStep(row, gapMs) || !FitsStep(next, gapMs) || more > int.MaxValue)
             return false;
-        rows[index] = RowOf(one.FirstMs, gapMs, more);
+        rows[index] = RowOf(row.FirstMs, gapMs, more);
         rows.RemoveAt(index + 1);
         return true;
     }
+
+    /// <summary>A row with a single time fits any step.</summary>
+    private static bool FitsStep(EvenTimes row, long stepMs) => row.More == 0 || row.StepMs == stepMs;
 
     private static EvenTimes RowOf(long firstMs, long stepMs, long more) =>
         new() { FirstMs = firstMs, StepMs = more == 0 ? 0 : stepMs, More = (int)more };

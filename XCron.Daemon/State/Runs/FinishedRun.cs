@@ -3,15 +3,19 @@ using Google.Protobuf;
 
 namespace XCron.Daemon.State.Runs;
 
-/// <summary>The result of a run, or of its last attempt.</summary>
+/// <summary>
+/// A row of a task's history: the result of a run, or one or more due times that were skipped. The same type also holds
+/// the result of a single failed attempt, as in <see cref="OpenRun.LastAttempt"/>. Immutable.
+/// </summary>
 internal sealed record FinishedRun
 {
     /// <summary>The <see cref="ProgressMillionths"/> of work that is complete.</summary>
     public const int Whole = 1_000_000;
 
-    // Every run pays for each field, and few have any of these.
+    // Few runs have an address, a worker or a log. So these share one object, which is null for all other runs.
     private readonly RareFields? _rare;
 
+    /// <summary>The number of the run within its task, see <see cref="RunId"/>.</summary>
     public required long Sequence { get; init; }
 
     public required long ScheduledMs { get; init; }
@@ -31,14 +35,16 @@ internal sealed record FinishedRun
         init => _rare = RareFields.Of(value, Worker, Log);
     }
 
-    /// <summary>The instance that had the long job, as it has named itself.</summary>
+    /// <summary>The name that the worker of a long job has reported for itself.</summary>
     public string Worker
     {
         get => _rare?.Worker ?? "";
         init => _rare = RareFields.Of(Address, value, Log);
     }
 
-    /// <summary>The last log of its worker. Only the newest run and the open failure have it.</summary>
+    /// <summary>
+    /// The last log that the worker has reported. Only the newest run and the task's open failure keep it.
+    /// </summary>
     public string Log
     {
         get => _rare?.Log ?? "";
@@ -62,13 +68,13 @@ internal sealed record FinishedRun
     /// <summary>The id of the run that this one followed, or empty.</summary>
     public string AfterRun { get; init; } = "";
 
-    /// <summary>The last message of its worker. Only the newest run has it, unless the task is watched.</summary>
+    /// <summary>The worker's last message. Only the newest run keeps it, unless the task is watched.</summary>
     public string Message { get; init; } = "";
 
     /// <summary>Whether the response was still open at the timeout, so that xcron closed the connection.</summary>
     public bool HasHungUp { get; init; }
 
-    /// <summary>For a run, of all its attempts.</summary>
+    /// <summary>What the service may have done. For a run, this covers all its attempts.</summary>
     public Work Work { get; init; }
 
     /// <summary>The last progress that the worker of a failed attempt reported, or 0.</summary>
@@ -76,13 +82,15 @@ internal sealed record FinishedRun
 
     public double? Progress => ProgressMillionths == 0 ? null : (double)ProgressMillionths / Whole;
 
-    /// <summary>The earlier attempt that <see cref="Work"/> is due to, or null if it is due to the last one.</summary>
+    /// <summary>
+    /// The earlier attempt that has caused the value of <see cref="Work"/>. Null if the last attempt has.
+    /// </summary>
     public FinishedRun? DecidingAttempt { get; init; }
 
     /// <summary>For skipped due times: how many, from <see cref="ScheduledMs"/> on. 0 if it is not recorded.</summary>
     public long Missed { get; init; }
 
-    /// <summary>The last of them if there are several, otherwise 0.</summary>
+    /// <summary>The last skipped due time if there are several, otherwise 0.</summary>
     public long MissedUntilMs { get; init; }
 
     /// <summary>The last due time that this entry is about.</summary>
@@ -99,17 +107,26 @@ internal sealed record FinishedRun
 
     public bool IsOfBackfill => Marks.HasFlag(RunMarks.Backfill);
 
-    /// <summary>Whether it has failed. Cancelling its retry does not undo that.</summary>
+    /// <summary>Whether the run has failed. A failed run whose retry was cancelled still counts as failed.</summary>
     public bool IsFailure => Status == RunStatus.Failed || Marks.HasFlag(RunMarks.HadFailed);
 
-    /// <summary>Whether one of its scheduled times is within these, which are both included.</summary>
+    /// <summary>Whether the scheduled times of this row overlap a range, which includes both ends.</summary>
     public bool Touches(long firstMs, long lastMs) => ScheduledMs <= lastMs && firstMs <= LastScheduledMs;
 
-    /// <summary>Such as "attempt 1, at 33 %: silent since …". Empty if the last attempt has decided.</summary>
-    public string WorkDetail => DecidingAttempt is not { } attempt ? "" : string.Create(
-        CultureInfo.InvariantCulture,
-        $"attempt {attempt.Attempt}{(attempt.Progress is { } done ? $", at {(int)Math.Round(done * 100)} %" : "")}: "
-        + $"{attempt.Error}");
+    /// <summary>
+    /// Describes the <see cref="DecidingAttempt"/>, such as "attempt 1, at 33 %: silent since …". Empty if there is
+    /// none.
+    /// </summary>
+    public string WorkDetail
+    {
+        get
+        {
+            if (DecidingAttempt is not { } attempt)
+                return "";
+            var progress = attempt.Progress is { } done ? $", at {(int)Math.Round(done * 100)} %" : "";
+            return string.Create(CultureInfo.InvariantCulture, $"attempt {attempt.Attempt}{progress}: {attempt.Error}");
+        }
+    }
 
     private sealed record RareFields(string Address, string Worker, string Log)
     {
@@ -118,6 +135,7 @@ internal sealed record FinishedRun
     }
 }
 
+/// <summary>How a run has ended. The numbers are stored.</summary>
 internal enum RunStatus
 {
     Ok = 0,

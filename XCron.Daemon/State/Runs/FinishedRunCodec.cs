@@ -16,9 +16,10 @@ internal static class FinishedRunCodec
     public static FinishedRun? RunOf(FinishedRunMessage? message) =>
         message is null ? null : Read(message.ToByteArray());
 
-    /// <summary>Returns an encoded RunHistoryMessage that has this run before the runs of another one.</summary>
+    /// <summary>Returns a copy of an encoded RunHistoryMessage, with this run added at its beginning.</summary>
     public static byte[] Prepend(FinishedRun run, ReadOnlySpan<byte> history)
     {
+        // A writer without a buffer only counts the bytes.
         var measured = new FieldWriter([]);
         Write(ref measured, RunHistoryMessage.RunsFieldNumber, run);
         var longer = new byte[measured.Length + history.Length];
@@ -28,12 +29,13 @@ internal static class FinishedRunCodec
         return longer;
     }
 
-    /// <summary>Reads the next field if it is this one, with a FinishedRunMessage. Otherwise returns null.</summary>
+    /// <summary>Reads a run if the next field has this number. Otherwise returns null.</summary>
     public static FinishedRun? Read(ref FieldReader outer, int field) =>
         outer.Has(field) ? Read(outer.Bytes(field)) : null;
 
     public static FinishedRun Read(ReadOnlySpan<byte> message)
     {
+        // The reader only moves forward, so the fields must be read in the order of their numbers.
         var fields = new FieldReader(message);
         var run = new FinishedRun
         {

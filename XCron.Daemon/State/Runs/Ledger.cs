@@ -5,54 +5,66 @@ namespace XCron.Daemon.State.Runs;
 
 /// <summary>
 /// The due times that a watched task still owes. A task is watched if it has done_within, or follows the successes of a
-/// watched task. Immutable.
+/// watched task. <c>DebtRules</c> changes the ledger. Immutable. A time of 0 means none.
+/// <para>
+/// The state cannot compute due times, so commands bring them along. A due time is "named" once a command has added it
+/// as a debt. The ledger lists a limited number of debts. Beyond that, it only counts the oldest times
+/// (<see cref="OlderCount"/>), or with in_order the newest (<see cref="LaterCount"/>).
+/// </para>
 /// </summary>
 internal sealed record Ledger
 {
     public const int MaxDebts = 1000;
 
-    /// <summary>With in_order, so many waiting times are listed. The other places are for dismissals ahead.</summary>
+    /// <summary>
+    /// With in_order, how many waiting times are listed. The remaining room is for dismissals of future times.
+    /// </summary>
     public const int MaxWaiting = 900;
 
-    /// <summary>How much of its last message each remembered run keeps.</summary>
+    /// <summary>How much of the worker's last message each run in the history of a watched task keeps.</summary>
     public const int MaxMessageBytes = 256;
 
     private static readonly Comparer<Debt> ByTime =
         Comparer<Debt>.Create(static (one, other) => one.ScheduledMs.CompareTo(other.ScheduledMs));
 
-    /// <summary>The task's own, or those of the first task in its chain.</summary>
+    /// <summary>The task's done_within and only_latest. A follower has those of the first task in its chain.</summary>
     public required WatchTerms Terms { get; init; }
 
-    /// <summary>Due times up to this one owe nothing: they came before the option, or were settled together.</summary>
+    /// <summary>
+    /// Due times up to this time owe nothing: they came before the task was watched, or were settled together.
+    /// </summary>
     public long FreeUntilMs { get; init; }
 
     /// <summary>Due times up to this one are dismissed. A later dismissal can take back future ones.</summary>
     public long DismissedUntilMs { get; init; }
 
     /// <summary>
-    /// All due times before this one are named. It matters only while it is later than the task's next due time.
-    /// Setting it back is always safe.
+    /// All due times before this time are named already, for example during a pause. The value matters only while it is
+    /// later than the task's next due time. Setting it back is always safe, because naming a time twice changes
+    /// nothing.
     /// </summary>
     public long NextOwedMs { get; init; }
 
     /// <summary>When a debt last became outstanding or ended.</summary>
     public long ChangedMs { get; init; }
 
-    /// <summary>If this is not 0, the first debt stands for so many times, for which there was no room.</summary>
+    /// <summary>
+    /// If this is not 0, the first debt stands for this many times, which the ledger had no room to list.
+    /// </summary>
     public long OlderCount { get; init; }
 
-    /// <summary>The last of these older times.</summary>
+    /// <summary>The last of the times that <see cref="OlderCount"/> counts.</summary>
     public long OlderUntilMs { get; init; }
 
-    /// <summary>With in_order, the oldest times are listed, and so many later ones are outstanding too.</summary>
+    /// <summary>With in_order: how many times after the listed debts are outstanding too.</summary>
     public long LaterCount { get; init; }
 
     /// <summary>After in_order was switched off, dismissed times up to this one are still not sent.</summary>
     public long SkipUntilMs { get; init; }
 
     /// <summary>
-    /// Invariant: sorted by scheduled time, each time once. With only_latest, these are the oldest and the newest,
-    /// which takes over if a success pays only for the oldest.
+    /// Invariant: sorted by scheduled time, each time once. With only_latest, the ledger lists only the oldest and the
+    /// newest debt. If a success pays only for the oldest debt, the newest debt remains.
     /// </summary>
     public ImmutableArray<Debt> Debts { get; init; } = [];
 
@@ -80,48 +92,62 @@ internal sealed record Ledger
             }
         }
 
-        return (Terms.OnlyLatest ? Math.Min(count, 1) : count == 0 ? 0 : count + LaterCount, oldestMs);
+        return (TotalOf(count), oldestMs);
     }
 
     /// <summary>The number of times that have not succeeded, whether or not their deadline has passed.</summary>
-    public long CountDebts()
-    {
-        var count = Debts.Where(static debt => debt.State != DebtState.Dismissed).Sum(TimesOf);
-        return Terms.OnlyLatest ? Math.Min(count, 1) : count == 0 ? 0 : count + LaterCount;
-    }
+    public long CountDebts() => TotalOf(Debts.Where(static debt => debt.State != DebtState.Dismissed).Sum(TimesOf));
 
-    /// <summary>Whether the time is within those that are only counted.</summary>
+    /// <summary>Whether the time is in the range of the older times, which are counted and not listed.</summary>
     public bool IsAmongOlder(long timeMs) =>
         OlderCount != 0 && Debts[0].ScheduledMs <= timeMs && timeMs <= OlderUntilMs;
 
     /// <summary>The entry of exactly this time, also if it is dismissed; otherwise null.</summary>
-    public Debt? Find(long timeMs) => Debts.BinarySearch(new(timeMs, 0), ByTime) is >= 0 and var at ? Debts[at] : null;
+    public Debt? Find(long timeMs)
+    {
+        var index = Debts.BinarySearch(new Debt(timeMs, DeadlineMs: 0), ByTime);
+        return index >= 0 ? Debts[index] : null;
+    }
 
     /// <summary>Whether a due time that has no run yet is dismissed.</summary>
     public bool Dismisses(long timeMs) =>
         Find(timeMs) is { } debt ? debt.State == DebtState.Dismissed : timeMs <= DismissedUntilMs;
 
-    /// <summary>Ends all debts up to a time. The older times are only counted, so they end all or not at all.</summary>
-    public Ledger Free(long untilMs, long nowMs) => this with
+    /// <summary>
+    /// Ends all debts up to a time. The older times are only counted, so they can end only together. Example: the first
+    /// debt stands for Monday and Tuesday. Freeing the times up to Monday then ends no debt.
+    /// </summary>
+    public Ledger Free(long untilMs, long nowMs)
     {
-        FreeUntilMs = Math.Max(FreeUntilMs, untilMs),
-        Debts = OlderUntilMs > untilMs ? Debts : Debts.RemoveAll(debt => debt.ScheduledMs <= untilMs),
-        OlderCount = OlderUntilMs > untilMs ? OlderCount : 0,
-        OlderUntilMs = OlderUntilMs > untilMs ? OlderUntilMs : 0,
-        ChangedMs = nowMs,
-    };
+        var keepsOlder = OlderUntilMs > untilMs;
+        return this with
+        {
+            FreeUntilMs = Math.Max(FreeUntilMs, untilMs),
+            Debts = keepsOlder ? Debts : Debts.RemoveAll(debt => debt.ScheduledMs <= untilMs),
+            OlderCount = keepsOlder ? OlderCount : 0,
+            OlderUntilMs = keepsOlder ? OlderUntilMs : 0,
+            ChangedMs = nowMs,
+        };
+    }
 
     public bool Owes(long timeMs) => Find(timeMs) is { State: not DebtState.Dismissed };
 
+    /// <summary>Whether this is the debt that stands for the older times.</summary>
     public bool IsOlder(Debt debt) => OlderCount != 0 && debt.ScheduledMs == Debts[0].ScheduledMs;
 
     /// <summary>How many due times a debt stands for.</summary>
     public long TimesOf(Debt debt) => IsOlder(debt) ? OlderCount : 1;
+
+    /// <summary>Turns the number of times that the debts stand for into the number that users see.</summary>
+    private long TotalOf(long count)
+    {
+        if (Terms.OnlyLatest)
+            return Math.Min(count, 1);
+        return count == 0 ? 0 : count + LaterCount;
+    }
 }
 
-/// <summary>A due time that has not succeeded.</summary>
-/// <param name="ScheduledMs">The due time.</param>
-/// <param name="DeadlineMs">From when it is outstanding.</param>
+/// <summary>A due time that has not succeeded. From its deadline on, it is outstanding.</summary>
 internal readonly record struct Debt(long ScheduledMs, long DeadlineMs)
 {
     public DebtState State { get; init; }
@@ -129,16 +155,18 @@ internal readonly record struct Debt(long ScheduledMs, long DeadlineMs)
     /// <summary>How its latest run has ended, or null. The history may have forgotten that run.</summary>
     public RunStatus? Status { get; init; }
 
-    /// <summary>Of all its runs that have ended.</summary>
+    /// <summary>What the service may have done in all ended runs for this time.</summary>
     public Work Work { get; init; }
 }
 
-/// <summary>The numbers are stored.</summary>
+/// <summary>Whether a debt is before its deadline, past it, or dismissed. The numbers are stored.</summary>
 internal enum DebtState
 {
     InTime = 0,
     Outstanding = 1,
 
-    /// <summary>It owes nothing. It is kept until the schedule has passed it, so that it is not named again.</summary>
+    /// <summary>
+    /// The time owes nothing. The entry stays until the schedule has passed it, so that it is not named again.
+    /// </summary>
     Dismissed = 2,
 }

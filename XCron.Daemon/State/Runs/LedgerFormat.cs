@@ -5,15 +5,20 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// A <see cref="Ledger"/> as it is stored. Each debt is three numbers: its time and the span to its deadline, both as
-/// differences to the debt before, and its state, status and work. So a debt takes about seven bytes.
+/// Converts a <see cref="Ledger"/> to and from the message in records, snapshots and backups. A debt takes about seven
+/// bytes, because it is stored as three numbers that are usually small.
+/// <para>
+/// The first number is its time, minus the time of the debt before. The second is its span (from its time to its
+/// deadline), minus the span of the debt before, or minus done_within for the first debt. The third has two bits for
+/// the state, two bits for the status, and then the work. A debt never has the status Ok, so 0 means no status.
+/// </para>
 /// </summary>
 internal static class LedgerFormat
 {
-    private const int Numbers = 3;
+    private const int NumbersPerDebt = 3;
     private const int StatusShift = 2;
     private const int WorkShift = 4;
-    private const int TwoBits = 3;
+    private const int TwoBits = 0b11;
 
     private static readonly StrictParser<LedgerMessage> Parser = new(LedgerMessage.Parser);
 
@@ -74,23 +79,25 @@ internal static class LedgerFormat
     public static ImmutableArray<Debt> DebtsOf(LedgerMessage message)
     {
         var numbers = message.Debts;
-        if (numbers.Count % Numbers != 0)
+        if (numbers.Count % NumbersPerDebt != 0)
             throw new InvalidDataException($"The debts of a task have {numbers.Count} numbers.");
 
-        var debts = ImmutableArray.CreateBuilder<Debt>(numbers.Count / Numbers);
+        var debts = ImmutableArray.CreateBuilder<Debt>(numbers.Count / NumbersPerDebt);
         var timeMs = 0L;
         var spanMs = message.WithinMs;
-        for (var index = 0; index < numbers.Count; index += Numbers)
+        for (var index = 0; index < numbers.Count; index += NumbersPerDebt)
         {
-            timeMs = timeMs + numbers[index];
-            spanMs = spanMs + numbers[index + 1];
+            timeMs += numbers[index];
+            spanMs += numbers[index + 1];
             var bits = numbers[index + 2];
-            if ((DebtState)(bits & TwoBits) > DebtState.Dismissed)
+            var state = (DebtState)(bits & TwoBits);
+            var status = (RunStatus)((bits >> StatusShift) & TwoBits);
+            if (state > DebtState.Dismissed)
                 throw new InvalidDataException($"This version does not know the state {bits & TwoBits} of a debt.");
             debts.Add(new Debt(timeMs, timeMs + spanMs)
             {
-                State = (DebtState)(bits & TwoBits),
-                Status = (RunStatus)((bits >> StatusShift) & TwoBits) is not RunStatus.Ok and var ended ? ended : null,
+                State = state,
+                Status = status == RunStatus.Ok ? null : status,
                 Work = WorkWords.Read(bits >> WorkShift),
             });
         }

@@ -3,7 +3,9 @@ using Google.Protobuf;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// What an open run of a task with <c>async</c> knows about its workers: their tokens, its limits, and the last report.
+/// The part of an <see cref="OpenRun"/> that only a long job has (a task with <c>async</c>). The service accepts such a
+/// run, and its worker reports later with a token. This holds the tokens, the time limits and the last report.
+/// Immutable.
 /// </summary>
 internal sealed record LongJob
 {
@@ -50,26 +52,31 @@ internal sealed record LongJob
 
     public string Message { get; init; } = "";
 
-    /// <summary>The instance that has the attempt, as it has named itself.</summary>
+    /// <summary>The name that the worker has reported for itself.</summary>
     public string Worker { get; init; } = "";
 
-    /// <summary>The last log that it has reported.</summary>
+    /// <summary>The last log that the worker has reported.</summary>
     public string Log { get; init; } = "";
 
     public ReadOnlySpan<byte> NewestSecret => Secrets.Span[^ReportToken.SecretBytes..];
 
     public long SilentSinceMs => Math.Max(AcceptedMs, HeardMs);
 
-    /// <summary>When the attempt fails unless a report comes.</summary>
-    /// <param name="outageEndMs">Since when the cluster has been able to take reports. Silence before that proves
-    /// nothing.</param>
+    /// <summary>
+    /// When the attempt fails unless a report comes. Silence during an outage of the cluster proves nothing. So with a
+    /// heartbeat of 30 s, a job that was accepted before an outage expires at the earliest 30 s after its end.
+    /// </summary>
+    /// <param name="outageEndMs">Since when the cluster has been able to take reports.</param>
     public long ExpiryMs(long outageEndMs)
     {
+        var hasHeartbeat = HeartbeatMs != 0;
         var endMs = AcceptedMs + TimeoutMs;
-        if (HeartbeatMs != 0)
+        if (hasHeartbeat)
             endMs = Math.Min(endMs, SilentSinceMs + HeartbeatMs);
-        return AcceptedMs < outageEndMs
-            ? Math.Max(endMs, outageEndMs + (HeartbeatMs != 0 ? HeartbeatMs : GraceMs))
-            : endMs;
+        if (AcceptedMs >= outageEndMs)
+            return endMs;
+
+        var graceMs = hasHeartbeat ? HeartbeatMs : GraceMs;
+        return Math.Max(endMs, outageEndMs + graceMs);
     }
 }

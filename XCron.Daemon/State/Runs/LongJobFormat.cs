@@ -3,7 +3,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
 
-/// <summary>A <see cref="LongJob"/> as it is stored.</summary>
+/// <summary>
+/// Converts a <see cref="LongJob"/> to and from the message in records and snapshots. The message also says whether the
+/// run is stopping, so both directions take the whole run.
+/// </summary>
 internal static class LongJobFormat
 {
     private static readonly StrictParser<LongJobMessage> Parser = new(LongJobMessage.Parser);

@@ -2,11 +2,20 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
 
-/// <summary>A run that has not ended. Immutable: each transition returns the run in its next state.</summary>
+/// <summary>
+/// A run that has not ended, with the questions that rules ask about it and its transitions between the values of
+/// <see cref="RunState"/>. It is part of its task's record. Immutable: each transition returns the run in its next
+/// state.
+/// <para>
+/// A manual run, also called a run by hand, is one that a person has asked for. In this file, a run is "held" if a
+/// pause of its task keeps it from getting an attempt. That is not the hold of a task in order.
+/// </para>
+/// </summary>
 internal sealed record OpenRun
 {
     public required RunState State { get; init; }
 
+    /// <summary>The number of the run within its task, see <see cref="RunId"/>.</summary>
     public required long Sequence { get; init; }
 
     /// <summary>The due time of the run.</summary>
@@ -21,7 +30,9 @@ internal sealed record OpenRun
     /// <summary>Whether this is a manual run.</summary>
     public bool IsByHand { get; init; }
 
-    /// <summary>Whether retryRun has opened it again. It is then manual, but does not count again.</summary>
+    /// <summary>
+    /// Whether retryRun has opened the run again. It is then manual, but is not counted as a further run.
+    /// </summary>
     public bool IsReopened { get; init; }
 
     /// <summary>
@@ -57,9 +68,9 @@ internal sealed record OpenRun
     public byte[]? Body { get; init; }
 
     /// <summary>
-    /// Whether certainly no attempt of the run was sent yet. Before one is sent, this is recorded in the log
-    /// (<see cref="AttemptOutcome.Sending"/>). Known only for tasks with max_attempts 1 and for runs that were given
-    /// back.
+    /// Whether it is certain that no attempt of the run was sent yet. While this is set, a session writes
+    /// <see cref="AttemptOutcome.Sending"/> to the log before it sends. It is set only for tasks with max_attempts 1,
+    /// and for runs that were given back.
     /// </summary>
     public bool IsUnsent { get; init; }
 
@@ -72,10 +83,14 @@ internal sealed record OpenRun
     /// <summary>Whether a later due time has started a run or was skipped while this run was open.</summary>
     public bool IsOvertaken { get; init; }
 
-    /// <summary>Of the attempts that have ended. None if the run began before the cluster version 0.4.</summary>
+    /// <summary>
+    /// What the service may have done in the attempts that have ended. None if the run began before 0.4.
+    /// </summary>
     public Work Work { get; init; }
 
-    /// <summary>The attempt that <see cref="Work"/> is due to, unless that is <see cref="LastAttempt"/>.</summary>
+    /// <summary>
+    /// The attempt that has caused the value of <see cref="Work"/>. Null if <see cref="LastAttempt"/> has.
+    /// </summary>
     public FinishedRun? DecidingAttempt { get; init; }
 
     /// <summary>
@@ -88,8 +103,8 @@ internal sealed record OpenRun
     public bool IsUrlChanged { get; init; }
 
     /// <summary>
-    /// Whether it gets no further attempt for now, because it was restored paused, is in order or has retry.for.
-    /// Invariant: its task is paused.
+    /// Whether the run gets no further attempt until its task is resumed. A pause does this to a run that was restored
+    /// paused, is in order or has retry.for. Invariant: the task is paused.
     /// </summary>
     public bool IsHeld { get; init; }
 
@@ -98,7 +113,9 @@ internal sealed record OpenRun
     /// <summary>For a one-time task: when its first failed attempt began, or 0.</summary>
     public long FailingSinceMs { get; init; }
 
-    /// <summary>The same, but a retry by hand sets it back to 0. retry.for counts from here.</summary>
+    /// <summary>
+    /// retry.for counts from here. It is like <see cref="FailingSinceMs"/>, but a retry by hand resets it to 0.
+    /// </summary>
     public long RetrySinceMs { get; init; }
 
     /// <summary>For a one-time task: how many responses must_report has refused.</summary>
@@ -107,20 +124,34 @@ internal sealed record OpenRun
     /// <summary>For a one-time task: whether a person has asked for its current or next attempt.</summary>
     public bool IsAskedFor => RetrySinceMs == 0 && (IsByHand || Failures > 0);
 
-    /// <summary>The same, if retryRun has brought that attempt forward. It needs no budget.</summary>
+    /// <summary>
+    /// For a one-time task: whether retryRun has brought its attempt forward. Such an attempt does not use the budget
+    /// for retries.
+    /// </summary>
     public bool IsHastened => RetrySinceMs == 0 && Failures > 0;
 
-    /// <summary>Whether it waits for an attempt, now or later.</summary>
+    /// <summary>Whether the run waits for an attempt, now or later.</summary>
     public bool HasAttemptToCome => WaitsForSending(long.MaxValue);
 
     /// <summary>Whether an attempt has failed, and the next one has not begun.</summary>
     public bool IsRetrying => State == RunState.AwaitingRetry || (State == RunState.GivenBack && Failures > 0);
 
-    /// <summary>The earliest time of the next attempt of a retrying run. 0 also while a pause holds it.</summary>
-    public long NextAttemptMs => !IsRetrying || IsHeld ? 0 : RetryAtMs != 0 ? RetryAtMs : ClaimedMs;
+    /// <summary>The earliest time of the next attempt. 0 if the run is not retrying, or if a pause holds it.</summary>
+    public long NextAttemptMs
+    {
+        get
+        {
+            if (!IsRetrying || IsHeld)
+                return 0;
+
+            // An attempt that was given back has no retry time. It has been due since it was claimed.
+            return RetryAtMs != 0 ? RetryAtMs : ClaimedMs;
+        }
+    }
 
     /// <summary>
-    /// Whether it was dismissed during an attempt, and a pause has held it since that ended. It will never be sent.
+    /// Whether the run was dismissed during an attempt, and a pause has held it since that attempt ended. It will never
+    /// be sent again.
     /// </summary>
     public bool IsHeldAfterDismissal =>
         IsHeld && HasAttemptToCome && !MayBeAtWork && Marks.HasFlag(RunMarks.Dismissed);
@@ -168,7 +199,9 @@ internal sealed record OpenRun
     /// <summary>Whether the silence of its worker or its timeout can end the attempt.</summary>
     public bool CanExpire => IsWithWorker && RetryAtMs == 0;
 
-    /// <summary>Whether nobody has confirmed that a worker has it, and a pause keeps xcron from asking again.</summary>
+    /// <summary>
+    /// Whether a worker may have the run without having confirmed it, and a pause prevents another attempt.
+    /// </summary>
     public bool IsHeldInDoubt => IsWithWorker && IsHeld;
 
     /// <summary>Whether the run waits for its turn. Lists then show it as waiting instead of running.</summary>
@@ -191,7 +224,9 @@ internal sealed record OpenRun
         RetryAtMs = nowMs,
     };
 
-    /// <summary>Whether the run holds a slot in the queue of its task, which has this name.</summary>
+    /// <summary>
+    /// Whether the run holds a slot in the queue of its task. <paramref name="queue"/> is that queue's name.
+    /// </summary>
     public bool HoldsSlot(string queue) => State switch
     {
         RunState.Claimed => true,
@@ -199,10 +234,19 @@ internal sealed record OpenRun
         RunState.NotBegun or RunState.GivenBack or RunState.AwaitingRetry => false,
     };
 
-    /// <summary>Whether it waits until its task is resumed: the run of a follower, or one that is held.</summary>
-    public bool IsHeldBy(bool isPaused) =>
-        isPaused
-        && (IsHeld ? !CanExpire && State != RunState.Claimed : State == RunState.NotBegun && !IsByHand);
+    /// <summary>Whether the run must wait until its task is resumed.</summary>
+    public bool IsHeldBy(bool isPaused)
+    {
+        if (!isPaused)
+            return false;
+
+        // A held run finishes the attempt that it has, and waits only for the next attempt.
+        if (IsHeld)
+            return !CanExpire && State != RunState.Claimed;
+
+        // Otherwise, a pause holds only the runs that a predecessor has opened and that have not begun.
+        return State == RunState.NotBegun && !IsByHand;
+    }
 
     /// <summary>Whether its next attempt is due.</summary>
     public bool WaitsForSending(long nowMs) => State == RunState.GivenBack || (RetryAtMs != 0 && RetryAtMs <= nowMs);
@@ -220,7 +264,10 @@ internal sealed record OpenRun
         RunState.NotBegun or RunState.AwaitingRetry or RunState.Stopping => false,
     };
 
-    /// <summary>A session starts the next attempt.</summary>
+    /// <summary>
+    /// A session starts the next attempt. If the run was <see cref="RunState.Accepted"/>, no worker has confirmed the
+    /// last attempt, which now counts as failed. <paramref name="isSentAtMostOnce"/> stands for max_attempts 1.
+    /// </summary>
     public OpenRun Claim(OwnerSession session, long nowMs, bool isSentAtMostOnce) => this with
     {
         State = RunState.Claimed,
@@ -247,9 +294,10 @@ internal sealed record OpenRun
         IsReturned = Work != Work.None,
     };
 
-    /// <summary>The attempt has failed, and another one follows.</summary>
-    /// <param name="retryAtMs">The time of the next one.</param>
-    /// <param name="mayBeAccepted">No response came, so the token of a long job stays valid.</param>
+    /// <summary>
+    /// The attempt has failed, and another attempt follows at <paramref name="retryAtMs"/>. If no response came
+    /// (<paramref name="mayBeAccepted"/>), a worker may have the long job, so its token stays valid.
+    /// </summary>
     public OpenRun AwaitRetry(long retryAtMs, bool mayBeAccepted) => this with
     {
         State = RunState.AwaitingRetry,
@@ -271,7 +319,7 @@ internal sealed record OpenRun
         Job = Job! with { AcceptedMs = nowMs, Queue = queue },
     };
 
-    /// <summary>The worker has reported. Null keeps the progress or the message.</summary>
+    /// <summary>The worker has reported. A progress or a message that is null keeps its former value.</summary>
     public OpenRun Hear(long nowMs, double? progress, string? message) => this with
     {
         RetryAtMs = 0,
@@ -283,7 +331,7 @@ internal sealed record OpenRun
         },
     };
 
-    /// <summary>The long job is cancelled.</summary>
+    /// <summary>The long job is cancelled. A run that no worker has confirmed counts as accepted from now on.</summary>
     public OpenRun Stop(long nowMs, string queue) =>
         (IsWithWorker ? this : Accept(nowMs, queue)) with { State = RunState.Stopping, RetryAtMs = 0 };
 

@@ -3,15 +3,16 @@ using System.Collections;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// The open runs of a task; the default has none. The last claimed run comes first. There can be several if runs may
-/// overlap, or if there is a manual run while others are waiting for their retries. Immutable.
+/// The open runs of a task, with the searches that rules and owners need. The run that was changed last comes first. A
+/// task has several if its runs may overlap, if a manual run joins a run that waits for its retry, or if it is a
+/// follower with waiting runs. Immutable. The default value is empty.
 /// </summary>
 internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 {
     /// <summary>The usual limit of open runs of a task. Further due times wait until one of them ends.</summary>
     public const int Most = 16;
 
-    /// <summary>In order, there is one more place for the time that all the others wait for.</summary>
+    /// <summary>A task in order can have one more run, for the time that all the others wait for.</summary>
     public const int MostInOrder = Most + 1;
 
     /// <summary>How many runs of a follower can wait while it is paused or busy.</summary>
@@ -20,10 +21,10 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     /// <summary>A follower has room for its waiting runs in addition.</summary>
     public const int MostOfFollower = Most + MaxWaiting;
 
-    /// <summary>In order, a follower has one more for the repair of its oldest time.</summary>
+    /// <summary>A follower in order can have one more run, for the repair of its oldest time.</summary>
     public const int MostOfFollowerInOrder = MostOfFollower + 1;
 
-    /// <summary>The run of a backfill takes no room from the others.</summary>
+    /// <summary>The highest limit of all. The run of a backfill comes on top of the other runs.</summary>
     public const int MostWithBackfill = MostOfFollowerInOrder + 1;
 
     // Invariant: all sequences are different.
@@ -40,7 +41,9 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 
     public bool IsEmpty => Count == 0;
 
-    // These three are false if there is no run.
+    /// <summary>
+    /// Whether all runs wait for their turn. Like the next two properties, it is false without any run.
+    /// </summary>
     public bool AreWaiting => AreAll(static run => run.IsWaiting);
 
     public bool AreHeldByPause => AreAll(static run => run.IsHeldBy(isPaused: true));
@@ -49,6 +52,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 
     public bool HasOwnBody => Array.Exists(All, static run => run.HasOwnBody);
 
+    /// <summary>Whether a run had failed, and is open for more attempts.</summary>
     public bool HasFailure
     {
         get
@@ -110,7 +114,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         return null;
     }
 
-    /// <summary>Like <see cref="FindNotBegun"/>, without the runs that wait for another one of their time.</summary>
+    /// <summary>Like <see cref="FindNotBegun"/>, but skips a run that <see cref="WaitsForSameTime"/>.</summary>
     public OpenRun? FindNextToBegin(bool isPaused)
     {
         for (var index = Count - 1; index >= 0; index--)
@@ -123,8 +127,9 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     }
 
     /// <summary>
-    /// A follower with fails or ends can have several open runs for one time. The one with the highest number says
-    /// whether the time is done, so it must end last. The owner sees to that; the log does not check it.
+    /// Whether a run must wait for an earlier run of the same time. A follower that also runs after failures gets two
+    /// runs for Monday if its predecessor fails, is retried by hand, and fails again. The run with the highest number
+    /// says whether Monday is done, so it must end last. The owner keeps this order, and the applier does not check it.
     /// </summary>
     public bool WaitsForSameTime(OpenRun run)
     {
@@ -146,8 +151,8 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         OpenRun? first = null;
         foreach (var run in All)
         {
-            if (run.State == RunState.AwaitingRetry && run.RetryAtMs <= nowMs && !run.IsHeldBy(isPaused)
-                && (first is null || run.RetryAtMs < first.RetryAtMs))
+            var isDue = run.State == RunState.AwaitingRetry && run.RetryAtMs <= nowMs && !run.IsHeldBy(isPaused);
+            if (isDue && (first is null || run.RetryAtMs < first.RetryAtMs))
                 first = run;
         }
 
@@ -174,8 +179,8 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         OpenRun? first = null;
         foreach (var run in All)
         {
-            if ((run.CanExpire || (alsoHeld && run.IsHeldInDoubt))
-                && !(first?.Job!.ExpiryMs(outageEndMs) <= run.Job!.ExpiryMs(outageEndMs)))
+            var counts = run.CanExpire || (alsoHeld && run.IsHeldInDoubt);
+            if (counts && (first is null || run.Job!.ExpiryMs(outageEndMs) < first.Job!.ExpiryMs(outageEndMs)))
                 first = run;
         }
 
@@ -191,7 +196,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         return count;
     }
 
-    /// <summary>How many slots the runs hold in the queue of their task, which has this name.</summary>
+    /// <summary>How many slots the runs hold in the queue of their task. The parameter is that queue's name.</summary>
     public int CountSlots(string queue)
     {
         var count = 0;
@@ -200,7 +205,9 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         return count;
     }
 
-    /// <summary>Whether the owner of the task may have to take over an attempt that it does not have.</summary>
+    /// <summary>
+    /// Whether an attempt belongs to another session or was given back, so that the owner may have to take it over.
+    /// </summary>
     public bool HasForeign(OwnerSession owner)
     {
         foreach (var run in All)
@@ -244,11 +251,15 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
         return firstMs;
     }
 
-    /// <summary>Returns the runs with this one in first place. It replaces its previous version.</summary>
+    /// <summary>Returns the runs with this run at the front. It replaces the run that has the same sequence.</summary>
     public OpenRuns With(OpenRun run) => new([run, .. Without(run.Sequence).All]);
 
-    public OpenRuns Without(long sequence) =>
-        Find(sequence) is not { } run ? this : Count == 1 ? default : new(AllBut(run));
+    public OpenRuns Without(long sequence)
+    {
+        if (Find(sequence) is not { } run)
+            return this;
+        return Count == 1 ? default : new OpenRuns(AllBut(run));
+    }
 
     public ReadOnlySpan<OpenRun>.Enumerator GetEnumerator() => new ReadOnlySpan<OpenRun>(All).GetEnumerator();
 
@@ -262,7 +273,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 
     public override int GetHashCode() => First?.GetHashCode() ?? 0;
 
-    private bool AreAll(Predicate<OpenRun> isSo) => !IsEmpty && Array.TrueForAll(All, isSo);
+    private bool AreAll(Predicate<OpenRun> condition) => !IsEmpty && Array.TrueForAll(All, condition);
 
-    private OpenRun[] AllBut(OpenRun left) => Array.FindAll(All, run => run.Sequence != left.Sequence);
+    private OpenRun[] AllBut(OpenRun removed) => Array.FindAll(All, run => run.Sequence != removed.Sequence);
 }

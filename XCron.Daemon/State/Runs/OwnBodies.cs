@@ -4,14 +4,16 @@ using Google.Protobuf;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// The bodies that runTask has given to extra runs. Each is a piece of work of its own, with a scheduled time that no
-/// other work has. All runs for that time send the body, and only they can end its failure. The history cannot keep
-/// this, because the runs of the schedule push it out. Immutable.
+/// The request bodies that callers of runTask have given to extra runs, instead of the task's body. Each body is
+/// separate work, and is identified by a scheduled time that no other work has. All runs for that time send the body,
+/// and only these runs can repair its failure. The history cannot keep the bodies, because the runs of the schedule
+/// would push them out. Immutable.
 /// </summary>
-/// <param name="All">Oldest first. Invariant: not empty, each time once, and every open run has its body here.</param>
+/// <param name="All">Oldest first. Invariant: not empty, each time once, and every open run with its own body has that
+/// body here.</param>
 internal sealed record OwnBodies(ImmutableArray<OwnBody> All)
 {
-    /// <summary>More than a task can have open, so that there is always one to forget.</summary>
+    /// <summary>This is more than the open runs with a body, so some body can always be forgotten.</summary>
     public const int MaxKept = 2 * OpenRuns.Most;
 
     public const int MaxBodyBytes = 64 * 1024;
@@ -23,14 +25,19 @@ internal sealed record OwnBodies(ImmutableArray<OwnBody> All)
 
     public int BodyBytes => All.Sum(static own => own.Body.Length);
 
-    /// <summary>If there is no room, this forgets the oldest body without an open run, a failed one last.</summary>
+    /// <summary>
+    /// Adds a body. If there is no room, this forgets the oldest body that has neither an open run nor a failure. If
+    /// there is no such body, it forgets the oldest body without an open run.
+    /// </summary>
     public static OwnBodies Add(OwnBodies? before, OwnBody added, OpenRuns open)
     {
         var kept = before?.All.RemoveAll(own => own.ScheduledMs == added.ScheduledMs) ?? [];
         if (kept.Length >= MaxKept)
         {
-            kept = kept.Remove(
-                kept.MinBy(own => (open.FindAt(own.ScheduledMs) is not null, own.Failure is not null))!);
+            // False sorts before true, and MinBy returns the first of equal elements.
+            var leastNeeded = kept.MinBy(
+                own => (IsOpen: open.FindAt(own.ScheduledMs) is not null, HasFailed: own.Failure is not null));
+            kept = kept.Remove(leastNeeded!);
         }
 
         return new(kept.Add(added));
@@ -38,25 +45,33 @@ internal sealed record OwnBodies(ImmutableArray<OwnBody> All)
 
     public OwnBody? Find(long scheduledMs) => All.FirstOrDefault(own => own.ScheduledMs == scheduledMs);
 
-    /// <summary>Begins or ends the failure of the run's body. Only the latest failure keeps its log.</summary>
+    /// <summary>
+    /// Records how a run with its own body has ended. A failure is stored with the body, and a success or a dismissed
+    /// failure clears it. Only the latest failure keeps its log and its response.
+    /// </summary>
     public OwnBodies NoteEnd(FinishedRun run)
     {
-        if (!run.HasOwnBody || (run.Status != RunStatus.Ok && !run.IsFailure))
+        var hasResult = run.Status == RunStatus.Ok || run.IsFailure;
+        if (!run.HasOwnBody || !hasResult)
             return this;
-        var failure = run.IsFailure && !run.IsDismissed
-            ? run with { Status = RunStatus.Failed, Marks = run.Marks & ~RunMarks.HadFailed, Message = "" }
-            : null;
-        var others = failure is null ? this : MapFailures(static other => other with { Log = "", Answer = "" });
-        return new([.. others.All.Select(own =>
-            own.ScheduledMs == run.ScheduledMs ? own with { Failure = failure } : own)]);
+        if (!run.IsFailure || run.IsDismissed)
+            return WithFailure(run.ScheduledMs, failure: null);
+
+        // A failed run whose retry was cancelled is stored as a plain failure.
+        var failure = run with { Status = RunStatus.Failed, Marks = run.Marks & ~RunMarks.HadFailed, Message = "" };
+        return MapFailures(static other => other with { Log = "", Answer = "" }).WithFailure(run.ScheduledMs, failure);
     }
 
-    /// <param name="change">Returns null to end a failure.</param>
+    /// <summary>Changes each failure. The function returns null to end a failure.</summary>
     public OwnBodies MapFailures(Func<FinishedRun, FinishedRun?> change) =>
         new([.. All.Select(own => own.Failure is null ? own : own with { Failure = change(own.Failure) })]);
+
+    private OwnBodies WithFailure(long scheduledMs, FinishedRun? failure) =>
+        new([.. All.Select(own => own.ScheduledMs == scheduledMs ? own with { Failure = failure } : own)]);
 }
 
-/// <param name="ScheduledMs">That of its runs.</param>
-/// <param name="Body">As a definition stores it.</param>
-/// <param name="Failure">Its last failed run, until a run of it succeeds or is dismissed.</param>
+/// <summary>
+/// The body of the runs for one scheduled time, encoded as in a definition. <paramref name="Failure"/> is the last
+/// failed run, until a run with this body succeeds or is dismissed.
+/// </summary>
 internal sealed record OwnBody(long ScheduledMs, ByteString Body, FinishedRun? Failure = null);

@@ -27,7 +27,10 @@ internal static class ReportToken
         return Convert.FromHexString(hex, secret, out _, out _) == OperationStatus.Done;
     }
 
-    /// <summary>Whether the secret is one of these. The time does not depend on how much of it is right.</summary>
+    /// <summary>
+    /// Whether a secret is among the secrets of a run, which are stored one after the other. The comparison takes
+    /// constant time, so its duration reveals nothing.
+    /// </summary>
     public static bool IsAmong(ReadOnlySpan<byte> secret, ReadOnlySpan<byte> secrets)
     {
         var isFound = false;
@@ -36,7 +39,9 @@ internal static class ReportToken
         return isFound;
     }
 
-    /// <summary>Removes the secrets from a text that readers will see, because services repeat what they get.</summary>
+    /// <summary>
+    /// Removes the secrets from a text that users will see. A service may echo the token in its response.
+    /// </summary>
     public static string Mask(string text, ReadOnlySpan<byte> secrets)
     {
         for (; secrets.Length >= SecretBytes && text.Length >= 2 * SecretBytes; secrets = secrets[SecretBytes..])

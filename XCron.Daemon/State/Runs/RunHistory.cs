@@ -6,8 +6,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// The history of a task's finished runs. The last run is an object. Earlier ones are encoded (about 40 bytes each),
-/// because there are millions of them and few are ever read. Immutable.
+/// The latest finished runs of a task, as part of its record. The last run is an object. Earlier runs stay encoded
+/// (about 40 bytes each), because a cluster has millions of them and few are ever read. Immutable.
 /// </summary>
 internal sealed class RunHistory : IEquatable<RunHistory>
 {
@@ -35,12 +35,27 @@ internal sealed class RunHistory : IEquatable<RunHistory>
 
     public ReadOnlyMemory<byte> Earlier => _earlier;
 
-    /// <summary>Whether the invariant holds.</summary>
-    public bool IsSound => Earlier.IsEmpty
-        || (Last is not null && (Earlier.Length < MaxKept || ToList(int.MaxValue).Count <= MaxKept));
+    /// <summary>Whether the invariant of the earlier runs holds.</summary>
+    public bool IsSound
+    {
+        get
+        {
+            if (Earlier.IsEmpty)
+                return true;
+            if (Last is null)
+                return false;
+
+            // Each run takes at least a byte, so a short history need not be decoded.
+            return Earlier.Length < MaxKept || ToList(int.MaxValue).Count <= MaxKept;
+        }
+    }
 
     public static RunHistory Of(FinishedRun last) => new(last, [], 0);
 
+    /// <summary>
+    /// Returns the history with a new last run, and with at most <paramref name="keptRuns"/> runs. The former last run
+    /// loses its log, and its message is cut to <paramref name="messageBytes"/>.
+    /// </summary>
     public static RunHistory Add(
         RunHistory? before, FinishedRun run, int keptRuns = EncodedDefinition.DefaultKeptRuns, int messageBytes = 0)
     {
@@ -54,32 +69,45 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         var earlierBefore = before._earlier;
         if (run.IsFailure || run.Status == RunStatus.Ok)
         {
-            // Only the latest success and the latest failed run keep their responses. The run whose place this one
-            // takes is the last run or an earlier one.
+            // Only the latest success and the latest failure keep their responses. So a new success clears the response
+            // of the previous success, and a new failure that of the previous failure. The previous one is either the
+            // former last run or one of the earlier runs.
             var isOk = run.Status == RunStatus.Ok;
-            if (last.Status != (isOk ? RunStatus.Ok : RunStatus.Failed))
-                earlierBefore = WithoutAnswers(earlierBefore, isOk);
-            if (last.Answer.Length > 0 && (last.Status == RunStatus.Ok) == isOk)
+            var replacedStatus = isOk ? RunStatus.Ok : RunStatus.Failed;
+            if (last.Status != replacedStatus)
+                earlierBefore = WithoutAnswers(earlierBefore, ofSuccesses: isOk);
+            var wasLastOk = last.Status == RunStatus.Ok;
+            if (last.Answer.Length > 0 && wasLastOk == isOk)
                 last = last with { Answer = "" };
         }
 
-        var kept = earlierBefore.AsSpan(0, LengthOf(earlierBefore, keptRuns - 2));
+        var kept = earlierBefore.AsSpan(0, LengthOfStaying(earlierBefore, keptRuns));
         return new RunHistory(run, FinishedRunCodec.Prepend(last, kept), before.ByHand);
     }
 
-    /// <param name="before">The history, or null.</param>
-    /// <param name="runs">1 for a new manual run, or -1 if it was skipped because of its deadline.</param>
+    /// <summary>
+    /// Changes the count of manual runs: by 1 for a new run, or by -1 for a run that was skipped or withdrawn.
+    /// </summary>
     public static RunHistory AddByHand(RunHistory? before, int runs) =>
         new(before?.Last, before?._earlier ?? [], (before?.ByHand ?? 0) + runs);
 
     /// <summary>Returns the history without one of its runs.</summary>
-    public RunHistory Without(FinishedRun run) => ToList().IndexOf(run) switch
+    public RunHistory Without(FinishedRun run)
     {
-        < 0 => this,
-        0 => new(ToList(2).ElementAtOrDefault(1), _earlier[LengthOf(_earlier, 1)..], ByHand),
-        var index => new(
-            Last, [.. _earlier[..LengthOf(_earlier, index - 1)], .. _earlier[LengthOf(_earlier, index)..]], ByHand),
-    };
+        var index = ToList().IndexOf(run);
+        if (index < 0)
+            return this;
+        if (index == 0)
+        {
+            var newLast = ToList(most: 2).ElementAtOrDefault(1);
+            return new(newLast, _earlier[LengthOf(_earlier, runs: 1)..], ByHand);
+        }
+
+        // The index also counts the last run, which is not among the encoded runs.
+        var start = LengthOf(_earlier, index - 1);
+        var end = LengthOf(_earlier, index);
+        return new(Last, [.. _earlier[..start], .. _earlier[end..]], ByHand);
+    }
 
     /// <summary>Returns the history with a change of each run.</summary>
     public RunHistory Map(Converter<FinishedRun, FinishedRun> change)
@@ -104,6 +132,8 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         var message = Parser.Parse(_earlier);
         if (Last is null || message.Runs.Count >= MaxKept)
             throw new InvalidDataException($"A history has {message.Runs.Count} runs before its last.");
+
+        // Decoding throws if a run has an unknown value.
         ToList();
     }
 
@@ -131,11 +161,14 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         return run is { Status: RunStatus.Failed } ? run : null;
     }
 
-    /// <summary>The latest scheduled time or end of the runs that one more run pushes out; 0 for none.</summary>
+    /// <summary>
+    /// Adding a run drops the oldest runs of a full history. This is the latest scheduled time or end among the runs
+    /// that would be dropped, or 0 for none.
+    /// </summary>
     public long PushedOutUntilMs(int keptRuns)
     {
         var untilMs = keptRuns == 1 && Last is { } last ? Math.Max(last.EndMs, last.LastScheduledMs) : 0;
-        var fields = new FieldReader(_earlier.AsSpan(LengthOf(_earlier, keptRuns - 2)));
+        var fields = new FieldReader(_earlier.AsSpan(LengthOfStaying(_earlier, keptRuns)));
         while (FinishedRunCodec.Read(ref fields, RunsField) is { } run)
             untilMs = Math.Max(untilMs, Math.Max(run.EndMs, run.LastScheduledMs));
         return untilMs;
@@ -149,6 +182,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
 
     public override int GetHashCode() => HashCode.Combine(Last, _earlier.Length, ByHand);
 
+    /// <summary>Clears the responses of all successes, or else those of all other runs.</summary>
     private static byte[] WithoutAnswers(byte[] earlier, bool ofSuccesses)
     {
         var message = RunHistoryMessage.Parser.ParseFrom(earlier);
@@ -160,6 +194,12 @@ internal sealed class RunHistory : IEquatable<RunHistory>
             run.Answer = "";
         return message.ToByteArray();
     }
+
+    /// <summary>
+    /// The size in bytes of the earlier runs that stay when a run is added. The new run and the former last run take
+    /// two of the kept runs.
+    /// </summary>
+    private static int LengthOfStaying(ReadOnlySpan<byte> earlier, int keptRuns) => LengthOf(earlier, keptRuns - 2);
 
     /// <summary>The size of the first runs in bytes.</summary>
     private static int LengthOf(ReadOnlySpan<byte> packed, int runs)

@@ -2,9 +2,13 @@ using System.Globalization;
 
 namespace XCron.Daemon.State.Runs;
 
-/// <summary>The public id of a run. It is unique and the same for all attempts.</summary>
+/// <summary>
+/// The public id of a run: the id of its task, a hyphen, and the run's number (sequence). The id is unique, and is the
+/// same for all attempts.
+/// </summary>
 internal static class RunId
 {
+    // Two numbers of up to 19 digits, and the hyphen.
     private const int MaxLength = 39;
 
     /// <summary>Whether a text has the format of a run id.</summary>

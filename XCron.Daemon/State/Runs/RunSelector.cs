@@ -4,14 +4,18 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Runs;
 
-/// <summary>The filters that listRuns, listHistory and runFailed share. Null and empty select all.</summary>
+/// <summary>
+/// The filters that listRuns, listHistory and runFailed share. A filter with its default value selects all.
+/// </summary>
 [SuppressMessage("Performance", "CA1852", Justification = "Its subtypes are in other layers.")]
 internal record RunSelector
 {
     public TaskType? Type { get; init; }
 
+    /// <summary>Selects the one-time tasks of one group, as <see cref="Contract.Family"/> forms it.</summary>
     public string? Family { get; init; }
 
+    /// <summary>Selects the one-time tasks that fit a <see cref="NamePattern"/>.</summary>
     public string? Match { get; init; }
 
     public string? Queue { get; init; }
@@ -23,9 +27,10 @@ internal record RunSelector
     /// <summary>A part of the name, or of the URL if the task has no name. The case does not matter.</summary>
     public string Part { get; init; } = "";
 
+    /// <summary>The first scheduled time that is selected.</summary>
     public long SinceMs { get; init; }
 
-    /// <summary>Not included.</summary>
+    /// <summary>Only scheduled times before this time are selected.</summary>
     public long UntilMs { get; init; } = long.MaxValue;
 
     public long EndedSinceMs { get; init; }
@@ -34,8 +39,8 @@ internal record RunSelector
     public long BeginMs => Math.Max(SinceMs, EndedSinceMs);
 
     public bool MatchesTask(TaskType type, string name, string url, string queue) =>
-        (Type ?? type) == type
-        && (Queue ?? queue) == queue
+        (Type is null || Type == type)
+        && (Queue is null || Queue == queue)
         && name.StartsWith(NamePrefix, StringComparison.Ordinal)
         && HasUrlPrefix(url)
         && (name.Length > 0 ? name : url).Contains(Part, StringComparison.OrdinalIgnoreCase)

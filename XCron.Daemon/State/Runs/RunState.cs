@@ -2,7 +2,7 @@ namespace XCron.Daemon.State.Runs;
 
 /// <summary>
 /// The state of an <see cref="OpenRun"/>. Code that depends on it uses a switch expression without a default arm, so
-/// that a new state does not compile until every such place has decided about it.
+/// that a new state does not compile until every such switch handles it.
 /// </summary>
 internal enum RunState
 {

@@ -6,13 +6,20 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// Which times of a task are done and which are dismissed, whatever its history has forgotten. A time that is in
-/// neither is not done, unless it is in a span that is marked as forgotten. Immutable. It is decoded only when asked.
+/// Stores which times of a task are done and which are dismissed, even after its history has dropped their runs.
+/// <c>SettledRules</c> writes it, and the account reads it. Immutable. The bytes are decoded on first use.
+/// <para>
+/// It has four lists. Done, Dismissed and Extra are sets of times (<see cref="EvenTimeList"/>). Extra has the successes
+/// for times that the schedule does not have. Forgotten has the spans about which nothing is known, for example because
+/// a list was full. A time that is in no list is not done.
+/// </para>
 /// </summary>
 /// <param name="encoded">A SettledTimesMessage. Do not modify it.</param>
 internal sealed class SettledTimes(byte[] encoded)
 {
-    /// <summary>Working days take one row a week, and one more for a holiday. Five years take about 320.</summary>
+    /// <summary>
+    /// Limits the rows. Working days take one row a week and one more for a holiday, or 320 in five years.
+    /// </summary>
     public const int MaxDone = 512;
 
     public const int MaxDismissed = 128;
@@ -25,13 +32,19 @@ internal sealed class SettledTimes(byte[] encoded)
 
     private SettledTimesMessage Message => field ??= SettledTimesMessage.Parser.ParseFrom(encoded);
 
-    /// <summary>Says in the words of a line why no task can have these times, or returns null.</summary>
-    public static string? Refusal(SettledTimesMessage times) =>
-        Array.TrueForAll(
-            [times.Done, times.Dismissed, times.Extra], rows => EvenTimeList.AreValid(rows, UnixTime.LastMs))
-        && TakenTimes.AreValid(times.Forgotten)
+    /// <summary>
+    /// Returns why no task can have these times, or null. The text names the fields as a backup does.
+    /// </summary>
+    public static string? Refusal(SettledTimesMessage times)
+    {
+        var areValid = EvenTimeList.AreValid(times.Done, UnixTime.LastMs)
+            && EvenTimeList.AreValid(times.Dismissed, UnixTime.LastMs)
+            && EvenTimeList.AreValid(times.Extra, UnixTime.LastMs)
+            && TakenTimes.AreValid(times.Forgotten);
+        return areValid
             ? null
             : "each list of settled_times must be sorted and must not overlap, and a row has step and more or neither";
+    }
 
     public bool IsDone(long timeMs) => Message.Done.Has(timeMs) || Message.Extra.Has(timeMs);
 
@@ -49,10 +62,10 @@ internal sealed class SettledTimes(byte[] encoded)
 
     public Draft ToDraft() => new(SettledTimesMessage.Parser.ParseFrom(encoded));
 
-    /// <summary>Collects changes. Use it once.</summary>
+    /// <summary>A copy that can be changed. Call <see cref="Build"/> once, after the last change.</summary>
     internal sealed class Draft(SettledTimesMessage times)
     {
-        /// <summary>Of a task that is replaced, so many times are taken over. Older ones become unknown.</summary>
+        /// <summary>How many times <see cref="TakeOver"/> copies. Older times count as forgotten.</summary>
         private const int MaxTakenOver = 10_000;
 
         public void Succeed(long timeMs, bool isExtra = false)
@@ -74,7 +87,7 @@ internal sealed class SettledTimes(byte[] encoded)
             times.Extra.Exclude(firstMs, lastMs);
         }
 
-        /// <summary>No time after this one is done or unknown.</summary>
+        /// <summary>After a wrong clock: makes all later times neither done nor forgotten. Dismissals stay.</summary>
         public void Rewind(long timeMs)
         {
             Undo(timeMs + 1, UnixTime.LastMs);
@@ -84,6 +97,7 @@ internal sealed class SettledTimes(byte[] encoded)
                 Forget(span.FirstMs, Math.Min(span.LastMs, timeMs));
         }
 
+        /// <summary>Adds a forgotten span. An empty span changes nothing.</summary>
         public void Forget(long firstMs, long lastMs)
         {
             var span = new TimeRange { FirstMs = Math.Max(1, firstMs), LastMs = lastMs };
@@ -91,21 +105,27 @@ internal sealed class SettledTimes(byte[] encoded)
             if (span.FirstMs > span.LastMs)
                 return;
 
+            // The new span absorbs all spans that it overlaps.
             var index = spans.Count(other => other.LastMs < span.FirstMs);
-            for (; index < spans.Count && spans[index].FirstMs <= span.LastMs; spans.RemoveAt(index))
+            while (index < spans.Count && spans[index].FirstMs <= span.LastMs)
             {
                 span.FirstMs = Math.Min(span.FirstMs, spans[index].FirstMs);
                 span.LastMs = Math.Max(span.LastMs, spans[index].LastMs);
+                spans.RemoveAt(index);
             }
 
             spans.Insert(index, span);
             if (spans.Count <= MaxForgotten)
                 return;
+
+            // There are too many spans, so the two oldest become one.
             spans[1].FirstMs = spans[0].FirstMs;
             spans.RemoveAt(0);
         }
 
-        /// <summary>Adds what another task knows.</summary>
+        /// <summary>
+        /// Adds the times of a task that a restore replaces. Of each list, it copies the newest times first.
+        /// </summary>
         public void TakeOver(SettledTimes other)
         {
             var theirs = other.Message;
@@ -120,6 +140,7 @@ internal sealed class SettledTimes(byte[] encoded)
             {
                 foreach (var row in rows.Reverse())
                 {
+                    // The last times of the row are copied, as far as there is room. The rest is forgotten.
                     var count = Math.Min(room, row.More + 1L);
                     var firstMs = count == 0 ? row.LastMs() + 1 : row.LastMs() - ((count - 1) * row.StepMs);
                     room -= count;
@@ -130,7 +151,9 @@ internal sealed class SettledTimes(byte[] encoded)
             }
         }
 
-        /// <summary>The oldest rows make room. An extra run is no time of the schedule, so none becomes unknown.
+        /// <summary>
+        /// Drops the oldest rows of a list that is too long, and marks their span as forgotten. Dropped extra times
+        /// leave no such span, because it would make times of the schedule unknown.
         /// </summary>
         public SettledTimes Build()
         {
@@ -143,8 +166,11 @@ internal sealed class SettledTimes(byte[] encoded)
 
         private void Limit(RepeatedField<EvenTimes> rows, int most)
         {
-            for (; rows.Count > most; rows.RemoveAt(0))
+            while (rows.Count > most)
+            {
                 Forget(rows[0].FirstMs, rows[0].LastMs());
+                rows.RemoveAt(0);
+            }
         }
     }
 }

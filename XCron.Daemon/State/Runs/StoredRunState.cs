@@ -9,7 +9,7 @@ namespace XCron.Daemon.State.Runs;
 /// </summary>
 internal static class StoredRunState
 {
-    // No process has this session, because real sessions have odd incarnations.
+    // This made-up session marks a run that was given back. No process has it, because real incarnations are odd.
     private static readonly OwnerSession GivenBack = new(NodeId.None, 2);
 
     /// <summary>The value for the field claimed_by.</summary>
@@ -20,15 +20,21 @@ internal static class StoredRunState
         RunState.NotBegun or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => OwnerSession.None,
     };
 
+    /// <summary>
+    /// The state that follows from the field claimed_by, and from whether the run has had an attempt.
+    /// </summary>
     public static RunState StateOf(OwnerSession stored, bool hasBegun) =>
         stored == GivenBack ? RunState.GivenBack
         : !stored.IsNone ? RunState.Claimed
         : hasBegun ? RunState.AwaitingRetry
         : RunState.NotBegun;
 
-    /// <summary>For a run with a job, given the state that follows from its other fields.</summary>
+    /// <summary>The state of a run with a job. Unless a worker has accepted the job, the other fields decide.</summary>
     public static RunState StateOf(LongJobMessage job, RunState otherwise) =>
-        job.AcceptedMs == 0 ? otherwise : job.Stopping ? RunState.Stopping : RunState.Accepted;
+        job.AcceptedMs == 0 ? otherwise
+        : job.Stopping ? RunState.Stopping
+        : RunState.Accepted;
 
+    /// <summary>The real session in the field claimed_by, or none.</summary>
     public static OwnerSession ClaimerOf(OwnerSession stored) => stored == GivenBack ? OwnerSession.None : stored;
 }

@@ -3,9 +3,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// The times that another task has run before a restore replaced it by this one. Those runs had other ids, so no
-/// receiver could recognise a second one, and they are no due times of this task. The history cannot say this, because
-/// it forgets. Immutable.
+/// A restore can replace a task by another task with the same name. These are the times that the replaced task has
+/// already run. The new task does not treat them as due: its runs would have other ids, so no receiver could recognise
+/// the duplicates. The history cannot store this, because it drops old runs. Immutable.
 /// </summary>
 /// <param name="ranges">Invariant: <see cref="AreValid"/>. Do not modify them.</param>
 internal sealed class TakenTimes(TimeRange[] ranges)

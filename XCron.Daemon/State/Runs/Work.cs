@@ -19,8 +19,8 @@ internal enum Work
     Unknown = 3,
 
     /// <summary>
-    /// Like <see cref="Unknown"/>, and the service had taken the work, or the task must not be sent twice. runFailed
-    /// holds such a run back.
+    /// Like <see cref="Unknown"/>, but sending the run again is risky: the service had accepted the work, or the task
+    /// must not be sent twice. runFailed holds such a run back.
     /// </summary>
     InDoubt = 4,
 }
