@@ -9,8 +9,9 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Compatibility.Version01;
 
 /// <summary>
-/// Sets tasks to given states. Other nodes get the same states from a snapshot, so this must change nothing else: no
-/// incident, no list of failures, and no last id.
+/// Applies ReplaceTasks, the command into which <see cref="TaskConverter"/> turns a log entry of version 0.1. It sets
+/// tasks to the states that 0.1 would have given them. Other nodes may get the same states from a snapshot instead. So
+/// this must change nothing else: no incident, no entry in the log of failures, and no last id.
 /// </summary>
 internal static class ConvertedTasksHandler
 {
@@ -40,6 +41,9 @@ internal static class ConvertedTasksHandler
         return record;
     }
 
+    /// <summary>
+    /// The command leaves out the history and an unchanged definition. Both come from the former record.
+    /// </summary>
     private static TaskRecord RecordOf(ReplaceTask task, TaskRecord? before)
     {
         var history = before?.History;

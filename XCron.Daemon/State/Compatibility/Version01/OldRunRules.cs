@@ -4,8 +4,9 @@ using XCron.Proto.Version01;
 namespace XCron.Daemon.State.Compatibility.Version01;
 
 /// <summary>
-/// How version 0.1 applied claims and results. Each rule returns whether it has changed the task. They repeat what the
-/// nodes of 0.1 have done, so they are never corrected or improved.
+/// How version 0.1 applied claims and results, for <see cref="OldState"/>. Each rule returns whether it has changed the
+/// task. The rules repeat what the nodes of 0.1 have done, so they are never corrected or improved. A queued time is a
+/// due time that waits for the end of a run in progress.
 /// </summary>
 internal static class OldRunRules
 {
@@ -40,7 +41,8 @@ internal static class OldRunRules
         result.HttpStatus = attempt.HttpStatus;
         result.Error = Cut(attempt.Error);
         result.StartMs = attempt.StartMs;
-        if (attempt is { Outcome: AttemptOutcome.Failed, Pause: false, RetryAtMs: not 0 } && !HasNextCome(task, run))
+        var asksForRetry = attempt is { Outcome: AttemptOutcome.Failed, Pause: false, RetryAtMs: not 0 };
+        if (asksForRetry && !IsOvertaken(task, run))
         {
             run.ClaimedBy = null;
             run.RetryAtMs = attempt.RetryAtMs;
@@ -92,7 +94,8 @@ internal static class OldRunRules
 
     private static bool UseQueued(OldTask task, ClaimRun claim, Session session, long nowMs)
     {
-        if (task.Runs.Count > 0 || task.Record is not { QueuedDueMs: not 0 and var dueMs, Phase: OldTask.Scheduled })
+        var dueMs = task.Record.QueuedDueMs;
+        if (dueMs == 0 || task.Runs.Count > 0 || task.Record.Phase != OldTask.Scheduled)
             return false;
 
         task.Record.QueuedDueMs = 0;
@@ -104,7 +107,7 @@ internal static class OldRunRules
 
         var phase = task.PhaseAfterSkip();
         task.Record.MissedCount++;
-        task.RememberSkip(dueMs, claim.Reason, 1, nowMs, session.NodeId);
+        task.RememberSkip(dueMs, claim.Reason, count: 1, nowMs, session.NodeId);
         task.MakeUp(dueMs, claim.NextDueMs, claim.NextDelayMs);
         task.Settle(phase, claim.ExpireAtMs);
         return true;
@@ -112,12 +115,11 @@ internal static class OldRunRules
 
     private static bool NextAttempt(OldTask task, ClaimRun claim, Session session, long nowMs)
     {
-        if ((claim.RunSequence == 0 ? task.Runs.FirstOrDefault() : task.Find(claim.RunSequence)) is not { } run)
+        var run = claim.RunSequence == 0 ? task.Runs.FirstOrDefault() : task.Find(claim.RunSequence);
+        if (run is null)
             return false;
 
-        var isGranted = claim.Action == ClaimAction.Retry
-            ? run.ClaimedBy is null && run.RetryAtMs <= nowMs && (task.ClaimedRuns == 0 || task.MayOverlap)
-            : run.ClaimedBy is not null && !run.ClaimedBy.Equals(session);
+        var isGranted = claim.Action == ClaimAction.Retry ? MayRetry(task, run, nowMs) : IsOfOtherSession(run, session);
         if (!isGranted)
             return false;
 
@@ -129,14 +131,25 @@ internal static class OldRunRules
         return true;
     }
 
+    private static bool MayRetry(OldTask task, OpenRunMessage run, long nowMs)
+    {
+        var isRetryDue = run.ClaimedBy is null && run.RetryAtMs <= nowMs;
+        return isRetryDue && (task.ClaimedRuns == 0 || task.MayOverlap);
+    }
+
+    private static bool IsOfOtherSession(OpenRunMessage run, Session session) =>
+        run.ClaimedBy is not null && !run.ClaimedBy.Equals(session);
+
     private static void EndRun(OldTask task, OpenRunMessage run, FinishedRunMessage result, OldFinishAttempt attempt)
     {
         var record = task.Record;
         var hasFailed = result.Status == OldTask.RunFailed;
         task.Finish(run, result);
         record.ExpireAtMs = 0;
-        if (hasFailed && attempt.Pause && record.Phase == OldTask.Scheduled
-            && (record.NextDueMs != 0 || record.QueuedDueMs != 0) && task.Definition.Type == TaskType.Periodic)
+        var asksForPause = hasFailed && attempt.Pause;
+        var hasDueTime = record.NextDueMs != 0 || record.QueuedDueMs != 0;
+        var canPause = record.Phase == OldTask.Scheduled && hasDueTime;
+        if (asksForPause && canPause && task.Definition.Type == TaskType.Periodic)
         {
             record.Phase = OldTask.Paused;
             if (!attempt.KeepDue)
@@ -150,6 +163,7 @@ internal static class OldRunRules
         task.Settle(hasFailed ? OldTask.Failed : OldTask.Completed, attempt.ExpireAtMs);
     }
 
+    /// <summary>Ends a run that was claimed, but could not start before its deadline.</summary>
     private static void SkipRun(OldTask task, OpenRunMessage run, FinishedRunMessage result, OldFinishAttempt attempt)
     {
         var record = task.Record;
@@ -160,11 +174,13 @@ internal static class OldRunRules
                 .Concat(RunHistoryMessage.Parser.ParseFrom(record.EarlierRuns).Runs.Select(old => old.ScheduledMs))
                 .Append(record.LastRun?.ScheduledMs ?? 0).Append(record.QueuedDueMs);
             task.MakeUp(usedTimes.Max(), attempt.NextDueMs, attempt.NextDelayMs);
+
+            // In 0.1, this counter has all opened runs that do not count towards max_runs.
             record.RunsByHand++;
         }
 
         result.Status = OldTask.RunSkipped;
-        result.Error = OldTask.WhySkipped(SkipReason.Deadline, 1);
+        result.Error = OldTask.WhySkipped(SkipReason.Deadline, count: 1);
         task.Runs.Remove(run);
         task.Remember(result);
         record.MissedCount++;
@@ -178,17 +194,35 @@ internal static class OldRunRules
             task.Finish(run, run.LastAttempt ?? ResultOf(run, nowMs, node));
     }
 
-    private static bool HasNextCome(OldTask task, OpenRunMessage run) =>
-        task.Record.QueuedDueMs != 0
-        || (!run.ByHand && task.Runs.Any(other => !other.ByHand && other.Sequence > run.Sequence))
-        || (!run.ByHand && task.Record.LastRun is { Status: OldTask.RunSkipped } last
-            && last.ScheduledMs > run.ScheduledMs);
+    /// <summary>
+    /// Whether a later due time has come, so that the run gets no retry. Monday's run is overtaken when Tuesday is
+    /// queued, has started or was skipped. A manual run is overtaken only by a queued time.
+    /// </summary>
+    private static bool IsOvertaken(OldTask task, OpenRunMessage run)
+    {
+        if (task.Record.QueuedDueMs != 0)
+            return true;
+        if (run.ByHand)
+            return false;
+        var hasLaterRun = task.Runs.Any(other => !other.ByHand && other.Sequence > run.Sequence);
+        var hasLaterSkip = task.Record.LastRun is { Status: OldTask.RunSkipped } last
+            && last.ScheduledMs > run.ScheduledMs;
+        return hasLaterRun || hasLaterSkip;
+    }
 
-    private static bool IsDue(TaskRecordMessage record, ClaimRun claim, long nowMs) =>
-        record is { NextDueMs: not 0, Phase: OldTask.Scheduled }
-        && record.NextDueMs <= claim.ScheduledMs && record.NextDueMs + record.NextDelayMs <= nowMs
-        && claim.ScheduledMs + DelayOf(record, claim) <= nowMs
-        && (claim.NextDueMs == 0 || claim.NextDueMs > claim.ScheduledMs);
+    /// <summary>
+    /// Whether the claim may use its due time. That time is later than the task's if times were missed.
+    /// </summary>
+    private static bool IsDue(TaskRecordMessage record, ClaimRun claim, long nowMs)
+    {
+        if (record.NextDueMs == 0 || record.Phase != OldTask.Scheduled)
+            return false;
+        var isTaskDue = record.NextDueMs + record.NextDelayMs <= nowMs;
+        var isClaimedTimeDue = claim.ScheduledMs + DelayOf(record, claim) <= nowMs;
+        var isClaimedTimeUnused = claim.ScheduledMs >= record.NextDueMs;
+        var movesForward = claim.NextDueMs == 0 || claim.NextDueMs > claim.ScheduledMs;
+        return isTaskDue && isClaimedTimeDue && isClaimedTimeUnused && movesForward;
+    }
 
     private static long DelayOf(TaskRecordMessage record, ClaimRun claim) =>
         claim.ScheduledMs == record.NextDueMs ? record.NextDelayMs : Math.Max(0, claim.DelayMs);
@@ -209,7 +243,11 @@ internal static class OldRunRules
         NodeId = node,
     };
 
-    private static string Cut(string error) => error.Length <= MaxErrorCharacters
-        ? error
-        : error[..(MaxErrorCharacters - (char.IsHighSurrogate(error[MaxErrorCharacters - 1]) ? 1 : 0))];
+    private static string Cut(string error)
+    {
+        if (error.Length <= MaxErrorCharacters)
+            return error;
+        var wouldSplitCharacter = char.IsHighSurrogate(error[MaxErrorCharacters - 1]);
+        return error[..(wouldSplitCharacter ? MaxErrorCharacters - 1 : MaxErrorCharacters)];
+    }
 }

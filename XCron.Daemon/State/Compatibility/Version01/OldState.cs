@@ -5,8 +5,9 @@ using XCron.Proto.Version01;
 namespace XCron.Daemon.State.Compatibility.Version01;
 
 /// <summary>
-/// The state machine of version 0.1. Its log has commands that were refused when they were applied, so only its own
-/// rules tell what the log means. Checks that no command from a node of 0.1 could fail are left out.
+/// The state machine of version 0.1, with which <see cref="TaskConverter"/> replays an old log. That log also has
+/// commands that were refused when they were applied, so only the rules of 0.1 say what it means. This copy leaves out
+/// the checks that every command from a node of 0.1 passes.
 /// </summary>
 internal sealed class OldState
 {
@@ -14,12 +15,14 @@ internal sealed class OldState
 
     private static readonly string[] PhaseCounters = ["scheduled", "paused", "completed", "failed", "expired"];
 
-    // Who has the attempts that were in progress when their task was exported.
+    // A made-up session. It has the attempts that were in progress when their task was exported.
     private static readonly Session Elsewhere = new() { Incarnation = 2 };
 
     private readonly Dictionary<long, TaskRecordMessage> _tasks = [];
     private readonly Dictionary<string, long> _names = [];
     private readonly Session?[] _owners = new Session?[ShardCount];
+
+    // Counts the assignments of shards. An assignment applies only if its proposer has seen the latest one.
     private long _epoch;
 
     /// <summary>The records, as <see cref="OldTask"/> describes them.</summary>
@@ -106,11 +109,17 @@ internal sealed class OldState
         TaskId = task.TaskId,
         CreateTimeMs = task.CreateTimeMs,
         Definition = task.Definition,
-        Phase = task.FirstDueMs == 0 ? OldTask.Completed
-            : TaskDefinition.Parser.ParseFrom(task.Definition).Paused ? OldTask.Paused : OldTask.Scheduled,
+        Phase = FirstPhaseOf(task),
         NextDueMs = task.FirstDueMs,
         NextDelayMs = task.FirstDelayMs,
     };
+
+    private static int FirstPhaseOf(OldCreateTask task)
+    {
+        if (task.FirstDueMs == 0)
+            return OldTask.Completed;
+        return TaskDefinition.Parser.ParseFrom(task.Definition).Paused ? OldTask.Paused : OldTask.Scheduled;
+    }
 
     private static TaskRecordMessage RecordOf(ImportTask task) => new()
     {
@@ -153,8 +162,8 @@ internal sealed class OldState
     private static bool Resume(OldTask task, ResumeTask resume)
     {
         var record = task.Record;
-        if (record.Phase != OldTask.Paused || record.Revision != resume.Revision
-            || (resume.NextDueMs != 0 && resume.NextDueMs <= record.NextDueMs))
+        var movesForward = resume.NextDueMs == 0 || resume.NextDueMs > record.NextDueMs;
+        if (record.Phase != OldTask.Paused || record.Revision != resume.Revision || !movesForward)
             return false;
 
         record.Phase = OldTask.Scheduled;
@@ -172,11 +181,16 @@ internal sealed class OldState
 
     private bool Run(OldTask task, RunTask run)
     {
-        if (run.ScheduledMs <= 0 || run.ScheduledMs > run.NowMs || _owners[ShardOf(task.Record.TaskId)] is not { } owner
-            || (task.ClaimedRuns > 0 && !task.MayOverlap) || task.Runs.Count >= OldTask.MaxOpenRuns)
+        if (run.ScheduledMs <= 0 || run.ScheduledMs > run.NowMs)
+            return false;
+        if (_owners[ShardOf(task.Record.TaskId)] is not { } owner)
+            return false;
+        var wouldOverlap = task.ClaimedRuns > 0 && !task.MayOverlap;
+        if (wouldOverlap || task.Runs.Count >= OldTask.MaxOpenRuns)
             return false;
 
-        task.Open(run.ScheduledMs, run.NowMs - run.ScheduledMs, owner, run.NowMs).ByHand = true;
+        var opened = task.Open(run.ScheduledMs, run.NowMs - run.ScheduledMs, owner, run.NowMs);
+        opened.ByHand = true;
         task.Record.RunsByHand++;
         task.Reopen();
         return true;
@@ -186,9 +200,11 @@ internal sealed class OldState
     {
         var record = task.Record;
         var definition = TaskDefinition.Parser.ParseFrom(update.Definition);
-        if (record.Revision != update.Revision || definition.Type != task.Definition.Type
-            || update is { ReplacesDue: true, NextDueMs: 0 }
-            || _names.GetValueOrDefault(definition.Name, record.TaskId) != record.TaskId)
+        if (record.Revision != update.Revision || definition.Type != task.Definition.Type)
+            return false;
+        var removesDueTime = update is { ReplacesDue: true, NextDueMs: 0 };
+        var isNameTaken = _names.TryGetValue(definition.Name, out var holder) && holder != record.TaskId;
+        if (removesDueTime || isNameTaken)
             return false;
 
         _names.Remove(task.Definition.Name);
@@ -235,6 +251,7 @@ internal sealed class OldState
         }
     }
 
+    /// <summary>Finds a task by its id, or by its name if the id is 0.</summary>
     private TaskRecordMessage? Find(long id, string name = "") =>
         _tasks.GetValueOrDefault(id != 0 ? id : _names.GetValueOrDefault(name));
 
@@ -250,26 +267,31 @@ internal sealed class OldState
         Changes.Add(new(record.TaskId, HasNewDefinition: true, []));
     }
 
+    /// <summary>
+    /// Applies a rule to a task. If the rule changes the task, this updates the revision and the counters.
+    /// </summary>
     private bool Change(TaskRecordMessage? record, Func<OldTask, bool> rule)
     {
         if (record is null)
             return false;
 
-        var gauge = GaugeOf(record);
+        var gaugeBefore = GaugeOf(record);
         var definition = record.Definition;
-        var runs = record.RunCount;
-        var failed = record.FailCount;
-        var missed = record.MissedCount;
+        var runsBefore = record.RunCount;
+        var failedBefore = record.FailCount;
+        var missedBefore = record.MissedCount;
         var task = new OldTask(record);
         if (!rule(task))
             return false;
 
         record.Revision++;
-        Count(gauge, -1);
+        var endedRuns = record.RunCount - runsBefore;
+        var failedRuns = record.FailCount - failedBefore;
+        Count(gaugeBefore, -1);
         Count(GaugeOf(record), 1);
-        Count("runs_ok", record.RunCount - runs - (record.FailCount - failed));
-        Count("runs_failed", record.FailCount - failed);
-        Count("runs_skipped", record.MissedCount - missed);
+        Count("runs_ok", endedRuns - failedRuns);
+        Count("runs_failed", failedRuns);
+        Count("runs_skipped", record.MissedCount - missedBefore);
         Changes.Add(new(record.TaskId, !ReferenceEquals(definition, record.Definition), task.Ended));
         return true;
     }
@@ -295,14 +317,15 @@ internal sealed class OldState
 
     private void Count(string counter, long more) => Counters[counter] += more;
 
+    /// <summary>The name of the counter that counts the tasks in this task's state.</summary>
     private static string GaugeOf(TaskRecordMessage record) =>
         record.MoreRuns.Count > 0 ? "running" : PhaseCounters[record.Phase];
 
     private static string NameOf(TaskRecordMessage record) => TaskDefinition.Parser.ParseFrom(record.Definition).Name;
 }
 
-/// <summary>A task was created, changed or removed.</summary>
-/// <param name="TaskId">The task.</param>
-/// <param name="HasNewDefinition">Whether it was created or updated.</param>
-/// <param name="Ended">What was added to its history, oldest first.</param>
+/// <summary>
+/// Says that a task was created, changed or removed. <paramref name="HasNewDefinition"/> is true after a create or an
+/// update. <paramref name="Ended"/> has what was added to the task's history, oldest first.
+/// </summary>
 internal sealed record OldChange(long TaskId, bool HasNewDefinition, List<FinishedRunMessage> Ended);

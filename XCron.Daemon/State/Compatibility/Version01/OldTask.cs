@@ -5,8 +5,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Compatibility.Version01;
 
 /// <summary>
-/// A task of version 0.1 during one change. Its record has today's message, with two differences: all open runs are in
-/// more_runs, and runs_by_hand also counts the runs that were opened and then skipped.
+/// The small steps by which <see cref="OldState"/> and <see cref="OldRunRules"/> change a task of version 0.1. The
+/// record is today's message, with two differences: all open runs are in more_runs, and runs_by_hand also counts the
+/// runs that were opened and then skipped.
 /// </summary>
 internal sealed class OldTask(TaskRecordMessage record)
 {
@@ -50,9 +51,10 @@ internal sealed class OldTask(TaskRecordMessage record)
 
     public OpenRunMessage Open(long scheduledMs, long delayMs, Session session, long nowMs)
     {
+        record.RunSequence++;
         Runs.Insert(0, new OpenRunMessage
         {
-            Sequence = ++record.RunSequence,
+            Sequence = record.RunSequence,
             ScheduledMs = scheduledMs,
             DelayMs = delayMs,
             Attempt = 1,
@@ -71,6 +73,7 @@ internal sealed class OldTask(TaskRecordMessage record)
         record.FailCount += result.Status == RunFailed ? 1 : 0;
     }
 
+    /// <summary>Adds a run to the history. A full history drops its oldest run.</summary>
     public void Remember(FinishedRunMessage run)
     {
         if (record.LastRun is { } last)
@@ -110,7 +113,10 @@ internal sealed class OldTask(TaskRecordMessage record)
         record.NextDelayMs = delayMs;
     }
 
-    /// <summary>A skipped run does not count for max_runs, so it gets a later due time if none is left.</summary>
+    /// <summary>
+    /// A skipped run does not count towards max_runs. So if the task has no due time left, it gets this further due
+    /// time, provided that it is after <paramref name="afterMs"/>.
+    /// </summary>
     public void MakeUp(long afterMs, long dueMs, long delayMs)
     {
         if (record.NextDueMs == 0 && dueMs > afterMs)
@@ -128,10 +134,14 @@ internal sealed class OldTask(TaskRecordMessage record)
     }
 
     /// <summary>The phase in which a skip would finish the task. Call this before the skip is remembered.</summary>
-    public int PhaseAfterSkip() =>
-        record.RunCount == 0 ? Expired : record.LastRun?.Status == RunFailed ? Failed : Completed;
+    public int PhaseAfterSkip()
+    {
+        if (record.RunCount == 0)
+            return Expired;
+        return record.LastRun?.Status == RunFailed ? Failed : Completed;
+    }
 
-    /// <summary>A finished task that gets work again.</summary>
+    /// <summary>Makes a finished task a scheduled task again, because it has got new work.</summary>
     public void Reopen()
     {
         record.Phase = IsFinished ? Scheduled : record.Phase;

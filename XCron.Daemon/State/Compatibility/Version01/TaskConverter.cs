@@ -13,6 +13,9 @@ internal sealed class TaskConverter : IDataConverter
 {
     private const uint SnapshotFormat = 1;
 
+    // In the header of a snapshot, this stands for a shard without an owner.
+    private const int NoOwner = -1;
+
     private readonly OldState _state = new();
 
     public void Restore(Stream snapshot) => _state.Restore(snapshot);
@@ -25,7 +28,7 @@ internal sealed class TaskConverter : IDataConverter
         new SnapshotHeader
         {
             Format = SnapshotFormat,
-            Owners = { Enumerable.Repeat(-1, OldState.ShardCount) },
+            Owners = { Enumerable.Repeat(NoOwner, OldState.ShardCount) },
             TaskCount = _state.Tasks.Count,
             Counters = { _state.Counters },
             Alerts = new(),
@@ -46,6 +49,7 @@ internal sealed class TaskConverter : IDataConverter
                 continue;
             }
 
+            // ConvertedTasksHandler takes the history and an unchanged definition from the record that it has.
             var record = RecordOf(old);
             record.LastRun = null;
             record.EarlierRuns = ByteString.Empty;
@@ -62,10 +66,15 @@ internal sealed class TaskConverter : IDataConverter
     {
         var record = old.Clone();
 
-        // The same number of runs must count for max_runs. Version 0.1 took it from run_sequence, which counted runs.
-        var counted = old.RunSequence - old.RunsByHand;
-        record.RunsByHand = Math.Clamp(
-            old.RunCount + old.MoreRuns.Count - counted, old.MoreRuns.Count(static run => run.ByHand), old.RunSequence);
+        // The same number of runs must count towards max_runs. Version 0.1 computed it from run_sequence. Today it is
+        // the ended and open runs, minus runs_by_hand. So runs_by_hand gets the value that gives the same result,
+        // within the limits of a valid record.
+        var countedRuns = old.RunSequence - old.RunsByHand;
+        var allRuns = old.RunCount + old.MoreRuns.Count;
+        var openByHand = old.MoreRuns.Count(static run => run.ByHand);
+        record.RunsByHand = Math.Clamp(allRuns - countedRuns, min: openByHand, max: old.RunSequence);
+
+        // Today's message has the first open run in a field of its own.
         if (record.MoreRuns is [var first, ..])
         {
             record.OpenRun = first;
