@@ -11,11 +11,12 @@ using XCron.Raft;
 namespace XCron.Daemon.State.Machine;
 
 /// <summary>
-/// The state of the scheduler, which is a pure function of the log. It uses no clock, time zone, culture or random
-/// numbers. Commands contain all such values. Equal logs result in equal snapshots, byte for byte.
+/// The state machine that Raft drives. It passes each committed command to its handler, writes and loads snapshots, and
+/// lets the rest of the node read the tables. The state is a pure function of the log: commands contain all times and
+/// random numbers, so equal logs result in equal snapshots, byte for byte.
 /// <para>
-/// <see cref="IStateMachine"/>'s methods are called by the node, one at a time. <see cref="ITaskReader"/>'s and <see
-/// cref="Observe"/> are thread-safe.
+/// Raft calls the methods of <see cref="IStateMachine"/>, one at a time. The members of <see cref="ITaskReader"/>, and
+/// <see cref="Observe"/>, are thread-safe.
 /// </para>
 /// </summary>
 internal sealed class SchedulerState : IStateMachine, ITaskReader
@@ -34,7 +35,7 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
 
     private long _applied;
 
-    // The sum after the last batch. The API reads it for every task that it accepts.
+    // The memory of all tasks after the last batch. The API reads it for every task that it accepts.
     private long _taskBytes;
 
     /// <param name="ids">Gives ids to new tasks.</param>
@@ -113,6 +114,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
             try
             {
                 results[i] = Apply(tables, batch[i]);
+
+                // The command may have ended a run of a backfill, which then opens its next run.
                 tables.Backfills.MoveOn();
                 tables.Changes.End();
                 _invariants?.Check(tables);
@@ -175,6 +178,8 @@ internal sealed class SchedulerState : IStateMachine, ITaskReader
     {
         var payload = entry.Payload.Span;
         var index = entry.Index;
+
+        // Creates are frequent, so they have a reader that avoids the generated classes.
         if (CreateCommand.Is(payload))
         {
             var create = new CreateCommand(payload);

@@ -5,12 +5,15 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.State.Machine;
 
 /// <summary>
-/// Checks the invariants of the state after each command, in tests and simulations. It looks only at the tasks that
-/// the command has changed. Only for the applier.
+/// Checks the invariants of the state after each command, in tests and simulations. As an observer, it collects the
+/// tasks that the command has changed, and checks only these. Only the applier's thread may use it.
 /// </summary>
 internal sealed class StateInvariants : IStateObserver
 {
-    /// <summary>A larger collection is checked less often, so that a command costs about so many steps.</summary>
+    /// <summary>
+    /// About how many elements one check may visit for each command, on average. At most this many changed tasks are
+    /// checked, and a larger collection is checked only after some commands (<see cref="IsTimeToCheck"/>).
+    /// </summary>
     private const int MaxSteps = 64;
 
     private readonly Dictionary<TaskId, TaskRecord?> _changed = [];
@@ -41,19 +44,24 @@ internal sealed class StateInvariants : IStateObserver
             CheckLinks(task, tables);
             foreach (var needers in task.Definition.Needs.Select(tables.Needs.Of))
                 Require(needers.Contains(id), "a task is listed under each name that it needs", id);
-            if (task.Ledger is { Debts: var debts } && IsTurnOf(debts.Length))
-                Require(Rise(debts.Select(static debt => debt.ScheduledMs)), "debts are sorted, each time once", id);
+            if (task.Ledger is { Debts: var debts } && IsTimeToCheck(debts.Length))
+            {
+                var times = debts.Select(static debt => debt.ScheduledMs);
+                Require(AreRising(times), "debts are sorted, each time once", id);
+            }
         }
 
         _changed.Clear();
-        if (!tables.Needs.IsEmpty && IsTurnOf(tables.Tasks.Count))
+        if (!tables.Needs.IsEmpty && IsTimeToCheck(tables.Tasks.Count))
             CheckNeeds(tables);
-        if (IsTurnOf(tables.Incidents.Count))
+        if (IsTimeToCheck(tables.Incidents.Count))
             Require(tables.Incidents.IsSound(), "incidents are found by their keys, and end when all were told");
-        if (tables.Journal.Entries is var journal && !ReferenceEquals(journal, _checkedJournal)
-            && IsTurnOf(journal.Count))
+
+        // The list of entries is immutable, so the same list needs no second check.
+        var journal = tables.Journal.Entries;
+        if (!ReferenceEquals(journal, _checkedJournal) && IsTimeToCheck(journal.Count))
         {
-            Require(Rise(journal.Select(static entry => entry.Order)), "the journal is sorted, each order once");
+            Require(AreRising(journal.Select(static entry => entry.Order)), "the journal is sorted, each order once");
             _checkedJournal = journal;
         }
     }
@@ -62,6 +70,7 @@ internal sealed class StateInvariants : IStateObserver
     {
         foreach (var name in tables.Needs.Names())
         {
+            // A name that is listed without any task is wrong too. It fails the check as an empty list of needs.
             var needs = tables.Needs.Of(name).Select(id => tables.Find(id)?.Definition.Needs ?? []);
             Require(
                 needs.DefaultIfEmpty([]).All(names => names.Contains(name)),
@@ -69,7 +78,7 @@ internal sealed class StateInvariants : IStateObserver
         }
     }
 
-    private static bool Rise(IEnumerable<long> numbers)
+    private static bool AreRising(IEnumerable<long> numbers)
     {
         var last = long.MinValue;
         foreach (var number in numbers)
@@ -88,7 +97,8 @@ internal sealed class StateInvariants : IStateObserver
             throw new InvalidOperationException($"Broken invariant{(task == default ? "" : $" of {task}")}: {what}.");
     }
 
-    private bool IsTurnOf(int count) => _commands % (1 + (count / MaxSteps)) == 0;
+    /// <summary>A collection of 640 elements is checked after every 11th command.</summary>
+    private bool IsTimeToCheck(int count) => _commands % (1 + (count / MaxSteps)) == 0;
 
     private void CheckRuns(TaskRecord task)
     {
@@ -101,8 +111,12 @@ internal sealed class StateInvariants : IStateObserver
                 Require(runs[other].Sequence != runs[i].Sequence, "open runs have different numbers", task.Id);
         }
 
-        if (task.History is { Earlier.Length: > 0 and var bytes } history
-            && (bytes < RunHistory.MaxKept || IsTurnOf(bytes)))
+        if (task.History is not { Earlier.IsEmpty: false } history)
+            return;
+
+        // IsSound decodes only a long history.
+        var bytes = history.Earlier.Length;
+        if (bytes < RunHistory.MaxKept || IsTimeToCheck(bytes))
             Require(history.IsSound, "a history with earlier runs has a last one, and a limit", task.Id);
     }
 
@@ -114,9 +128,9 @@ internal sealed class StateInvariants : IStateObserver
             Require(isLinked != tables.Unlinked.Contains(task), "a follower is either linked or unlinked", task.Id);
         }
 
-        if (task.Followers.IsEmpty || !IsTurnOf(task.Followers.Length))
+        if (task.Followers.IsEmpty || !IsTimeToCheck(task.Followers.Length))
             return;
-        Require(Rise(task.Followers.Select(static id => id.Value)), "followers are sorted, each once", task.Id);
+        Require(AreRising(task.Followers.Select(static id => id.Value)), "followers are sorted, each once", task.Id);
         foreach (var id in task.Followers)
             Require(Find(id, tables) is { } follower && AreLinked(task, follower), "its followers name it", task.Id);
 

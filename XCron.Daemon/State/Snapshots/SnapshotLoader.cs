@@ -9,11 +9,16 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Snapshots;
 
 /// <summary>
-/// Creates the tables from a snapshot. It is strict and rejects everything that this version would not write in this
-/// way. A node that stops is better than one that has silently lost a part of the state.
+/// Creates the tables from a snapshot. It is strict, and rejects everything that this version would not write. A node
+/// that stops is better than a node that has silently lost a part of the state.
+/// <para>
+/// A snapshot is a sequence of frames, each a protobuf message with its length in front. The first frame is the header.
+/// Each further frame is one task, in the order of shards and ids. The frames are read in blocks of about 1 MiB.
+/// </para>
 /// </summary>
 internal static class SnapshotLoader
 {
+    /// <summary>How many blocks other threads may be checking while the next block is read.</summary>
     private const int BlocksAhead = 3;
 
     private static readonly StrictParser<SnapshotHeader> HeaderParser = new(SnapshotHeader.Parser);
@@ -25,7 +30,7 @@ internal static class SnapshotLoader
         Stream snapshot, StateObservers observers, TaskIdSequence ids, CancellationToken cancellationToken)
     {
         var frames = new SnapshotFrames(snapshot);
-        var header = HeaderOf(await frames.NextAsync(1, cancellationToken));
+        var header = HeaderOf(await frames.NextAsync(most: 1, cancellationToken));
         if (header.Format != SnapshotFormat.Version)
         {
             throw new InvalidDataException(
@@ -40,6 +45,43 @@ internal static class SnapshotLoader
         tables.Owners.Load(Ownership.Read(header));
         var counters = CountersOf(header.Counters);
         tables.Counters.Load(counters);
+        LoadOtherTables(tables, header);
+
+        var totals = await LoadTasksAsync(tables, frames, header.TaskCount, cancellationToken);
+        await frames.RequireEndAsync(cancellationToken);
+
+        // The first counters are the gauges, which count the tasks in each state.
+        if (!totals.Gauges.AsSpan().SequenceEqual(counters.AsSpan(0, totals.Gauges.Length)))
+            throw new InvalidDataException("The counters of the snapshot are not those of its tasks.");
+
+        // Only now can a follower's predecessor be looked up, because it may have come later in the snapshot.
+        foreach (var (follower, predecessor) in totals.Links)
+        {
+            if (tables.Find(predecessor)?.HasFollower(follower) != true)
+                tables.Unlinked.Add(tables.Find(follower)!);
+        }
+
+        return tables;
+    }
+
+    /// <summary>Returns the stored counters in the order of <see cref="CounterNames.All"/>.</summary>
+    public static long[] CountersOf(IEnumerable<KeyValuePair<string, long>> named)
+    {
+        var counters = new long[CounterNames.All.Length];
+        foreach (var (name, count) in named)
+        {
+            var index = Array.IndexOf(CounterNames.All, name);
+            if (index < 0)
+                throw new InvalidDataException($"This version does not know the counter {name} of the snapshot.");
+
+            counters[index] = count;
+        }
+
+        return counters;
+    }
+
+    private static void LoadOtherTables(StateTables tables, SnapshotHeader header)
+    {
         tables.Incidents.Load(header.Alerts);
         tables.Failures.Load(header);
         tables.Journal.Load(header);
@@ -54,41 +96,38 @@ internal static class SnapshotLoader
                 throw new InvalidDataException($"Calendar {calendar.Name} of the snapshot is invalid.");
             tables.Calendars.Put(new StoredCalendar(calendar));
         }
+    }
 
-        var gauges = new long[CounterNames.GaugeCount];
-        var lastShard = 0;
-        List<(TaskId Follower, TaskId Predecessor)> links = [];
+    /// <summary>
+    /// Other threads check the next blocks while this thread stores the checked blocks in their order. The last block
+    /// is checked on this thread, so a small snapshot needs no other thread.
+    /// </summary>
+    private static async ValueTask<Totals> LoadTasksAsync(
+        StateTables tables, SnapshotFrames frames, long taskCount, CancellationToken cancellationToken)
+    {
+        var totals = new Totals();
         var checking = new Queue<Task<CheckedBlock>>();
         try
         {
-            for (var left = header.TaskCount; left > 0;)
+            for (var left = taskCount; left > 0;)
             {
-                // Other threads check the next blocks while this one adds them in order. A small snapshot has only one
-                // block, and needs no other thread.
-                var next = await frames.NextAsync(left, cancellationToken);
-                left -= next.Count;
-                checking.Enqueue(left > 0
-                    ? Task.Run(() => Check(tables, next), cancellationToken)
-                    : Task.FromResult(Check(tables, next)));
-                while (checking.Count > (left > 0 ? BlocksAhead : 0))
-                    Add(tables, await checking.Dequeue(), gauges, links, ref lastShard);
+                var block = await frames.NextAsync(left, cancellationToken);
+                left -= block.Count;
+                var hasMore = left > 0;
+                checking.Enqueue(hasMore
+                    ? Task.Run(() => CheckAndIndex(tables, block), cancellationToken)
+                    : Task.FromResult(CheckAndIndex(tables, block)));
+                while (checking.Count > (hasMore ? BlocksAhead : 0))
+                    Store(tables, await checking.Dequeue(), totals);
             }
         }
         finally
         {
+            // After an error, wait for the checks that still run. Their own errors must not hide the first error.
             await ((Task)Task.WhenAll(checking)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
 
-        await frames.RequireEndAsync(cancellationToken);
-        if (!gauges.AsSpan().SequenceEqual(counters.AsSpan(0, gauges.Length)))
-            throw new InvalidDataException("The counters of the snapshot are not those of its tasks.");
-        foreach (var (follower, predecessor) in links)
-        {
-            if (tables.Find(predecessor)?.HasFollower(follower) != true)
-                tables.Unlinked.Add(tables.Find(follower)!);
-        }
-
-        return tables;
+        return totals;
     }
 
     private static SnapshotHeader HeaderOf(FrameBlock block)
@@ -98,7 +137,11 @@ internal static class SnapshotLoader
         return header;
     }
 
-    private static CheckedBlock Check(StateTables tables, FrameBlock block)
+    /// <summary>
+    /// Checks the tasks of a block, and adds them to the indexes in which their order does not matter. Several threads
+    /// run this at once.
+    /// </summary>
+    private static CheckedBlock CheckAndIndex(StateTables tables, FrameBlock block)
     {
         var queues = tables.Queues;
         var calendars = tables.Calendars;
@@ -117,6 +160,8 @@ internal static class SnapshotLoader
             result.Tasks.Add((queue, frame.EarliestRunMs));
             result.HasNames |= name.Length > 0;
             tables.Sets.Add(frame.Id, frame.Definition);
+
+            // Most tasks of a large snapshot are new. They are counted without creating a record.
             if (frame.IsCanonicalNew)
             {
                 result.BytesToCome += TaskGrowth.OfNew(frame.Definition);
@@ -146,12 +191,14 @@ internal static class SnapshotLoader
         return result;
     }
 
-    private static void Add(
-        StateTables tables, CheckedBlock block, long[] gauges, List<(TaskId, TaskId)> links, ref int lastShard)
+    /// <summary>
+    /// Puts the tasks of a block into the store and the index of names. Blocks must come in their order.
+    /// </summary>
+    private static void Store(StateTables tables, CheckedBlock block, Totals totals)
     {
-        links.AddRange(block.Links);
-        for (var gauge = 0; gauge < gauges.Length; gauge++)
-            gauges[gauge] += block.Gauges[gauge];
+        totals.Links.AddRange(block.Links);
+        for (var gauge = 0; gauge < totals.Gauges.Length; gauge++)
+            totals.Gauges[gauge] += block.Gauges[gauge];
         tables.ExpectBytes(block.BytesToCome);
         var rest = block.Frames.Bytes;
         foreach (var (queue, earliestRunMs) in block.Tasks)
@@ -160,10 +207,10 @@ internal static class SnapshotLoader
             rest = rest[frame.Length..];
             var id = TaskFrame.IdOf(frame);
             var shard = ShardId.Of(id).Value;
-            if (shard < lastShard || !tables.Tasks.TryAppend(id, frame, queue, earliestRunMs))
+            if (shard < totals.LastShard || !tables.Tasks.TryAppend(id, frame, queue, earliestRunMs))
                 throw new InvalidDataException($"Task {id} is out of its order in the snapshot.");
 
-            lastShard = shard;
+            totals.LastShard = shard;
             if (!block.HasNames)
                 continue;
             var name = new TaskFrame(frame).Definition.Utf8Name;
@@ -182,25 +229,21 @@ internal static class SnapshotLoader
             throw new InvalidDataException($"Task {record.Id} has {runs.Count} open runs.");
         foreach (var run in runs)
         {
-            var isOnce = ReferenceEquals(runs.Find(run.Sequence), run);
-            if (run.Sequence <= 0 || run.Sequence > record.RunSequence || !isOnce)
+            var isUnique = ReferenceEquals(runs.Find(run.Sequence), run);
+            if (run.Sequence <= 0 || run.Sequence > record.RunSequence || !isUnique)
                 throw new InvalidDataException($"Task {record.Id} cannot have the open run {run.Sequence}.");
         }
     }
 
-    public static long[] CountersOf(IEnumerable<KeyValuePair<string, long>> named)
+    /// <summary>What the blocks that are stored so far add up to.</summary>
+    private sealed class Totals
     {
-        var counters = new long[CounterNames.All.Length];
-        foreach (var (name, count) in named)
-        {
-            var place = Array.IndexOf(CounterNames.All, name);
-            if (place < 0)
-                throw new InvalidDataException($"This version does not know the counter {name} of the snapshot.");
+        /// <summary>The number of tasks in each state.</summary>
+        public long[] Gauges { get; } = new long[CounterNames.GaugeCount];
 
-            counters[place] = count;
-        }
+        public List<(TaskId Follower, TaskId Predecessor)> Links { get; } = [];
 
-        return counters;
+        public int LastShard { get; set; }
     }
 
     /// <summary>A block of tasks, each of which is valid.</summary>
@@ -218,6 +261,7 @@ internal static class SnapshotLoader
 
         public bool HasNames { get; set; }
 
+        /// <summary>The memory by which these tasks are expected to grow.</summary>
         public long BytesToCome { get; set; }
     }
 }
@@ -253,15 +297,19 @@ internal sealed class SnapshotFrames(Stream source)
             var end = _start;
             var count = 0;
             var frameBytes = 0L;
-            for (; count < most && TryReadLength(end, out frameBytes) && end + frameBytes <= _end; count++)
+            while (count < most && TryReadLength(end, out frameBytes) && end + frameBytes <= _end)
+            {
                 end += (int)frameBytes;
+                count++;
+            }
+
             if (count > 0)
                 return HandOut(end, count);
             if (_isAtEnd)
                 throw new InvalidDataException("The snapshot ends too early.");
 
             // The next frame is larger than the buffer.
-            Replace(ArrayPool<byte>.Shared.Rent((int)frameBytes));
+            MoveUnreadTo(ArrayPool<byte>.Shared.Rent((int)frameBytes));
         }
     }
 
@@ -278,15 +326,19 @@ internal sealed class SnapshotFrames(Stream source)
         if (_isAtEnd || _end == _buffer.Length)
             return;
         var room = _buffer.AsMemory(_end);
-        var read = await source.ReadAtLeastAsync(room, room.Length, false, cancellationToken);
+        var read = await source.ReadAtLeastAsync(room, room.Length, throwOnEndOfStream: false, cancellationToken);
         _isAtEnd = read < room.Length;
         _end += read;
     }
 
-    /// <summary>False if the frame is not complete.</summary>
+    /// <summary>
+    /// Reads the length in front of a frame, and returns the size of the whole frame. False if the buffer ends within
+    /// the length. The length is a varint: seven bits in each byte, and the high bit says that another byte follows.
+    /// </summary>
     private bool TryReadLength(int start, out long frameBytes)
     {
-        var length = frameBytes = 0L;
+        frameBytes = 0;
+        var length = 0L;
         for (var i = 0; start + i < _end; i++)
         {
             if (i == MaxLengthBytes)
@@ -303,15 +355,16 @@ internal sealed class SnapshotFrames(Stream source)
         return false;
     }
 
+    /// <summary>Gives the buffer away with the block, and goes on with a new buffer.</summary>
     private FrameBlock HandOut(int end, int count)
     {
         var block = new FrameBlock(_buffer, _start, end, count);
         _start = end;
-        Replace(ArrayPool<byte>.Shared.Rent(Math.Max(BlockBytes, _end - end)));
+        MoveUnreadTo(ArrayPool<byte>.Shared.Rent(Math.Max(BlockBytes, _end - end)));
         return block;
     }
 
-    private void Replace(byte[] buffer)
+    private void MoveUnreadTo(byte[] buffer)
     {
         _buffer.AsSpan(_start, _end - _start).CopyTo(buffer);
         _buffer = buffer;

@@ -4,7 +4,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State.Snapshots;
 
-/// <summary>The state at the moment when this was created on the applier's thread. Another thread writes it.</summary>
+/// <summary>
+/// Writes a snapshot. The applier's thread creates the view, which freezes the state of that moment. Another thread
+/// then writes the header and the tasks, shard by shard, while the applier goes on.
+/// </summary>
 internal sealed class SnapshotView(StateTables tables) : ISnapshotView
 {
     private const int ChunkBytes = 64 * 1024;
@@ -12,7 +15,8 @@ internal sealed class SnapshotView(StateTables tables) : ISnapshotView
     private readonly StateView _state = StateView.Of(tables);
 
     /// <summary>
-    /// Awaited before the snapshot is complete. Afterwards, a start no longer applies the commands that it covers.
+    /// Awaited just before the snapshot is complete. This is the last chance to save what follows from the commands
+    /// that the snapshot covers, because a restart will not apply them again.
     /// </summary>
     public Func<CancellationToken, Task>? BeforeEnd { get; init; }
 
