@@ -3,14 +3,15 @@ using System.Collections.Immutable;
 namespace XCron.Daemon.State;
 
 /// <summary>
-/// The place of a task in a chain. Invariant: a task is among the followers of its predecessor, whose name is in its
-/// format. Otherwise it is in <c>ITaskLookup.Unlinked</c>.
+/// Connects a task to its neighbours in a chain. A task with <c>@after</c> is a follower, and the task that it names
+/// there is its predecessor. Invariant: a follower is listed among the followers of its predecessor. While the
+/// predecessor is missing, as during a restore, the follower is in <c>ITaskLookup.Unlinked</c> instead.
 /// </summary>
-/// <param name="Predecessor">The task after which it runs; 0 for none.</param>
-/// <param name="Followers">The tasks that run after it, sorted.</param>
+/// <param name="Predecessor">The task after which this task runs; 0 for none.</param>
+/// <param name="Followers">The tasks that run after this task, sorted.</param>
 internal sealed record ChainLinks(TaskId Predecessor, ImmutableArray<TaskId> Followers)
 {
-    /// <summary>Each run of a task changes all its followers in one step of the log.</summary>
+    /// <summary>There is a limit because the end of a run changes all followers within one log entry.</summary>
     public const int MaxFollowers = 10_000;
 
     /// <summary>Returns null for a task that is in no chain.</summary>

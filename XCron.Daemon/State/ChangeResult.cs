@@ -3,9 +3,13 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State;
 
-/// <summary>The answer to a pause, resume, run, update or delete: the task, and its last run.</summary>
-/// <param name="Id">The task's.</param>
-/// <param name="RunSequence">For RunTask, the new or existing run. Otherwise the last run that started, or 0.</param>
+/// <summary>
+/// What the applier returns for a command about one task, such as a pause, run, update or delete. The API builds its
+/// response from it.
+/// </summary>
+/// <param name="Id">The task that the command has found.</param>
+/// <param name="RunSequence">The run that the command is about, if it is about a run. Otherwise the last run that
+/// started, or 0.</param>
 internal readonly record struct ChangeResult(TaskId Id, long RunSequence)
 {
     /// <summary>
@@ -14,7 +18,9 @@ internal readonly record struct ChangeResult(TaskId Id, long RunSequence)
     /// </summary>
     public bool Running { get; init; }
 
-    /// <summary>RunTask: whether the run already existed.</summary>
+    /// <summary>
+    /// Whether a command about a run has changed nothing: the run already existed, or was already cancelled.
+    /// </summary>
     public bool Existing { get; init; }
 
     public byte[] Encode()

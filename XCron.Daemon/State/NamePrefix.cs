@@ -13,8 +13,11 @@ internal sealed record NamePrefix
 
     public string Text { get; }
 
-    public static bool TryParse(string text, [NotNullWhen(true)] out NamePrefix? prefix) =>
-        (prefix = Names.IsName(Encoding.UTF8.GetBytes(text)) ? new NamePrefix(text) : null) is not null;
+    public static bool TryParse(string text, [NotNullWhen(true)] out NamePrefix? prefix)
+    {
+        prefix = Names.IsName(Encoding.UTF8.GetBytes(text)) ? new NamePrefix(text) : null;
+        return prefix is not null;
+    }
 
     public bool Covers(string name) => name.StartsWith(Text, StringComparison.Ordinal);
 

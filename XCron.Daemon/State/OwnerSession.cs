@@ -3,9 +3,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State;
 
-/// <summary>Identifies a process of a node. A restarted node has a new session.</summary>
-/// <param name="Node">The member.</param>
-/// <param name="Incarnation">A random number for each process. 0 means no session.</param>
+/// <summary>
+/// Identifies one process of a node. Sessions own shards and claim runs. A restarted node has a new session, because
+/// <paramref name="Incarnation"/> is a random number for each process. An incarnation of 0 means no session.
+/// </summary>
 internal readonly record struct OwnerSession(NodeId Node, ulong Incarnation)
 {
     public static OwnerSession None => default;

@@ -4,34 +4,46 @@ using XCron.Raft;
 
 namespace XCron.Daemon.State;
 
-/// <summary>A session that is alive according to the log, with its last renewal.</summary>
-/// <param name="Session">The id of the session.</param>
-/// <param name="LastRenewal">The last renewal. Must not be modified.</param>
+/// <summary>
+/// A session that is alive according to the log. A process keeps its session alive by writing renewals to the log,
+/// which also report its health. Do not modify <paramref name="LastRenewal"/>.
+/// </summary>
 internal sealed record LiveSession(OwnerSession Session, RenewSession LastRenewal)
 {
-    /// <summary>For how many more renewals it owns no shards, because its node is being removed.</summary>
+    /// <summary>For how many more renewals the session owns no shards, because its node is being removed.</summary>
     public int DrainsFor { get; init; }
 
     /// <summary>
-    /// The log index of the last delete of a task, or pause of a queue, while it may have had an attempt in progress.
+    /// The log index of the last command that has withdrawn an attempt which this session may have claimed: a delete, a
+    /// cancel, or the pause of a queue. 0 for none. <c>Recalls</c> waits until the session has applied that command.
     /// </summary>
     public long Recalled { get; init; }
 
-    /// <summary>Whether it owns no shards and only finishes the runs that it has claimed.</summary>
+    /// <summary>
+    /// Whether the session is stopping or being removed. It owns no shards, and only finishes its claims.
+    /// </summary>
     public bool IsDraining => LastRenewal.Draining || DrainsFor > 0;
 
     /// <summary>Whether a person has drained its node. It then owns shards only if no other session can.</summary>
     public bool IsDrained { get; init; }
 
+    /// <summary>How long the other nodes wait for the next renewal before they end the session.</summary>
     public TimeSpan Hold => TimeSpan.FromMilliseconds(LastRenewal.HoldMs);
 }
 
 /// <summary>
-/// The live sessions and the owner of each shard at one point in the log. Immutable. Every node computes the same
-/// owners whenever a session begins, ends, drains or lags.
+/// The live sessions and the owner of each shard at one point in the log. Immutable. Whenever a session begins, ends or
+/// changes its health, every node computes the same new owners with <see cref="ShardRules"/>.
+/// <para>
+/// That takes two steps. First, each shard gets a home session. Then, a session that cannot reach a service can yield:
+/// it lends its shards to other sessions, and gets them back when it stops yielding.
+/// </para>
 /// </summary>
 internal sealed record Ownership
 {
+    // A snapshot stores each home as an index into the live sessions, or this value.
+    private const int NoOwner = -1;
+
     public static Ownership Nobody { get; } = new();
 
     /// <summary>The live sessions, at most one for each node, sorted by node.</summary>
@@ -46,7 +58,7 @@ internal sealed record Ownership
     /// </summary>
     public int Rules { get; init; }
 
-    /// <summary>The owners as they would be if no session yielded. Snapshots store these.</summary>
+    /// <summary>The home of each shard: its owner if no session yielded. Snapshots store the homes.</summary>
     public ImmutableArray<OwnerSession> Homes { get => field.IsDefault ? Owners : field; private init; }
 
     /// <summary>The nodes that a person has drained, whether they have a session or not.</summary>
@@ -75,9 +87,15 @@ internal sealed record Ownership
     /// Whether others should send the attempts that a session has not started: it is stopping, is being removed, or has
     /// lost its shards because it is drained, cannot reach a service or has a full disk.
     /// </summary>
-    public bool IsLeaving(OwnerSession session) => Find(session.Node) is { } live && live.Session == session
-        && (live.IsDraining || (!Owners.Contains(session)
-            && (live.IsDrained || live.LastRenewal is { DiskFull: true } or { YieldsTo.Count: > 0 })));
+    public bool IsLeaving(OwnerSession session)
+    {
+        if (Find(session.Node) is not { } live || live.Session != session)
+            return false;
+        if (live.IsDraining)
+            return true;
+        var hasReasonToLeave = live.IsDrained || live.LastRenewal.DiskFull || live.LastRenewal.YieldsTo.Count > 0;
+        return hasReasonToLeave && !Owners.Contains(session);
+    }
 
     /// <summary>
     /// Applies a renewal. The first renewal of a process opens its session and ends that of the node's previous
@@ -96,10 +114,14 @@ internal sealed record Ownership
         }
 
         LiveSession[] all = [.. others, new(session, renewal) { IsDrained = Drained.Contains(session.Node) }];
-        return With(all, Math.Max(Rules, all.Min(static one => (int)one.LastRenewal.Rules)));
+        var rulesKnownToAll = all.Min(static member => (int)member.LastRenewal.Rules);
+        return With(all, Math.Max(Rules, rulesKnownToAll));
     }
 
-    /// <summary>Ends a session, unless the log has a newer renewal than the given one.</summary>
+    /// <summary>
+    /// Ends a silent session. <paramref name="proposed"/> identifies the last renewal that the proposer has seen. If
+    /// the log has a newer renewal, the session stays.
+    /// </summary>
     public Ownership End(OwnerSession session, long proposed) =>
         Find(session.Node) is { } live && live.Session == session && live.LastRenewal.Proposed == proposed
             ? With(Without(session.Node), Rules)
@@ -121,7 +143,7 @@ internal sealed record Ownership
         {
             LastRenewal = live.LastRenewal, DrainsFor = live.DrainsFor, Recalled = live.Recalled,
         }));
-        header.Owners.Add(Homes.Select(owner => owner.IsNone ? -1 : Live.IndexOf(Find(owner.Node)!)));
+        header.Owners.Add(Homes.Select(owner => owner.IsNone ? NoOwner : Live.IndexOf(Find(owner.Node)!)));
         header.Rules = (uint)Rules;
         header.Drained.Add(Drained.Select(static node => node.Value));
     }
@@ -133,21 +155,24 @@ internal sealed record Ownership
             throw ShardRules.Unknown((int)header.Rules);
         if (header.Owners.Count != ShardId.Count)
             throw new InvalidDataException($"The snapshot has {header.Owners.Count} shards, not {ShardId.Count}.");
-        if (header.Owners.FirstOrDefault(place => place < -1 || place >= header.Live.Count, -1) is not -1 and var none)
-            throw new InvalidDataException($"A shard of the snapshot has the owner {none}, which does not exist.");
+        foreach (var index in header.Owners)
+        {
+            if (index < NoOwner || index >= header.Live.Count)
+                throw new InvalidDataException($"A shard of the snapshot has the owner {index}, which does not exist.");
+        }
 
         ImmutableArray<LiveSession> live =
         [
             .. header.Live.Select(
-                one => new LiveSession(SessionMessage.Read(one.LastRenewal.Session), one.LastRenewal)
+                stored => new LiveSession(SessionMessage.Read(stored.LastRenewal.Session), stored.LastRenewal)
                 {
-                    DrainsFor = one.DrainsFor,
-                    Recalled = one.Recalled,
-                    IsDrained = header.Drained.Contains(one.LastRenewal.Session.NodeId),
+                    DrainsFor = stored.DrainsFor,
+                    Recalled = stored.Recalled,
+                    IsDrained = header.Drained.Contains(stored.LastRenewal.Session.NodeId),
                 }),
         ];
         ImmutableArray<OwnerSession> homes =
-            [.. header.Owners.Select(place => place < 0 ? OwnerSession.None : live[place].Session)];
+            [.. header.Owners.Select(index => index == NoOwner ? OwnerSession.None : live[index].Session)];
         return new Ownership
         {
             Live = live,

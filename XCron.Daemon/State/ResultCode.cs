@@ -1,6 +1,9 @@
 namespace XCron.Daemon.State;
 
-/// <summary>The codes in ApplyResult.Code and inside of answers. Codes from 1000 on are those of the API.</summary>
+/// <summary>
+/// The outcomes of commands, as the applier returns them for a whole command or for one of its items. Each comment
+/// begins with the commands that can get the code. Codes from 1000 on are also error codes of the API.
+/// </summary>
 internal static class ResultCode
 {
     public const int Ok = 0;
@@ -80,7 +83,7 @@ internal static class ResultCode
     /// <summary>DismissRun: the task is not watched, and has no run to dismiss.</summary>
     public const int NotWatched = 40;
 
-    /// <summary>RetryRun and RunTask with unless_settled: the time needs no success.</summary>
+    /// <summary>RetryRun and RunTask with unless_settled: the time has succeeded or was dismissed.</summary>
     public const int Settled = 41;
 
     /// <summary>RunTask, UpdateTask: the task is in order, and an earlier time is not settled.</summary>
@@ -110,7 +113,9 @@ internal static class ResultCode
     /// <summary>SetCalendar, Restore: there is already the highest number of calendars.</summary>
     public const int TooManyCalendars = 52;
 
-    /// <summary>CreateTasks: the time is past, and a task with this name may have had it and been swept.</summary>
+    /// <summary>
+    /// CreateTasks: the time is past. A task with this name may have run for it, and been removed since.
+    /// </summary>
     public const int MayHaveRun = 53;
 
     /// <summary>The command would get in the way of a backfill that has not ended.</summary>

@@ -1,8 +1,13 @@
 namespace XCron.Daemon.State;
 
 /// <summary>
-/// Every rule that a release has added or changed. Until the cluster has the rule's version, nodes propose and apply
-/// commands in the former way, because older members do so too. Old log entries replay in that way for ever.
+/// Every rule that a release has added or changed. Code asks <c>version.Has(Rule.X)</c>, and each comment here says
+/// what holds from that version on. Until the cluster has the version, nodes propose and apply commands in the former
+/// way, because older members do so too. Old log entries replay in the former way for ever.
+/// <para>
+/// An incident is a problem about which alerts are sent. The journal records who has changed what. The log of failures
+/// is the cluster's list of failed runs.
+/// </para>
 /// </summary>
 /// <param name="Since">The first cluster version with this rule.</param>
 internal readonly record struct Rule(ClusterVersion Since)
@@ -28,7 +33,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>Commands have an author, and a pause remembers it.</summary>
     public static Rule Journal => new(ClusterVersion.V04);
 
-    /// <summary>An open incident can become news again.</summary>
+    /// <summary>An incident that stays open can send its alert again, as a reminder.</summary>
     public static Rule Reminders => new(ClusterVersion.V04);
 
     /// <summary>An incident keeps the beginning of the service's response.</summary>
@@ -43,7 +48,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>Only a success for the same or a later time ends a failure.</summary>
     public static Rule OpenFailures => new(ClusterVersion.V04);
 
-    /// <summary>Followers and alerts also hear of runs that the history has no room for.</summary>
+    /// <summary>The end of a run reaches followers and alerts even if the history has no room for the run.</summary>
     public static Rule EveryEndIsPassedOn => new(ClusterVersion.V04);
 
     /// <summary>Claims, resumes and updates say which due times they skip.</summary>
@@ -76,7 +81,9 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A run stores that its task has got another URL.</summary>
     public static Rule FormerUrls => new(ClusterVersion.V04);
 
-    /// <summary>Runs store that their time is dismissed, or is no debt. Any failed run can be dismissed.</summary>
+    /// <summary>
+    /// A run stores that its time is dismissed, or that it pays no debt. Any failed run can be dismissed.
+    /// </summary>
     public static Rule StoredDismissals => new(ClusterVersion.V05);
 
     /// <summary>A failure stays open during its retry, and if that retry is cancelled.</summary>
@@ -91,7 +98,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A task that is watched before and after a command keeps its debts.</summary>
     public static Rule FollowersKeepDebts => new(ClusterVersion.V05);
 
-    /// <summary>What happened while a clock was ahead frees no due time that is still to come.</summary>
+    /// <summary>A run that was sent while a clock was ahead does not settle due times that are still to come.</summary>
     public static Rule LedgersFollowClocks => new(ClusterVersion.V05);
 
     /// <summary>Owners store since when runs have waited for a busy target.</summary>
@@ -106,7 +113,7 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>Renewals name the services that a node cannot reach, and ownership follows them.</summary>
     public static Rule Handovers => new(ClusterVersion.V05);
 
-    /// <summary>The journal drops the entries of whoever has most, and its summaries have names.</summary>
+    /// <summary>A full journal drops entries of the author who has the most, and its summaries have names.</summary>
     public static Rule SharedJournal => new(ClusterVersion.V05);
 
     /// <summary>Nodes have further kinds of incidents.</summary>
@@ -154,7 +161,9 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A long job that nobody has confirmed expires while a pause holds its next attempt back.</summary>
     public static Rule HeldJobsExpire => new(ClusterVersion.V06);
 
-    /// <summary>A batch refuses a new hour if the task has run since it was planned.</summary>
+    /// <summary>
+    /// A batch refuses to change a task's time of day if the task has run since the batch was planned.
+    /// </summary>
     public static Rule KeptDays => new(ClusterVersion.V06);
 
     /// <summary>The journal has an entry for each recovery that can lose data.</summary>
@@ -188,10 +197,10 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>The steps after a repetition by backfill are owed, also if the backfill is cancelled.</summary>
     public static Rule OwedRepetitions => new(ClusterVersion.V07);
 
-    /// <summary>Followers owe the times that their predecessor has dismissed ahead with an until.</summary>
+    /// <summary>If a task dismisses future times with an until, its followers owe these times.</summary>
     public static Rule OwedComingTimes => new(ClusterVersion.V07);
 
-    /// <summary>A restore settles only the losses that its backup makes good.</summary>
+    /// <summary>A restore settles only those losses of data that its backup covers.</summary>
     public static Rule SeveralLosses => new(ClusterVersion.V07);
 
     /// <summary>A run by hand of a one-time task gets a number that no restored task gives to another run.</summary>
@@ -216,13 +225,19 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>The latest run of a one-time task is the one that ended last, whatever its number is.</summary>
     public static Rule LatestByTime => new(ClusterVersion.V08);
 
-    /// <summary>A dismissed run starts no follower of failures. A retry of an order ends its dismissal.</summary>
+    /// <summary>A dismissed run starts no follower of failures. Retrying a one-time task ends its dismissal.</summary>
     public static Rule DismissalsFailNothing => new(ClusterVersion.V08);
 
-    /// <summary>Retries in bulk use the budget. Only a retry by name, after the deadline, is sent after it.</summary>
+    /// <summary>
+    /// Retries in bulk use the budget for retries. An attempt is sent after the deadline only if a person has retried
+    /// the task by its name, after that deadline.
+    /// </summary>
     public static Rule BoundedRetries => new(ClusterVersion.V08);
 
-    /// <summary>A repair or a dismissal that a restore finds changes the record like any other.</summary>
+    /// <summary>
+    /// If a restore finds that a failure was repaired or dismissed, it updates the whole record, and not only the
+    /// ledger.
+    /// </summary>
     public static Rule RestoresEndRuns => new(ClusterVersion.V08);
 
     /// <summary>Every problem of status is an incident, and an address with a prefix has incidents of its own.

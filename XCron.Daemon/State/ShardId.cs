@@ -1,8 +1,8 @@
 namespace XCron.Daemon.State;
 
 /// <summary>
-/// One of the 256 groups of tasks. Tasks are stored by their id. Tasks in a queue are sent by the owner of the queue's
-/// shard.
+/// One of the 256 groups into which the tasks are divided. Each shard has one owner, which sends its runs. A task is
+/// stored in the shard of its id. If the task is in a queue, the owner of the queue's shard sends its runs.
 /// </summary>
 internal readonly record struct ShardId(int Value)
 {

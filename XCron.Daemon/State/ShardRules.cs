@@ -19,20 +19,23 @@ internal static class ShardRules
     public static ImmutableArray<OwnerSession> Assign(
         int rules, ImmutableArray<OwnerSession> owners, ImmutableArray<LiveSession> live) => rules switch
         {
+            // Version 0 is the initial value, and assigns nothing.
             0 => owners,
             1 => SpreadEvenly(owners, MayOwn(live)),
             _ => throw Unknown(rules),
         };
 
     /// <summary>
-    /// The healthy sessions, and of these the drained ones only if there are no others. If none is healthy, those whose
-    /// only problem is a full disk, or else all. A session that stops or is being removed is never included.
+    /// The sessions that get shards: all those with the best <see cref="Fitness"/> that any session has. Among these,
+    /// sessions of drained nodes count only if there are no others. A session that stops or is being removed never
+    /// counts.
     /// </summary>
     public static OwnerSession[] MayOwn(ImmutableArray<LiveSession> live) => Best(Rank(live));
 
     /// <summary>
-    /// Gives the shards of each session that yields to the healthy ones among those that it names. No other shard
-    /// moves, so the tasks of other nodes run where they would have run anyway.
+    /// Returns the owners that follow from the homes of the shards. A session that cannot reach a service yields: its
+    /// renewal names the nodes that may have its shards. The healthy ones among these take the shards in turn. No other
+    /// shard moves, so the tasks of other nodes run where they would have run anyway.
     /// </summary>
     public static ImmutableArray<OwnerSession> HandOver(
         ImmutableArray<OwnerSession> homes, ImmutableArray<LiveSession> live)
@@ -40,19 +43,38 @@ internal static class ShardRules
         var owners = homes;
         foreach (var giver in live.Where(Yields))
         {
-            var takers = Best(Rank(live).Where(one => one.Fitness == Fitness.Healthy && !Yields(one.Live)
-                && giver.LastRenewal.YieldsTo.Contains(one.Live.Session.Node.Value)));
-            var given = 0;
+            var takers = Best(Rank(live).Where(candidate => MayTakeFrom(giver, candidate)));
             if (takers.Length > 0)
-                owners = [.. owners.Select(owner => owner == giver.Session ? takers[given++ % takers.Length] : owner)];
+                owners = ShareOut(owners, giver.Session, takers);
         }
 
         return owners;
-
-        static bool Yields(LiveSession session) => session.LastRenewal.YieldsTo.Count > 0;
     }
 
-    private static IEnumerable<(LiveSession Live, Fitness Fitness)> Rank(ImmutableArray<LiveSession> live)
+    private static bool Yields(LiveSession session) => session.LastRenewal.YieldsTo.Count > 0;
+
+    private static bool MayTakeFrom(LiveSession giver, Candidate taker) =>
+        taker.Fitness == Fitness.Healthy && !Yields(taker.Live)
+        && giver.LastRenewal.YieldsTo.Contains(taker.Live.Session.Node.Value);
+
+    private static ImmutableArray<OwnerSession> ShareOut(
+        ImmutableArray<OwnerSession> owners, OwnerSession giver, OwnerSession[] takers)
+    {
+        var after = owners.ToArray();
+        var given = 0;
+        for (var shard = 0; shard < after.Length; shard++)
+        {
+            if (after[shard] != giver)
+                continue;
+            after[shard] = takers[given % takers.Length];
+            given++;
+        }
+
+        return [.. after];
+    }
+
+    /// <summary>Gives each session its fitness. Sessions that stop or are being removed are left out.</summary>
+    private static IEnumerable<Candidate> Rank(ImmutableArray<LiveSession> live)
     {
         var staying = live.Where(static session => !session.IsDraining).ToArray();
 
@@ -60,16 +82,31 @@ internal static class ShardRules
         var bestMs = staying.Where(static session => !session.IsDrained)
             .Select(static session => session.LastRenewal.SlowestMs)
             .Where(static slowestMs => slowestMs > 0).DefaultIfEmpty(0).Min();
-        return staying.Select(session => (session, IsUnfitOrSlow(session.LastRenewal, bestMs) ? Fitness.Unfit
-            : session.LastRenewal.DiskFull ? Fitness.DiskFull : Fitness.Healthy));
+        return staying.Select(session => new Candidate(session, FitnessOf(session.LastRenewal, bestMs)));
     }
 
-    private static OwnerSession[] Best(IEnumerable<(LiveSession Live, Fitness Fitness)> ranked) =>
-        ranked.GroupBy(static one => (one.Fitness, one.Live.IsDrained), static one => one.Live.Session)
-            .MinBy(static group => group.Key)?.ToArray() ?? [];
+    /// <summary>
+    /// A session is slow if its slowest recent renewal took over a quarter of the owner timeout, and over three times
+    /// as long as that of the fastest session. So if all nodes are equally slow, no shard moves.
+    /// </summary>
+    private static Fitness FitnessOf(RenewSession last, long bestMs)
+    {
+        var isSlow = last.SlowestMs > last.OwnerTimeoutMs / 4 && last.SlowestMs > 3 * bestMs;
+        if (last.Unfit || isSlow)
+            return Fitness.Unfit;
+        return last.DiskFull ? Fitness.DiskFull : Fitness.Healthy;
+    }
 
-    private static bool IsUnfitOrSlow(RenewSession last, long bestMs) =>
-        last.Unfit || (last.SlowestMs > last.OwnerTimeoutMs / 4 && last.SlowestMs > 3 * bestMs);
+    /// <summary>
+    /// Groups the sessions by fitness and then by whether they are drained, and returns the best group.
+    /// </summary>
+    private static OwnerSession[] Best(IEnumerable<Candidate> candidates)
+    {
+        var groups = candidates.GroupBy(
+            static candidate => (candidate.Fitness, candidate.Live.IsDrained),
+            static candidate => candidate.Live.Session);
+        return groups.MinBy(static group => group.Key)?.ToArray() ?? [];
+    }
 
     /// <summary>Distributes the shards as evenly as possible, with as few moves as possible.</summary>
     private static ImmutableArray<OwnerSession> SpreadEvenly(ImmutableArray<OwnerSession> owners, OwnerSession[] live)
@@ -82,33 +119,36 @@ internal static class ShardRules
         for (var shard = 0; shard < after.Length; shard++)
         {
             // A shard stays on its node, even if the node has a new process.
-            var place = Array.FindIndex(live, session => session.Node == after[shard].Node && !after[shard].IsNone);
-            after[shard] = place < 0 ? OwnerSession.None : live[place];
-            if (place >= 0)
-                counts[place]++;
+            var index = Array.FindIndex(live, session => session.Node == after[shard].Node && !after[shard].IsNone);
+            after[shard] = index < 0 ? OwnerSession.None : live[index];
+            if (index >= 0)
+                counts[index]++;
         }
 
         MoveToTargets(after, live, counts);
         return [.. after];
     }
 
+    /// <summary>
+    /// Moves shards until each session has its even share. <paramref name="counts"/> has the number of shards of each
+    /// live session.
+    /// </summary>
     private static void MoveToTargets(OwnerSession[] after, OwnerSession[] live, int[] counts)
     {
         // The remainder of the division goes to the sessions with the most shards, one each, so that fewer shards have
         // to move.
         var targets = new int[live.Length];
         Array.Fill(targets, after.Length / live.Length);
-        foreach (var place in Enumerable.Range(0, live.Length)
-            .OrderByDescending(place => counts[place]).Take(after.Length % live.Length))
-        {
-            targets[place]++;
-        }
+        var fullestFirst = Enumerable.Range(0, live.Length).OrderByDescending(index => counts[index]);
+        foreach (var index in fullestFirst.Take(after.Length % live.Length))
+            targets[index]++;
 
         var taker = 0;
         for (var shard = after.Length - 1; shard >= 0; shard--)
         {
-            var place = Array.IndexOf(live, after[shard]);
-            if (place >= 0 && counts[place] <= targets[place])
+            var owner = Array.IndexOf(live, after[shard]);
+            var hasOwner = owner >= 0;
+            if (hasOwner && counts[owner] <= targets[owner])
                 continue;
 
             // There are exactly as many missing shards as surplus shards and shards without an owner.
@@ -116,11 +156,16 @@ internal static class ShardRules
                 taker++;
             after[shard] = live[taker];
             counts[taker]++;
-            if (place >= 0)
-                counts[place]--;
+            if (hasOwner)
+                counts[owner]--;
         }
     }
 
+    private readonly record struct Candidate(LiveSession Live, Fitness Fitness);
+
+    /// <summary>
+    /// How well a session can send runs, best first. An unfit session is slow, lacks a resource, or has a wrong clock.
+    /// </summary>
     private enum Fitness
     {
         Healthy,

@@ -17,7 +17,7 @@ internal readonly record struct TaskId(long Value) : IComparable<TaskId>
 internal sealed record TaskIdSequence
 {
     private const int CounterBits = 22;
-    private const long MostMs = (1L << 41) - 1;
+    private const long MaxMs = (1L << 41) - 1;
 
     /// <summary>Ids count from this time, in Unix milliseconds. Only tests choose another, for short ids.</summary>
     public long SinceMs { get; init; } =
@@ -30,7 +30,8 @@ internal sealed record TaskIdSequence
 
     public TaskId Next(long createTimeMs)
     {
-        Last = Math.Max(Last + 1, Math.Clamp(createTimeMs - SinceMs, 0, MostMs) << CounterBits);
+        var firstIdOfTime = Math.Clamp(createTimeMs - SinceMs, 0, MaxMs) << CounterBits;
+        Last = Math.Max(Last + 1, firstIdOfTime);
         return new TaskId(Last);
     }
 }
