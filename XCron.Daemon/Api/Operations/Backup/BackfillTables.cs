@@ -6,10 +6,13 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>The fields in a line that a task has for backfills.</summary>
+/// <summary>Declares the field <c>backfill</c> of a task's line in a backup or an export.</summary>
 internal static class BackfillTables
 {
-    /// <summary>Without the stopped run.</summary>
+    /// <summary>
+    /// An upper bound for its JSON without stopped_run: 20 bytes for each time, 80 for each step, and 400 for each
+    /// backfill.
+    /// </summary>
     public const int MaxBytes = (20 * (BackfillState.MaxTimes + BackfillState.MaxLeftOut))
         + (80 * BackfillState.MaxSteps) + (400 * BackfillState.MaxKept);
 
@@ -20,7 +23,7 @@ internal static class BackfillTables
         .Integer("depth", BackfillState.MaxSteps, step => step.Depth, (step, value) => step.Depth = value)
         .Times("left_out", BackfillState.MaxTimes, step => step.LeftOut);
 
-    private static readonly LineTable<Backfill> One = new LineTable<Backfill>("backfill.all.")
+    private static readonly LineTable<Backfill> Item = new LineTable<Backfill>("backfill.all.")
         .Text("plan", "16 hex digits", one => one.Plan.ToString("x16", CultureInfo.InvariantCulture), TrySetPlan)
         .Time("since", one => one.SinceMs, (one, value) => one.SinceMs = value).Required()
         .Time("until", one => one.UntilMs, (one, value) => one.UntilMs = value).Required()
@@ -37,7 +40,7 @@ internal static class BackfillTables
             .Doc("The index of the step that has the turn.")
         .Text(
             "stopped_by", $"one of {string.Join(", ", Causes)}",
-            one => one.StoppedBy, (one, word) => Causes.Contains(one.StoppedBy = word));
+            one => one.StoppedBy, TrySetStoppedBy);
 
     public static LineTable<BackfillStateMessage> State { get; } = new LineTable<BackfillStateMessage>("backfill.")
         .TaskId("first_task_id", state => state.FirstTask, (state, value) => state.FirstTask = value)
@@ -47,8 +50,14 @@ internal static class BackfillTables
             state => state.StoppedRun, (state, value) => state.StoppedRun = value)
         .Time("delayed_until", state => state.DelayedUntilMs, (state, value) => state.DelayedUntilMs = value)
             .Doc("Due times up to this one have waited for a backfill, and are sent however late they are.")
-        .List("all", BackfillState.MaxKept, One, state => state.Backfills)
+        .List("all", BackfillState.MaxKept, Item, state => state.Backfills)
             .Doc("The backfills that began at this task, oldest first.");
+
+    private static bool TrySetStoppedBy(Backfill backfill, string cause)
+    {
+        backfill.StoppedBy = cause;
+        return Causes.Contains(cause);
+    }
 
     private static bool TrySetPlan(Backfill backfill, string text)
     {

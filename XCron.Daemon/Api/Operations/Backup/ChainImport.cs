@@ -16,73 +16,61 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
-/// Writes the tasks whose state depends on tasks of the cluster: a unit that replaces some, and a follower that joins
-/// one. Each is one log entry, which names the revisions that it was computed from. So a crash leaves a whole unit or
-/// none of it, and a run that ends meanwhile makes the log refuse the entry, which is then computed again.
+/// Writes the imported tasks whose state depends on tasks of the cluster. There are two cases. A unit (tasks that
+/// chains and needs link) replaces tasks of the cluster, and takes over what they have done. Or a follower joins a
+/// predecessor in the cluster, and owes the times that it has missed.
 /// </summary>
+/// <remarks>
+/// Each case is one log entry, which names the revisions that it was computed from. So a crash leaves a whole unit or
+/// nothing of it. If a run ends in the meantime, the log refuses the entry, and the entry is computed again.
+/// </remarks>
 internal sealed class ChainImport(StateAccess state, IImportTarget target, ImportBatch batch, ImportReport report)
 {
     private const int MaxTries = 8;
     private const int MaxShownTimes = 20;
 
     /// <summary>The clocks of two nodes can differ by this much.</summary>
-    private const long MaxOffsetMs = 10_000;
+    private const long MaxClockOffsetMs = 10_000;
 
     private readonly ScheduleCache _schedules = new();
 
-    // The tasks that the unit replaces under another name, by their names in the file.
+    // The tasks of the cluster that the current unit replaces under another name, by their names in the file.
     private readonly Dictionary<string, TaskRecord> _renamed = new(StringComparer.Ordinal);
 
-    /// <summary>The pause for chains that replace tasks. Null if the import replaces none.</summary>
+    /// <summary>The pause that the tasks of a replacing unit get. Null if the import replaces no tasks.</summary>
     public PauseMessage? Pause { get; init; }
 
-    /// <summary>The task of the cluster that this one replaces, or null.</summary>
+    /// <summary>The task of the cluster that a task of the file replaces, or null.</summary>
     public TaskRecord? FindReplaced(TaskRecordMessage task) => Pause is null ? null : batch.Namesakes.Find(task);
 
-    /// <summary>The watched task of the cluster whose successes this one follows, or null.</summary>
-    public TaskRecord? FindJoined(EncodedDefinition definition) =>
-        definition.After is { When: AfterWhen.Succeeds } after
-        && FindStep(after.Name) is { IsWatched: true } predecessor ? predecessor : null;
+    /// <summary>The watched task of the cluster whose successes this definition follows, or null.</summary>
+    public TaskRecord? FindJoined(EncodedDefinition definition)
+    {
+        if (definition.After is not { When: AfterWhen.Succeeds } after)
+            return null;
+        return FindInCluster(after.Name) is { IsWatched: true } predecessor ? predecessor : null;
+    }
 
-    /// <param name="chain">In the order in which they must be written.</param>
-    /// <param name="replaces">Whether they replace tasks, and so are all paused.</param>
-    public async Task WriteAsync(IReadOnlyList<HeldTask> chain, bool replaces)
+    /// <summary>Writes the tasks in one log entry, and reports the result of each.</summary>
+    /// <param name="tasks">The tasks in the order in which they must be written.</param>
+    /// <param name="replaces">Whether the tasks are a replacing unit, and so are all paused.</param>
+    public async Task WriteAsync(IReadOnlyList<DeferredTask> tasks, bool replaces)
     {
         await batch.WriteAsync();
         for (var tries = 1; !report.HasStopped; tries++)
         {
-            foreach (var (item, _, _) in replaces ? chain : [])
+            var entry = Plan(tasks, replaces);
+            if (entry.Error is { } error)
             {
-                if (batch.Namesakes.FindRenamed(item.Task) is { } other)
-                    _renamed[NameOf(item.Task)] = other;
+                foreach (var task in tasks)
+                    report.Reject(task.Line, error);
+                return;
             }
 
-            var command = new Restore();
-            var replaced = new List<ReplacedTask>();
-            var effects = new RestoreEffects(state, target.Calendars);
-            var error = chain.Select(held => Add(command, held.Item.Task, replaces ? effects : null, replaced)).ToList()
-                .Find(static error => error is not null) ?? RefuseOrphans(command) ?? ImportBatch.RefuseSize(command);
-            List<Wording> warnings = [.. effects.Warnings(), .. _renamed.Select(WarnOfRename)];
-            _renamed.Clear();
-            var codes = error is null ? await batch.SendAsync(command, chain[0].Line) : [];
+            var codes = await batch.SendAsync(entry.Command, tasks[0].Line);
             if (codes is [ResultCode.Changed, ..] && tries < MaxTries)
                 continue;
-
-            var isWritten = codes is [ResultCode.Ok, ..];
-            foreach (var (index, (item, line, _)) in chain.Index())
-            {
-                if (error is not null)
-                    report.Reject(line, error);
-                else if (codes.Count > 0)
-                    batch.Count(codes[index], isWritten ? command.Items[index] : item, TaskLineKind.Instance, line);
-            }
-
-            if (isWritten)
-            {
-                replaced.ForEach(report.CountReplaced);
-                warnings.ForEach(report.Warn);
-            }
-
+            ReportResults(tasks, entry, codes);
             return;
         }
     }
@@ -110,28 +98,75 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
 
     private static Moment TimeOf(TimeAccount time) => new(time.ScheduledMs);
 
-    /// <summary>Adds a task to the command. Returns why it cannot be written, or null.</summary>
+    /// <summary>Computes the log entry from the state as it is now.</summary>
+    private PlannedEntry Plan(IReadOnlyList<DeferredTask> tasks, bool replaces)
+    {
+        if (replaces)
+            NoteRenamed(tasks);
+
+        var command = new Restore();
+        var replaced = new List<ReplacedTask>();
+        var effects = new RestoreEffects(state, target.Calendars);
+        ApiError? error = null;
+        foreach (var task in tasks)
+        {
+            var refusal = Add(command, task.Item.Task, replaces ? effects : null, replaced);
+            error ??= refusal;
+        }
+
+        error ??= RefuseOrphans(command) ?? ImportBatch.RefuseSize(command);
+        List<Wording> warnings = [.. effects.Warnings(), .. _renamed.Select(WarnOfRename)];
+        _renamed.Clear();
+        return new PlannedEntry(command, replaced, warnings, error);
+    }
+
+    private void NoteRenamed(IReadOnlyList<DeferredTask> tasks)
+    {
+        foreach (var task in tasks)
+        {
+            if (batch.Namesakes.FindRenamed(task.Item.Task) is { } namesake)
+                _renamed[NameOf(task.Item.Task)] = namesake;
+        }
+    }
+
+    private void ReportResults(IReadOnlyList<DeferredTask> tasks, PlannedEntry entry, IReadOnlyList<int> codes)
+    {
+        // Without codes, the write has failed and the import has stopped.
+        if (codes.Count == 0)
+            return;
+
+        var isWritten = codes[0] == ResultCode.Ok;
+        foreach (var (index, task) in tasks.Index())
+        {
+            var item = isWritten ? entry.Command.Items[index] : task.Item;
+            batch.ReportResult(codes[index], item, TaskLineKind.Instance, task.Line);
+        }
+
+        if (isWritten)
+        {
+            entry.Replaced.ForEach(report.CountReplaced);
+            entry.Warnings.ForEach(report.Warn);
+        }
+    }
+
+    /// <summary>Adds a task of the file to the command. Returns why it cannot be written, or null.</summary>
+    /// <param name="unit">
+    /// Collects the tasks of a replacing unit. Null for a follower that only joins a predecessor.
+    /// </param>
+    /// <param name="shown">Collects the replaced tasks for the response.</param>
     private ApiError? Add(Restore command, TaskRecordMessage line, RestoreEffects? unit, List<ReplacedTask> shown)
     {
-        var task = RestoredTask.RecordOf(line, null, target.Queues);
+        var task = RestoredTask.RecordOf(line, queue: null, target.Queues);
         var nowMs = state.NowMs;
         var joined = task.IsFollower ? FindJoined(task.Definition) : null;
-        if (!task.IsFollower || (joined is not null && !task.IsWatched))
-        {
-            var watched = DebtRules.Watch(task, joined?.Ledger!.Terms ?? task.Definition.Watch, 0);
-            task = MarkRules.BeginsLedger(task, watched, state.Tasks.Version) ? MarkRules.MarkExtra(watched) : watched;
-        }
+        task = WithWatch(task, joined);
 
         var replaced = unit is null ? null : FindReplaced(line);
         if (replaced is not null)
         {
             if (replaced.Ledger is { OlderCount: > 0 })
                 return CannotReplace(line, "it has more outstanding runs than it can list; dismiss the oldest first");
-            var succession = new Succession(
-                replaced, state.Tasks.Order.Up(replaced), state.Tasks.Failures, DueTimesOf, nowMs, state.Tasks.Version);
-            task = succession.PassTo(task, BusinessDays.ZoneOf(Up(task)[^1]));
-            if (replaced.Definition.Name != task.Definition.Name)
-                task = task with { FormerName = replaced.Definition.Name };
+            task = TakeOver(task, replaced, nowMs, out var succession);
             Expect(command, replaced, isReplaced: true);
             shown.Add(Describe(task, replaced, succession));
             if (succession.MayLackMakeUps)
@@ -142,11 +177,12 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             }
         }
 
+        // If the backup is from Monday, and the predecessor succeeded on Tuesday, the follower owes Tuesday.
         if (joined is not null)
         {
             var due = DueTimesOf(task);
-            var heardMs = batch.Namesakes.BackupMs - MaxOffsetMs;
-            task = MissedSuccesses.Owe(task, Up(joined), due, heardMs, nowMs);
+            var upToDateUntilMs = batch.Namesakes.BackupMs - MaxClockOffsetMs;
+            task = MissedSuccesses.Owe(task, WithPredecessors(joined), due, upToDateUntilMs, nowMs);
             Expect(command, joined, isReplaced: false);
         }
 
@@ -154,28 +190,69 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         message.Predecessor = line.Predecessor;
         message.Followers.Add(line.Followers);
         if (unit is not null)
+        {
             RestoredTask.Hold(message, Pause!);
-        unit?.Add(replaced, task);
+            unit.Add(replaced, task);
+        }
+
         command.Items.Add(new RestoreItem { Task = message });
         return RestoredTask.Refusal(message, state.Tasks.Version) is { } why
             ? CannotReplace(line, $"with the runs of both, {why}")
             : null;
     }
 
-    /// <summary>A task that follows or needs a name that goes away would wait for ever.</summary>
-    private ApiError? RefuseOrphans(Restore command) =>
-        (from item in command.Items
-         let replaced = _renamed.GetValueOrDefault(NameOf(item.Task))
-         where replaced is not null
-         from id in replaced.Followers.Concat(state.Tasks.Needs.Of(replaced.Definition.Name))
-         where !command.Expected.Any(expected => expected.Replace && expected.TaskId == id.Value)
-         select CannotReplace(
-             item.Task,
-             $"it is called \"{replaced.Definition.Name}\" here, and task {id} follows or needs that name; "
-             + "delete that task first")).FirstOrDefault();
+    /// <summary>
+    /// Gives a task the watch of its own definition. A follower that is not watched yet gets the watch of the
+    /// predecessor that it joins. Other followers stay as they are.
+    /// </summary>
+    private TaskRecord WithWatch(TaskRecord task, TaskRecord? joined)
+    {
+        var inheritsWatch = joined is not null && !task.IsWatched;
+        if (task.IsFollower && !inheritsWatch)
+            return task;
 
-    private TaskRecord? FindStep(string name) => target.FindByName(name) ?? _renamed.GetValueOrDefault(name);
+        var watched = DebtRules.Watch(task, joined?.Ledger!.Terms ?? task.Definition.Watch, sinceMs: 0);
+        return MarkRules.BeginsLedger(task, watched, state.Tasks.Version) ? MarkRules.MarkExtra(watched) : watched;
+    }
 
+    /// <summary>Gives a restored task what the replaced task has done, so that no time is sent twice.</summary>
+    private TaskRecord TakeOver(TaskRecord task, TaskRecord replaced, long nowMs, out Succession succession)
+    {
+        succession = new Succession(
+            replaced, state.Tasks.Order.Up(replaced), state.Tasks.Failures, DueTimesOf, nowMs, state.Tasks.Version);
+        task = succession.PassTo(task, BusinessDays.ZoneOf(FirstOfChain(task)));
+        var isRenamed = replaced.Definition.Name != task.Definition.Name;
+        return isRenamed ? task with { FormerName = replaced.Definition.Name } : task;
+    }
+
+    /// <summary>
+    /// A task that is replaced under another name gives up its present name. All tasks that follow or need that name
+    /// must be replaced too, or they would wait forever.
+    /// </summary>
+    private ApiError? RefuseOrphans(Restore command)
+    {
+        foreach (var item in command.Items)
+        {
+            if (!_renamed.TryGetValue(NameOf(item.Task), out var replaced))
+                continue;
+            foreach (var id in replaced.Followers.Concat(state.Tasks.Needs.Of(replaced.Definition.Name)))
+            {
+                var isReplacedToo = command.Expected.Any(expected => expected.Replace && expected.TaskId == id.Value);
+                if (isReplacedToo)
+                    continue;
+                return CannotReplace(
+                    item.Task,
+                    $"it is called \"{replaced.Definition.Name}\" here, and task {id} follows or needs that name; "
+                    + "delete that task first");
+            }
+        }
+
+        return null;
+    }
+
+    private TaskRecord? FindInCluster(string name) => target.FindByName(name) ?? _renamed.GetValueOrDefault(name);
+
+    /// <summary>Makes the log refuse the command if this task of the cluster has changed in the meantime.</summary>
     private void Expect(Restore command, TaskRecord task, bool isReplaced)
     {
         var expected = new ExpectedTask { TaskId = task.Id.Value, Revision = task.Revision, Replace = isReplaced };
@@ -183,24 +260,37 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             command.Expected.Add(expected);
     }
 
-    /// <summary>The task, and the steps of the cluster before it.</summary>
-    private List<TaskRecord> Up(TaskRecord task)
+    /// <summary>The task, then its predecessor in the cluster, and so on up to the first task of the chain.</summary>
+    private List<TaskRecord> WithPredecessors(TaskRecord task)
     {
         List<TaskRecord> steps = [task];
         var seen = new HashSet<TaskId>();
         while (steps[^1].Definition.After is { } after
-            && FindStep(after.Name) is { } earlier && seen.Add(earlier.Id))
+            && FindInCluster(after.Name) is { } earlier && seen.Add(earlier.Id))
             steps.Add(earlier);
         return steps;
     }
 
     /// <summary>Those of the first task in its chain. For a follower, they include the taken ones.</summary>
+    private TaskRecord FirstOfChain(TaskRecord task) => WithPredecessors(task)[^1];
+
+    /// <summary>
+    /// The due times of the first task in the chain, or null if it has no fixed times. For a follower, they include the
+    /// times that the first task skips because a task that it replaced has run them.
+    /// </summary>
     private DueTimes? DueTimesOf(TaskRecord task)
     {
-        var first = Up(task)[^1];
-        return first.Definition.Type != TaskType.Periodic || first.IsFollower
-            || first.Definition.DelayMs != 0 || first.Definition.IsManual
-                ? null
-                : _schedules.FindDueTimes(task.IsFollower ? first with { Taken = null } : first, target.Calendars);
+        var first = FirstOfChain(task);
+        var hasFixedTimes = first.Definition.Type == TaskType.Periodic && !first.IsFollower
+            && first.Definition.DelayMs == 0 && !first.Definition.IsManual;
+        if (!hasFixedTimes)
+            return null;
+        return _schedules.FindDueTimes(task.IsFollower ? first with { Taken = null } : first, target.Calendars);
     }
+
+    /// <summary>
+    /// A command, and what the response says if the log accepts it. With an error, it is not proposed.
+    /// </summary>
+    private sealed record PlannedEntry(
+        Restore Command, List<ReplacedTask> Replaced, List<Wording> Warnings, ApiError? Error);
 }

@@ -12,7 +12,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>An entry of the <see cref="Journal"/> in a backup.</summary>
+/// <summary>
+/// An entry of the <see cref="Journal"/> in a backup. The line has the values before and after the change twice: as
+/// JSON for people and older releases, and in stored_values in the compact form that the journal keeps.
+/// </summary>
 internal sealed class ChangeLineKind : ILineKind
 {
     private const string Name = BackupLines.ChangeKey;
@@ -62,7 +65,7 @@ internal sealed class ChangeLineKind : ILineKind
         .Flag("after_forgotten", line => line.Change.HasForgotten, (line, value) => line.Change.HasForgotten = value)
             .Doc("Only with the oldest entry: whether there were changes before it.")
         .Text("gaps", $"at most {Journal.MaxGaps} of PREFIX=MILLISECONDS with spaces between them", GapsOf, TrySetGaps)
-        .Doc("Only with the oldest entry: until when entries of names with each prefix were dropped.");
+            .Doc("Only with the oldest entry: until when entries of names with each prefix were dropped.");
 
     public static ChangeLineKind Instance { get; } = new();
 
@@ -89,7 +92,7 @@ internal sealed class ChangeLineKind : ILineKind
         var values = new ChangeEntry { Before = entry.Before, After = entry.After, LongValues = { entry.LongValues } };
         Line.Write(line, new ChangeLine
         {
-            Change = new(item.Change) { Entry = Shown(entry) },
+            Change = new(item.Change) { Entry = WithJsonValues(entry) },
             Stored = entry.IsJson ? "" : values.ToByteString().ToBase64(),
         });
     }
@@ -101,7 +104,7 @@ internal sealed class ChangeLineKind : ILineKind
         read.Change.Entry.IsJson = true;
         try
         {
-            read.Change.Entry = Stored(Shown(read.Change.Entry), read.Stored);
+            read.Change.Entry = WithCompactValues(WithJsonValues(read.Change.Entry), read.Stored);
             return new LineContent(new RestoreItem { Change = read.Change });
         }
         catch (Exception exception) when (exception is JsonException or InvalidOperationException)
@@ -144,28 +147,31 @@ internal sealed class ChangeLineKind : ILineKind
     }
 
     /// <summary>The entry with its values as JSON.</summary>
-    private static ChangeEntry Shown(ChangeEntry entry)
+    private static ChangeEntry WithJsonValues(ChangeEntry entry)
     {
         var (before, after) = JournalPresenter.ValuesOf(entry);
-        var shown = new ChangeEntry(entry) { IsJson = true, Before = JsonOf(before), After = JsonOf(after) };
-        shown.LongValues.Clear();
-        return shown;
+        var asJson = new ChangeEntry(entry) { IsJson = true, Before = JsonOf(before), After = JsonOf(after) };
+        asJson.LongValues.Clear();
+        return asJson;
     }
 
-    /// <summary>As JSON, a journal takes several times the memory, and a full one would not fit again.</summary>
-    private static ChangeEntry Stored(ChangeEntry shown, string text)
+    /// <summary>
+    /// The entry with the values of stored_values, if they say the same as its JSON. Otherwise it keeps the JSON. As
+    /// JSON, a journal takes several times the memory, so a full journal would not fit again.
+    /// </summary>
+    private static ChangeEntry WithCompactValues(ChangeEntry asJson, string text)
     {
         try
         {
             var values = ChangeEntry.Parser.ParseFrom(Convert.FromBase64String(text));
-            var stored = new ChangeEntry(shown) { IsJson = false, Before = values.Before, After = values.After };
+            var stored = new ChangeEntry(asJson) { IsJson = false, Before = values.Before, After = values.After };
             stored.LongValues.Add(values.LongValues);
-            return Shown(stored).Equals(shown) ? stored : shown;
+            return WithJsonValues(stored).Equals(asJson) ? stored : asJson;
         }
         catch (Exception exception) when (exception is SystemException or JsonException)
         {
-            // These can be any bytes, and the decoders expect only what xcron has stored.
-            return shown;
+            // stored_values can have any bytes, and the decoders expect only what xcron has stored.
+            return asJson;
         }
     }
 

@@ -11,8 +11,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
-/// Counts what the tasks of an import will send. A backup has tasks that were deleted since, such as the timeouts of
-/// orders that were paid, and the person who restores it must see that first.
+/// Counts what the tasks of an import will send, for its response. A backup has tasks that were deleted since, such as
+/// the timeouts of orders that were paid, and the person who restores it must see that first.
 /// </summary>
 internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImportTarget target)
 {
@@ -22,22 +22,31 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
     private readonly ScheduleCache _schedules = new();
     private readonly List<OverdueTask> _shown = [];
 
+    /// <summary>How many tasks send a run as soon as they are imported.</summary>
     public long Overdue { get; private set; }
 
+    /// <summary>How many one-time tasks have yet to run, now or later.</summary>
     public long OneTime { get; private set; }
 
     public IReadOnlyList<OverdueTask> FirstOverdue => _shown;
 
-    /// <param name="task">One that the import has created.</param>
+    /// <summary>Counts a task that the import has created.</summary>
     public void Count(TaskRecordMessage task)
     {
         var definition = task.Definition;
         var nowMs = state.NowMs;
         if (definition.View.Type == TaskType.OneShot && RestoredTask.HasWork(task))
             OneTime++;
-        if (!RestoredTask.StartsAtOnce(task, nowMs) || target.Queues.Of(definition.Span) is { Limits.IsPaused: true }
-            || FindSent(RestoredTask.RecordOf(task, null, target.Queues), nowMs) is not (not 0 and var scheduledMs)
-            || ++Overdue > MaxShown)
+        if (!RestoredTask.StartsAtOnce(task, nowMs))
+            return;
+        if (target.Queues.Of(definition.Span) is { Limits.IsPaused: true })
+            return;
+        var scheduledMs = FindTimeSentNow(RestoredTask.RecordOf(task, queue: null, target.Queues), nowMs);
+        if (scheduledMs == 0)
+            return;
+
+        Overdue++;
+        if (Overdue > MaxShown)
             return;
         _shown.Add(new OverdueTask
         {
@@ -47,38 +56,53 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
         });
     }
 
-    /// <summary>Only its own times count, because the tasks that it waits for may come later in the file.</summary>
-    private static bool Waits(TaskRecord task, long timeMs) =>
+    /// <summary>
+    /// Whether a time waits for an earlier time of the same task. The tasks that it needs are ignored, because they may
+    /// come later in the file.
+    /// </summary>
+    private static bool WaitsForEarlier(TaskRecord task, long timeMs) =>
         task.Ordering.WaitsForEarlierTimes && new RecordAccount(task).FirstUnsettledMs < timeMs;
 
     /// <summary>The scheduled time of a run that the owner of the task would send now, or 0.</summary>
-    private long FindSent(TaskRecord task, long nowMs)
+    private long FindTimeSentNow(TaskRecord task, long nowMs)
     {
         var isPaused = task.Phase == TaskPhase.Paused;
         foreach (var run in task.Runs)
         {
-            if (ClaimRules.IsSentNow(task, run, nowMs) && !run.IsHeldBy(isPaused) && !Waits(task, run.ScheduledMs))
+            var isReady = ClaimRules.IsSentNow(task, run, nowMs) && !run.IsHeldBy(isPaused);
+            if (isReady && !WaitsForEarlier(task, run.ScheduledMs))
                 return run.ScheduledMs;
         }
 
+        return isPaused ? 0 : FindTimeStartedNow(task, nowMs);
+    }
+
+    /// <summary>
+    /// The scheduled time of a new run that the owner would start now, or 0. It asks the owner's planner.
+    /// </summary>
+    private long FindTimeStartedNow(TaskRecord task, long nowMs)
+    {
         var terms = task.Definition.Terms;
-        if (isPaused || (task.Runs.CountUnderWay() > 0 && terms.Overlap != Overlap.Allow))
+        if (task.Runs.CountUnderWay() > 0 && terms.Overlap != Overlap.Allow)
             return 0;
-        if (Waits(task, task.QueuedDueMs != 0 ? task.QueuedDueMs : task.NextDueMs))
+        var hasQueuedTime = task.QueuedDueMs != 0;
+        if (WaitsForEarlier(task, hasQueuedTime ? task.QueuedDueMs : task.NextDueMs))
             return 0;
-        var schedule = terms.Type == TaskType.Periodic
-            ? _schedules.Find(terms, task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs)
-            : null;
-        if (task.QueuedDueMs != 0
+
+        var knownDueMs = task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs;
+        var schedule = terms.Type == TaskType.Periodic ? _schedules.Find(terms, knownDueMs) : null;
+        if (hasQueuedTime
             && _planner.ServeQueued(new(), task, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
             return task.QueuedDueMs;
         if (task.NextDueMs == 0 || task.NextRunMs > nowMs)
             return 0;
 
-        // After times that are skipped, a later one can be due already.
         var claim = _planner.Consume(new() { Action = ClaimAction.Start }, task, terms, schedule, nowMs);
-        return claim.Action == ClaimAction.Start ? claim.ScheduledMs
-            : claim.NextDueMs + claim.NextDelayMs <= nowMs ? claim.NextDueMs
-            : 0;
+        if (claim.Action == ClaimAction.Start)
+            return claim.ScheduledMs;
+
+        // The owner would skip Monday as missed, but Tuesday can be due already.
+        var isNextDue = claim.NextDueMs + claim.NextDelayMs <= nowMs;
+        return isNextDue ? claim.NextDueMs : 0;
     }
 }

@@ -6,7 +6,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>A run of the <see cref="FailureLog"/> in a backup. Its task may have forgotten it, or be gone.</summary>
+/// <summary>
+/// A failed run of the <see cref="FailureLog"/> in a backup. It has a line of its own, because its task may have
+/// forgotten the run, or may be deleted.
+/// </summary>
 internal sealed class FailureLineKind : ILineKind
 {
     private const string Name = BackupLines.FailureKey;
@@ -42,10 +45,11 @@ internal sealed class FailureLineKind : ILineKind
     {
         var header = state.Header;
         var unrepeated = state.Header.Unrepeated.ToHashSet();
+        var lastIndex = header.Failures.Count - 1;
         return header.Failures.Select((failed, index) => ItemOf(
             failed,
-            unrepeated.Contains(index),
-            index == header.Failures.Count - 1 ? header.FailuresForgottenUntilMs : 0));
+            isUnrepeated: unrepeated.Contains(index),
+            forgottenUntilMs: index == lastIndex ? header.FailuresForgottenUntilMs : 0));
     }
 
     public void Write(LineWriter line, RestoreItem item) => Line.Write(line, new Failure

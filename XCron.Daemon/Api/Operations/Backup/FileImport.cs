@@ -15,7 +15,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
-/// One import. It writes the lines in batches as they arrive, so a file can have any size. The same line again changes
+/// Imports one file, which is a backup or an export. It writes the lines in batches as they arrive, so a file can have
+/// any size. Only the <see cref="DeferredTasks"/> wait for the end of the file. Importing the same line again changes
 /// nothing, so an import that was interrupted can be repeated.
 /// </summary>
 internal sealed class FileImport(
@@ -24,7 +25,7 @@ internal sealed class FileImport(
 {
     private const string LacksFollowers = "Other tasks ran after this one, but the file has none of them.";
 
-    private const string KeepsJournal =
+    private const string JournalLeftOut =
         "The journal of the backup is left out, because this cluster has tasks, and not every node has xcron 0.5.";
 
     private static readonly ApiError MayLackOthers = ApiError.BadRequest(
@@ -38,28 +39,30 @@ internal sealed class FileImport(
     {
         Needs = new(state, budget, isDryRun: target is DryRunTarget),
         Namesakes = new(state, target),
-        MayExceed = options.IsPaused,
-        KeepsDeclared = options.Replaces,
+        MayUseAllSpareMemory = options.IsPaused,
+        AcceptsDifferences = options.Replaces,
         NowMs = state.NowMs,
     };
 
-    // An older member would drop an entry whose order is taken.
+    // A member older than 0.5 would drop an entry if its own journal already has one at the same position.
     private readonly bool _takesJournal =
         state.Tasks.Version.Has(Rule.ReplacingRestores) || state.Tasks.Counters.Tasks == 0;
 
-    // The lines since the first line of a backup. Null outside of a backup. A file can have several.
-    private BackupFormat.LastLine? _backup;
+    // How many lines of each kind the current backup has had. Null outside of a backup. A file can have several.
+    private BackupFormat.LastLine? _backupCounts;
     private long _lastLine;
     private bool _isCutOff;
+
+    // The clusters that still counted as lost when the backup was written. This backup does not bring their tasks back.
     private string[] _stillLost = [];
 
-    // Not null once the cluster was asked. The error is null if the cluster has the newest version.
+    // The one attempt to raise the cluster version, once a line has needed it. Its result is the error, or null.
     private Task<ApiError?>? _upgrade;
 
     private ChainImport Chains =>
         field ??= new(state, target, _batch, report) { Pause = options.Replaces ? options.Pause : null };
 
-    private HeldTasks Held => field ??= new(state, budget, target, Chains);
+    private DeferredTasks Deferred => field ??= new(state, budget, target, Chains);
 
     public async Task RunAsync(PipeReader file, CancellationToken cancellationToken)
     {
@@ -67,7 +70,7 @@ internal sealed class FileImport(
         {
             await ReadAsync(file, cancellationToken);
             await AddNeededAsync();
-            await WriteHeldAsync();
+            await WriteDeferredAsync();
             await _batch.EndAsync();
             foreach (var warning in _batch.Needs.Warnings)
                 report.Warn(warning);
@@ -85,20 +88,28 @@ internal sealed class FileImport(
 
     public void Dispose()
     {
-        Held.Dispose();
+        Deferred.Dispose();
         _batch.Needs.Dispose();
         _batch.Dispose();
     }
 
-    /// <summary>A whole backup from before this cluster began has brought back what was lost.</summary>
+    /// <summary>
+    /// Tells the cluster that its lost tasks are back, if a whole backup from before its beginning was restored. Status
+    /// then stops reporting the loss.
+    /// </summary>
     private async Task SettleLossAsync()
     {
-        if (target is DryRunTarget || options.IsPart || report.Error is not null || _batch.Namesakes.BackupMs == 0
-            || state.Tasks.Start.IsRestored || _batch.Namesakes.BackupMs >= state.Tasks.Start.BeganMs)
+        var hasWrittenAll = target is not DryRunTarget && !options.IsPart && report.Error is null;
+        var backupMs = _batch.Namesakes.BackupMs;
+        var isBackup = backupMs != 0;
+        if (!hasWrittenAll || !isBackup)
             return;
+        if (state.Tasks.Start.IsRestored || backupMs >= state.Tasks.Start.BeganMs)
+            return;
+
         var settle = new SettleLoss();
         if (state.Tasks.Version.Has(Rule.SeveralLosses))
-            settle.Backup = new() { TimeMs = _batch.Namesakes.BackupMs, Lost = { _stillLost } };
+            settle.Backup = new() { TimeMs = backupMs, Lost = { _stillLost } };
         var outcome = await state.Replica.ProposeAsync(new TaskCommand { Settle = settle }.ToByteArray());
         if (WriteOutcome.Of(outcome) is not null)
             report.Warn("All tasks are restored. If status still says that tasks are lost, use xcron accept-loss.");
@@ -111,10 +122,13 @@ internal sealed class FileImport(
             await using var text = await ImportText.OpenAsync(file, cancellationToken);
             using var lines = new LineReader(text, _maxLineBytes);
             while (!report.HasStopped && await lines.NextAsync(cancellationToken) is { } line)
-                await TakeAsync(line, cancellationToken);
-            _isCutOff |= _backup is not null;
-            if (_backup is not null)
+                await ImportLineAsync(line, cancellationToken);
+            var lacksLastLine = _backupCounts is not null;
+            if (lacksLastLine)
+            {
+                _isCutOff = true;
                 report.NoteCutOff(_lastLine);
+            }
         }
         catch (Exception exception) when (exception is InsufficientMemoryException or InvalidDataException)
         {
@@ -125,7 +139,7 @@ internal sealed class FileImport(
         }
     }
 
-    private async ValueTask TakeAsync(LineReader.Line line, CancellationToken cancellationToken)
+    private async ValueTask ImportLineAsync(LineReader.Line line, CancellationToken cancellationToken)
     {
         report.CountLine();
         _isCutOff |= line.IsCutOff;
@@ -141,7 +155,7 @@ internal sealed class FileImport(
         if (error is not null)
             report.Reject(line.Number, error);
         if (error is not null && key == TaskLineKind.Instance.Key)
-            Held.NoteRefused(line);
+            Deferred.NoteRefused(line);
         _lastLine = line.Number;
     }
 
@@ -150,7 +164,7 @@ internal sealed class FileImport(
     private async ValueTask<ApiError?> AddAsync(
         ILineKind kind, LineReader.Line line, CancellationToken cancellationToken)
     {
-        _backup?[kind] += 1;
+        _backupCounts?[kind] += 1;
         if (line.IsTooLong)
         {
             return new ApiError(
@@ -161,11 +175,12 @@ internal sealed class FileImport(
 
         if (kind is ChangeLineKind && !_takesJournal)
         {
-            report.Warn(KeepsJournal);
+            report.Warn(JournalLeftOut);
             return null;
         }
 
-        var content = kind.Read(line.Bytes, new(state.NowMs, settings, validator, IsBackup: _backup is not null));
+        var context = new LineContext(state.NowMs, settings, validator, IsBackup: _backupCounts is not null);
+        var content = kind.Read(line.Bytes, context);
         if (content.Warning is { } warning)
             report.Warn(warning);
         if (content is { Item: null, Error: null })
@@ -175,15 +190,24 @@ internal sealed class FileImport(
         item.Failure?.MayReplace = options.Replaces;
         if (content.IsOnlyIfNeeded)
             return _batch.Needs.Keep(content, line.Number);
-        if (NeedsUpgrade(item, content.IsInChain)
-            && await (_upgrade ??= AskForUpgradeAsync(cancellationToken)) is { } error
-            && NeedsUpgrade(item, content.IsInChain))
-            return error;
+        if (NeedsUpgrade(item, content.IsInChain))
+        {
+            _upgrade ??= AskForUpgradeAsync(cancellationToken);
+            var error = await _upgrade;
+
+            // Even after an error, this node may now know a newer version that is enough for the line.
+            if (error is not null && NeedsUpgrade(item, content.IsInChain))
+                return error;
+        }
+
         return await (item.Task is null
             ? _batch.AddAsync(kind, item, line.Number)
             : AddTaskAsync(content, line.Number));
     }
 
+    /// <summary>
+    /// Adds the finished tasks of an export that another task needs, and skips the other finished tasks.
+    /// </summary>
     private async Task AddNeededAsync()
     {
         foreach (var (content, line) in _batch.Needs.TakeFinished())
@@ -202,17 +226,17 @@ internal sealed class FileImport(
         _batch.Namesakes.NoteRead(item.Task);
         if (!options.Replaces && _batch.Namesakes.FindRenamed(item.Task) is not null)
         {
-            _batch.Count(ResultCode.NameTaken, item, TaskLineKind.Instance, line);
+            _batch.ReportResult(ResultCode.NameTaken, item, TaskLineKind.Instance, line);
             return null;
         }
 
         if (options.IsPaused)
             RestoredTask.Hold(item.Task, options.Pause);
 
-        // Whether a task has to wait depends on its queue.
+        // Whether a task is deferred depends on the limits of its queue, so the queues are written first.
         if (_batch.HasQueues)
             await _batch.WriteAsync();
-        if (Held.TryHold(content, line, out var noMemory))
+        if (Deferred.TryDefer(content, line, out var noMemory))
             return null;
         if (noMemory is null)
             return await _batch.AddAsync(TaskLineKind.Instance, item, line);
@@ -221,55 +245,73 @@ internal sealed class FileImport(
         return null;
     }
 
-    /// <summary>
-    /// If the file is cut off, what these tasks waited for may be missing. Then no task of a chain is written, and none
-    /// that would take a slot at once.
-    /// </summary>
-    private async Task WriteHeldAsync()
+    /// <summary>Writes each replacing unit in one piece, and the other deferred tasks one by one.</summary>
+    private async Task WriteDeferredAsync()
     {
-        List<HeldTask> chain = [];
-        foreach (var held in Held.InOrder().TakeWhile(_ => !report.HasStopped))
+        List<DeferredTask> unit = [];
+        foreach (var deferred in Deferred.InOrder().TakeWhile(_ => !report.HasStopped))
         {
-            if (chain.Count > 0 && chain[0].Chain != held.Chain)
-                await ReplaceAsync(chain);
-            if (held.Chain is not null)
-                chain.Add(held);
+            if (unit.Count > 0 && unit[0].Unit != deferred.Unit)
+            {
+                await WriteUnitAsync(unit);
+                unit.Clear();
+            }
+
+            if (deferred.Unit is not null)
+                unit.Add(deferred);
             else
-                await WriteAsync(held);
+                await WriteSingleAsync(deferred);
         }
 
-        if (chain.Count > 0)
-            await ReplaceAsync(chain);
+        if (unit.Count > 0)
+            await WriteUnitAsync(unit);
     }
 
-    private async Task ReplaceAsync(List<HeldTask> chain)
+    private async Task WriteUnitAsync(List<DeferredTask> unit)
     {
-        if ((_isCutOff ? MayLackOthers : chain.Find(static held => held.Error is not null).Error) is { } error)
-            chain.ForEach(held => report.Reject(held.Line, error));
+        var error = _isCutOff ? MayLackOthers : unit.Find(static task => task.Error is not null).Error;
+        if (error is null)
+            await Chains.WriteAsync(unit, replaces: true);
         else
-            await Chains.WriteAsync(chain, replaces: true);
-        chain.Clear();
+            unit.ForEach(task => report.Reject(task.Line, error));
     }
 
-    private async Task WriteAsync(HeldTask held)
+    private async Task WriteSingleAsync(DeferredTask deferred)
     {
-        if (held.BeginsGroup)
+        if (deferred.BeginsGroup)
             await _batch.WriteAsync();
-        var task = held.Item.Task;
-        var startsAtOnce = RestoredTask.StartsAtOnce(task, state.NowMs);
-        var error = _isCutOff && (held.IsInChain || startsAtOnce) ? MayLackOthers
-            : startsAtOnce && _batch.HasRefusedJobOf(task) ? LacksJob
-            : held.Error;
-        if (error is null && Chains.FindJoined(task.Definition.Span) is not null)
-            await Chains.WriteAsync([held], replaces: false);
-        else
-            error ??= await _batch.AddAsync(TaskLineKind.Instance, held.Item, held.Line);
+
+        var error = RefusalOf(deferred);
+        if (error is null)
+        {
+            if (Chains.FindJoined(deferred.Item.Task.Definition.Span) is not null)
+                await Chains.WriteAsync([deferred], replaces: false);
+            else
+                error = await _batch.AddAsync(TaskLineKind.Instance, deferred.Item, deferred.Line);
+        }
+
         if (error is not null)
-            report.Reject(held.Line, error);
-        else if (held.LacksFollowers)
-            report.Warn(held.Line, [LacksFollowers]);
+            report.Reject(deferred.Line, error);
+        else if (deferred.LacksFollowers)
+            report.Warn(deferred.Line, [LacksFollowers]);
     }
 
+    /// <summary>
+    /// Refuses a deferred task if what it has waited for may be missing. A file that is cut off may lack tasks of its
+    /// chain, or the long jobs that hold the slots of its queue.
+    /// </summary>
+    private ApiError? RefusalOf(DeferredTask deferred)
+    {
+        var task = deferred.Item.Task;
+        var startsAtOnce = RestoredTask.StartsAtOnce(task, state.NowMs);
+        if (_isCutOff && (deferred.IsInChain || startsAtOnce))
+            return MayLackOthers;
+        if (startsAtOnce && _batch.NeedsSlotOfRefusedJob(task))
+            return LacksJob;
+        return deferred.Error;
+    }
+
+    /// <summary>Whether the item has something that the cluster's present version does not allow.</summary>
     private bool NeedsUpgrade(RestoreItem item, bool isInChain) => state.Tasks.Version switch
     {
         ClusterVersions.Newest => false,
@@ -288,8 +330,10 @@ internal sealed class FileImport(
     /// <summary>If the first line is wrong, the import stops, because the other lines could be misread.</summary>
     private async Task<ApiError?> BeginBackupAsync(LineReader.Line line, CancellationToken cancellationToken)
     {
-        if (_backup is not null)
+        // If a backup is still open, it has ended without its last line.
+        if (_backupCounts is not null)
             report.NoteCutOff(_lastLine);
+
         var error = BackupHeader.Table.ReadLine(line.Bytes, out var first);
         if (first.Version > BackupLines.Version)
         {
@@ -299,8 +343,8 @@ internal sealed class FileImport(
         }
 
         error ??= await state.RefuseUntilUpgradedAsync(Rule.Backups, "a backup", cancellationToken);
-        _backup = error is null ? new() : null;
-        _batch.MayExceed = true;
+        _backupCounts = error is null ? new() : null;
+        _batch.MayUseAllSpareMemory = true;
         _batch.Namesakes.BackupMs = first.TimeMs;
         _stillLost = first.Lost;
         if (error is not null)
@@ -312,10 +356,11 @@ internal sealed class FileImport(
         return null;
     }
 
+    /// <summary>Compares the numbers in the last line of a backup with the lines that were found.</summary>
     private ApiError? EndBackup(LineReader.Line line)
     {
-        var found = _backup;
-        _backup = null;
+        var found = _backupCounts;
+        _backupCounts = null;
         if (BackupFormat.Last.ReadLine(line.Bytes, out var written) is { } error)
             return error;
         if (found is null)
@@ -338,9 +383,10 @@ internal sealed class FileImport(
     }
 }
 
+/// <summary>What the client has asked of an import.</summary>
 /// <param name="Pause">The pause of the tasks that the import pauses.</param>
-/// <param name="IsPaused">Whether it pauses all unfinished tasks.</param>
-/// <param name="Replaces">Whether a periodic task replaces one that has its name and another id.</param>
+/// <param name="IsPaused">Whether the import pauses all unfinished tasks.</param>
+/// <param name="Replaces">Whether a periodic task replaces a task that has its name and another id.</param>
 internal sealed record ImportOptions(PauseMessage Pause, bool IsPaused, bool Replaces)
 {
     /// <summary>Whether the client has left out some tasks of the backup.</summary>

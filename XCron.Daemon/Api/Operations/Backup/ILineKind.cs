@@ -15,7 +15,10 @@ internal interface ILineKind
     /// <summary>The field that only lines of this kind have. Its value is an object.</summary>
     string Key { get; }
 
-    /// <summary>The name of their number, in the last line and in the response of an import.</summary>
+    /// <summary>
+    /// The name under which the last line of a backup and the response of an import count these lines, such as
+    /// "queues".
+    /// </summary>
     string Plural { get; }
 
     FieldTable Fields { get; }
@@ -27,16 +30,19 @@ internal interface ILineKind
     LineContent Read(ReadOnlyMemory<byte> line, LineContext context);
 }
 
-/// <param name="NowMs">When the line is read.</param>
-/// <param name="Settings">The limits.</param>
-/// <param name="Validator">Checks the definitions of tasks.</param>
-/// <param name="IsBackup">Whether the line is part of a backup.</param>
+/// <summary>What reading a line depends on, apart from the line itself.</summary>
+/// <param name="IsBackup">Whether the line is part of a backup, and not of an export.</param>
 internal readonly record struct LineContext(long NowMs, ApiSettings Settings, TaskValidator Validator, bool IsBackup);
 
-/// <summary>What a line has: an item, an error, or neither for a finished task in an export.</summary>
+/// <summary>The result of reading a line: an item, an error, or <see cref="Skipped"/>.</summary>
 internal readonly record struct LineContent(RestoreItem? Item, ApiError? Error = null)
 {
-    /// <summary>Said once for the whole import, or null.</summary>
+    /// <summary>
+    /// The result for a finished task of an export that is not imported. It has neither an item nor an error.
+    /// </summary>
+    public static LineContent Skipped => default;
+
+    /// <summary>A warning that the response has once for the whole import, or null.</summary>
     public string? Warning { get; init; }
 
     /// <summary>Whether the item is a task of a chain, which is written when all of them are known.</summary>

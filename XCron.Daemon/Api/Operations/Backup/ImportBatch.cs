@@ -14,7 +14,11 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>Collects the items of one log entry, writes them, and reports the result of each.</summary>
+/// <summary>
+/// Collects items of an import until they fill a log entry, writes that entry, and puts the result of each item into
+/// the <see cref="ImportReport"/>. An item is the content of one line: a task, a queue, a calendar, a failed run or an
+/// entry of the journal.
+/// </summary>
 internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IImportTarget target, ImportReport report)
     : IDisposable
 {
@@ -36,16 +40,21 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     private bool _hasHistory;
     private bool _hasCreated;
 
-    /// <summary>Gets the tasks that are created.</summary>
+    /// <summary>Is notified of each task that is created.</summary>
     public required ImportedNeeds Needs { get; init; }
 
     public required Namesakes Namesakes { get; init; }
 
-    /// <summary>Whether all spare memory may be used: for a backup, and for tasks that get a pause.</summary>
-    public bool MayExceed { get; set; }
+    /// <summary>
+    /// Whether the import may use all of <see cref="SpareBytes"/>. That is so for a backup, and if the tasks get a
+    /// pause.
+    /// </summary>
+    public bool MayUseAllSpareMemory { get; set; }
 
-    /// <summary>Whether a queue or a calendar that exists with other content stays without an error.</summary>
-    public bool KeepsDeclared { get; init; }
+    /// <summary>
+    /// Whether a queue or a calendar that exists with other content gets only a warning, and not an error.
+    /// </summary>
+    public bool AcceptsDifferences { get; init; }
 
     /// <summary>The time of the import.</summary>
     public required long NowMs { get; init; }
@@ -61,12 +70,19 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         (budget.MaxTaskBytes() / 4) + Math.Min(budget.MaxTaskBytes() / 4, MaxGrowthBytes);
 
     /// <summary>The error if tasks that are written together do not fit into a log entry, or null.</summary>
-    public static ApiError? RefuseSize(Restore command) => command.CalculateSize() is var bytes && bytes > MaxItemBytes
-        ? new(ApiCode.TooLarge, $"the chain and its runs have {bytes} bytes; must have at most {MaxItemBytes}")
-        : null;
+    public static ApiError? RefuseSize(Restore command)
+    {
+        var bytes = command.CalculateSize();
+        return bytes > MaxItemBytes
+            ? new(ApiCode.TooLarge, $"the chain and its runs have {bytes} bytes; must have at most {MaxItemBytes}")
+            : null;
+    }
 
-    /// <summary>Whether the task needs a slot in a queue that lacks one of its long jobs.</summary>
-    public bool HasRefusedJobOf(TaskRecordMessage task) =>
+    /// <summary>
+    /// Whether the task needs a slot in a queue of which a long job was refused. The worker of that job may still be
+    /// busy, but the queue does not count its slot.
+    /// </summary>
+    public bool NeedsSlotOfRefusedJob(TaskRecordMessage task) =>
         target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 } queue
         && _queuesOfRefusedJobs.Contains(queue.Name) && !RestoredTask.QueuesOfJobs(task).Any();
 
@@ -83,8 +99,9 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         }
 
         var growthBytes = GrowthOf(item);
-        if (_items.Count == MaxItems || _bytes + bytes > settings.MaxRequestBytes
-            || _growthBytes + growthBytes > MaxGrowthBytes)
+        var isFull = _items.Count == MaxItems || _bytes + bytes > settings.MaxRequestBytes
+            || _growthBytes + growthBytes > MaxGrowthBytes;
+        if (isFull)
             await WriteAsync();
         _items.Add(item);
         _lines.Add((kind, line));
@@ -101,7 +118,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         {
             var codes = await SendAsync(new Restore { Items = { _items } }, _lines[0].Number);
             for (var index = 0; index < codes.Count; index++)
-                Count(codes[index], _items[index], _lines[index].Kind, _lines[index].Number);
+                ReportResult(codes[index], _items[index], _lines[index].Kind, _lines[index].Number);
         }
 
         _items.Clear();
@@ -114,11 +131,11 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
     /// <summary>Writes one log entry, and returns the code of each item. Without codes, the import stops.</summary>
     public async Task<IReadOnlyList<int>> SendAsync(Restore command, long line)
     {
-        // Any import that has begun gets a little, because pages fill in another order than in the first node.
-        var spareBytes = MayExceed ? SpareBytes(budget) : _hasWritten ? budget.MaxTaskBytes() / 20 : 0;
-        var (codes, error) = _memory.Add(command.Items.Sum(GrowthOf), target.UncountedBytes - spareBytes) is { } full
-            ? ([], full)
-            : await target.WriteAsync(command);
+        var spareBytes = AllowedSpareBytes();
+        var error = _memory.Add(command.Items.Sum(GrowthOf), target.UncountedBytes - spareBytes);
+        IReadOnlyList<int> codes = [];
+        if (error is null)
+            (codes, error) = await target.WriteAsync(command);
         _memory.ReleaseAll();
         _hasWritten = true;
         _hasHistory |= command.Items.Any(static item => item is { Failure: not null } or { Task.LastRun: not null });
@@ -127,32 +144,37 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         return codes;
     }
 
-    /// <summary>Reports the result of an item.</summary>
-    public void Count(int code, RestoreItem item, ILineKind kind, long line)
+    /// <summary>Puts the <see cref="ResultCode"/> of an item into the report.</summary>
+    public void ReportResult(int code, RestoreItem item, ILineKind kind, long line)
     {
-        _hasCreated |= code == ResultCode.Ok;
-        if (code == ResultCode.Ok && item.Task is { } task)
+        switch (code)
         {
-            report.Warn(line, target.WarningsOf(task));
-            Needs.NoteCreated(task);
+            case ResultCode.Ok:
+                ReportCreated(kind, item, line);
+                break;
+            case ResultCode.Unchanged:
+            case ResultCode.IdTaken when ExistsWithSameDefinition(item.Task):
+                report.CountUnchanged(kind);
+                break;
+
+            // The task is usually there and was edited, so neither its runs nor its jobs count as lost.
+            case ResultCode.IdTaken:
+                report.Reject(line, ErrorOf(code, item));
+                break;
+            case ResultCode.NameTaken when item.Task is null && AcceptsDifferences:
+                ReportDifference(kind, item, line);
+                break;
+            case var _ when item.Task is not null:
+                RejectTask(code, item, line);
+                _queuesOfRefusedJobs.UnionWith(RestoredTask.QueuesOfJobs(item.Task));
+                break;
+            default:
+                report.Reject(line, ErrorOf(code, item));
+                break;
         }
-
-        if (code == ResultCode.Ok)
-            report.CountCreated(kind, item);
-        else if (code == ResultCode.Unchanged || (code == ResultCode.IdTaken && IsThere(item.Task)))
-            report.CountUnchanged(kind);
-        else if (code == ResultCode.NameTaken && item.Task is null && KeepsDeclared)
-            Keep(kind, item, line);
-        else if (code != ResultCode.IdTaken && item.Task is not null)
-            Reject(code, item, line);
-        else
-            report.Reject(line, ErrorOf(code, item));
-
-        // If the id is taken, the task is usually there, and was edited.
-        if (code is not (ResultCode.Ok or ResultCode.Unchanged or ResultCode.IdTaken) && item.Task is { } refused)
-            _queuesOfRefusedJobs.UnionWith(RestoredTask.QueuesOfJobs(refused));
     }
 
+    /// <summary>Writes the remaining items, and then makes the lists of runs show the imported history.</summary>
     public async Task EndAsync()
     {
         await WriteAsync();
@@ -218,21 +240,45 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             ?? throw new UnreachableException($"The state machine answered an import with code {code}."),
     };
 
-    private void Keep(ILineKind kind, RestoreItem item, long line)
+    private long AllowedSpareBytes()
+    {
+        if (MayUseAllSpareMemory)
+            return SpareBytes(budget);
+
+        // Any import that has begun gets 5%, because pages fill in another order than in the node that wrote the file.
+        return _hasWritten ? budget.MaxTaskBytes() / 20 : 0;
+    }
+
+    private void ReportCreated(ILineKind kind, RestoreItem item, long line)
+    {
+        _hasCreated = true;
+        if (item.Task is { } task)
+        {
+            report.Warn(line, target.WarningsOf(task));
+            Needs.NoteCreated(task);
+        }
+
+        report.CountCreated(kind, item);
+    }
+
+    private void ReportDifference(ILineKind kind, RestoreItem item, long line)
     {
         report.CountUnchanged(kind);
         var name = item.Queue?.Name ?? item.Calendar.Name;
         report.Warn(line, [$"The {kind.Key} \"{name}\" differs from the one in the file, and stays as it is."]);
     }
 
-    /// <summary>Says what is lost with the line, because a person may decide to go on without it.</summary>
-    private void Reject(int code, RestoreItem item, long line)
+    /// <summary>
+    /// Rejects the line of a task, and says how many unsettled times are lost with it. A person may decide to go on
+    /// without the task.
+    /// </summary>
+    private void RejectTask(int code, RestoreItem item, long line)
     {
         var namesake = Namesakes.Find(item.Task);
-        var record = RestoredTask.RecordOf(item.Task, null, target.Queues);
-        if (record is { IsWatched: true, NextDueMs: not 0 }
-            && record.Definition.Type == TaskType.Periodic)
+        var record = RestoredTask.RecordOf(item.Task, queue: null, target.Queues);
+        if (record is { IsWatched: true, NextDueMs: not 0 } && record.Definition.Type == TaskType.Periodic)
         {
+            // The task also owes the times since the backup, up to the moment when its namesake took over.
             var due = new ScheduleCache().FindDueTimes(record, target.Calendars);
             record = DebtRules.Name(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));
         }
@@ -246,7 +292,9 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         report.Reject(line, error, isReplaceable, unsettled);
     }
 
-    /// <summary>The bytes are different, but this may only be the case of the header names.</summary>
-    private bool IsThere(TaskRecordMessage task) =>
+    /// <summary>
+    /// The log has found other bytes under this id, but they may differ only in the case of header names.
+    /// </summary>
+    private bool ExistsWithSameDefinition(TaskRecordMessage task) =>
         target.Find(new TaskId(task.TaskId)) is { } known && SameDefinition.Is(task.Definition.Span, known.Definition);
 }

@@ -6,7 +6,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>What has happened to the lines of an import.</summary>
+/// <summary>Collects what has happened to the lines of an import, and makes its response and its error.</summary>
 internal sealed class ImportReport(bool isDryRun, ComingSends sends)
 {
     private const int MaxErrors = 100;
@@ -16,6 +16,8 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     private const string Empty = "The file is empty, so nothing was imported.";
 
     private readonly Dictionary<ILineKind, (long Created, long Unchanged)> _counts = [];
+
+    // The errors of the first lines. Order keeps the keys unique if a line is rejected twice.
     private readonly SortedList<(long Line, long Order), Rejection> _errors = [];
     private readonly List<ReplacedTask> _firstReplaced = [];
     private readonly HashSet<Wording> _fileWarnings = [];
@@ -32,19 +34,10 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     /// <summary>The error of the whole import, or null.</summary>
     public ApiError? Error => (_stop, _cutAfter) switch
     {
-        ({ } stop, _) => (HasWritten ? stop.Error.AfterEarlierWrites() : stop.Error) with
-        {
-            Text = $"the import {(isDryRun ? "would stop" : "stopped")} at line {stop.Line}: "
-                + $"{OfTheRest(stop.Error.Message)}; {Written}; you can repeat the import",
-        },
+        ({ } stop, _) => ErrorOfStop(stop.Line, stop.Error),
         (_, { } line) => ApiError.BadRequest(
             $"the backup is cut off after line {line}: its last line is missing; {Written}; import the whole file"),
-        _ when _failed > 0 => _errors.Values[0].Error with
-        {
-            StatedReason = ApiReason.LinesRejected,
-            Text = $"{_failed} of {_lines} lines were rejected; the first is line {_errors.Keys[0].Line}: "
-                + $"{_errors.Values[0].Error.Message}; see data for the others",
-        },
+        _ when _failed > 0 => ErrorOfRejections(),
         _ => null,
     };
 
@@ -70,16 +63,22 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
 
     public void CountReplaced(ReplacedTask task)
     {
-        if (++_replaced <= MaxReplaced)
+        _replaced++;
+        if (_replaced <= MaxReplaced)
             _firstReplaced.Add(task);
     }
 
     public void CountFinished() => _finished++;
 
-    /// <summary>The results of a batch come after the errors of later lines, so the errors are sorted.</summary>
+    /// <summary>
+    /// Rejects a line. The results of a batch come after the errors of later lines, so the errors are sorted.
+    /// </summary>
+    /// <param name="isReplaceable">Whether an import with replace would let the task replace its namesake.</param>
+    /// <param name="unsettled">How many unsettled times are lost with the task.</param>
     public void Reject(long line, ApiError error, bool isReplaceable = false, long unsettled = 0)
     {
-        _errors.Add((line, _failed++), new(error, isReplaceable, unsettled));
+        _errors.Add((line, _failed), new(error, isReplaceable, unsettled));
+        _failed++;
         if (_errors.Count > MaxErrors)
             _errors.RemoveAt(MaxErrors);
     }
@@ -120,11 +119,38 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
             Replaceable = error.Value.IsReplaceable,
             Unsettled = error.Value.Unsettled,
         }),
-        Others = BackupFormat.Kinds.Where(IsOther).Select(CountsOf).ToArray() is [_, ..] others ? others : null,
+        Others = CountsOfOtherKinds(),
         Warnings = _lines == 0 && !HasStopped ? [Empty] : [.. _fileWarnings, .. _taskWarnings.ToArray()],
     };
 
-    private bool IsOther(ILineKind kind) => kind != TaskLineKind.Instance && _counts.ContainsKey(kind);
+    private ApiError ErrorOfStop(long line, ApiError cause)
+    {
+        var error = HasWritten ? cause.AfterEarlierWrites() : cause;
+        return error with
+        {
+            Text = $"the import {(isDryRun ? "would stop" : "stopped")} at line {line}: "
+                + $"{OfTheRest(cause.Message)}; {Written}; you can repeat the import",
+        };
+    }
+
+    private ApiError ErrorOfRejections()
+    {
+        var first = _errors.Values[0].Error;
+        return first with
+        {
+            StatedReason = ApiReason.LinesRejected,
+            Text = $"{_failed} of {_lines} lines were rejected; the first is line {_errors.Keys[0].Line}: "
+                + $"{first.Message}; see data for the others",
+        };
+    }
+
+    /// <summary>The counts of the lines that are not tasks, or null if there are none.</summary>
+    private ImportedKind[]? CountsOfOtherKinds()
+    {
+        var counts = BackupFormat.Kinds.Where(kind => kind != TaskLineKind.Instance && _counts.ContainsKey(kind))
+            .Select(CountsOf).ToArray();
+        return counts.Length == 0 ? null : counts;
+    }
 
     private ImportedKind CountsOf(ILineKind kind) =>
         new() { Kind = kind.Plural, Created = _counts[kind].Created, Unchanged = _counts[kind].Unchanged };

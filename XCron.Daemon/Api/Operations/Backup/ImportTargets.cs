@@ -10,7 +10,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>Where an import writes.</summary>
+/// <summary>Where an import writes: to the log, or in a dry run to a copy of the state.</summary>
 internal interface IImportTarget
 {
     /// <summary>The queues, including those that were written.</summary>
@@ -18,7 +18,9 @@ internal interface IImportTarget
 
     CalendarTable Calendars { get; }
 
-    /// <summary>The memory of what was written, if the state does not count it.</summary>
+    /// <summary>
+    /// The memory of what a dry run has written to its copy. 0 for a real import, whose tasks the state counts.
+    /// </summary>
     long UncountedBytes { get; }
 
     /// <summary>Returns a <see cref="ResultCode"/> for each item, or no codes and the error.</summary>
@@ -46,10 +48,11 @@ internal sealed class ClusterTarget(StateAccess state, WarningLog warningLog) : 
 
     public async Task<(IReadOnlyList<int> Codes, ApiError? Error)> WriteAsync(Restore command)
     {
-        // The version never falls, and the import lets only such items pass that the version at that time can take.
-        var outcome = await state.Replica.ProposeAsync(state.Tasks.Version.Has(Rule.Backups)
+        // The version never falls. So if it still lacks backups, FileImport has let only plain tasks through.
+        var encoded = state.Tasks.Version.Has(Rule.Backups)
             ? TaskCommands.EncodeRestore(command)
-            : TaskCommands.EncodeImport(command.Items.Select(static item => ImportHandler.TaskOf(item)!)));
+            : TaskCommands.EncodeImport(command.Items.Select(static item => ImportHandler.TaskOf(item)!));
+        var outcome = await state.Replica.ProposeAsync(encoded);
         return outcome is ProposeOutcome.Applied applied
             ? (TaskCommands.DecodeImported(applied.Result.Data.Span), null)
             : ([], WriteOutcome.Of(outcome));

@@ -8,27 +8,32 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>Lines come in any order, so what tasks need is known and judged only at the end of an import.</summary>
+/// <summary>
+/// Follows the option <c>needs</c> through an import. Lines come in any order, so two things are known only at the end
+/// of the file: which finished tasks must be imported because another task needs them, and which tasks get a warning
+/// because they cannot rely on a task that they need or follow.
+/// </summary>
 internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool isDryRun) : IDisposable
 {
-    /// <summary>The objects of a line that is kept, beside their content.</summary>
+    /// <summary>The objects of a line that is kept, without their content.</summary>
     private const int LineBytes = 512;
 
     private readonly OrderCheck _check = state.Tasks.Order.NewCheck();
     private readonly MemoryReservation _memory = new(budget);
-    private readonly HashSet<string> _names = new(StringComparer.Ordinal);
+    private readonly HashSet<string> _neededNames = new(StringComparer.Ordinal);
     private readonly List<(LineContent Content, long Line)> _finished = [];
 
     public IEnumerable<Wording> Warnings => OrderFaults.WarningsOf(_check, state.Guard);
 
-    public void NoteRead(TaskRecordMessage task) => _names.UnionWith(task.Definition.View.Needs);
+    public void NoteRead(TaskRecordMessage task) => _neededNames.UnionWith(task.Definition.View.Needs);
 
-    /// <summary>The state does not have the tasks of a dry run, so the check gets all that can be needed.</summary>
+    /// <summary>Adds a created task to the check that finds the warnings.</summary>
     public void NoteCreated(TaskRecordMessage task)
     {
         EncodedDefinition definition = task.Definition;
-        if (definition.IsInOrder || (isDryRun
-            && (task.Predecessor != 0 || task.Followers.Count > 0 || definition.Watch != default)))
+
+        // The state lacks the tasks of a dry run, so the check then also gets all that a task in order can rely on.
+        if (definition.IsInOrder || (isDryRun && CanBeReliedOn(task)))
             _check.Add(new TaskId(task.TaskId), definition);
     }
 
@@ -50,8 +55,17 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
         return _finished;
     }
 
-    public bool IsNeeded(TaskRecordMessage task) => task.Definition.View.Name is var name
-        && (_names.Contains(name) || state.Tasks.Needs.Contains(name));
+    public bool IsNeeded(TaskRecordMessage task)
+    {
+        var name = task.Definition.View.Name;
+        return _neededNames.Contains(name) || state.Tasks.Needs.Contains(name);
+    }
 
     public void Dispose() => _memory.Dispose();
+
+    private static bool CanBeReliedOn(TaskRecordMessage task)
+    {
+        var isInChain = task.Predecessor != 0 || task.Followers.Count > 0;
+        return isInChain || task.Definition.View.Watch != default;
+    }
 }

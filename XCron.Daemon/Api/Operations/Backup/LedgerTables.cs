@@ -5,12 +5,17 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>The fields of a watched task in a line.</summary>
+/// <summary>
+/// Declares the fields that a watched task has in its line of a backup or an export: its ledger, its debts and its
+/// settled times.
+/// </summary>
 internal static class LedgerTables
 {
     private static readonly string[] States = ["in_time", "outstanding", "dismissed"];
 
-    /// <summary>A debt has not succeeded, so the first status stands for none.</summary>
+    /// <summary>
+    /// A debt never has the status ok, so index 0 stands for a debt without a status, which is still due.
+    /// </summary>
     private static readonly string[] Statuses = ["due", .. RunTables.Statuses[1..]];
 
     public static LineTable<LedgerMessage> Ledger { get; } = new LineTable<LedgerMessage>("ledger.")

@@ -5,7 +5,10 @@ using XCron.Daemon.Definitions;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>The body of a callback in a line. Receivers may check its exact bytes.</summary>
+/// <summary>
+/// Writes and reads the body of a callback as a string in a line. That keeps its exact bytes, which receivers may
+/// check.
+/// </summary>
 internal static class LineBody
 {
     public static readonly string Expected =
@@ -26,10 +29,16 @@ internal static class LineBody
     {
         var isText = json.Text(table, field, out var text);
         body = ByteString.CopyFrom(text);
-        return isText && (body.IsEmpty || BodyField.WhyNotStorable(body.Memory) is not { } why
-            || json.Fail(ApiError.BadRequest($"{table.Path(field)} {why}; must be {Expected}")));
+        if (!isText)
+            return false;
+        if (body.IsEmpty || BodyField.WhyNotStorable(body.Memory) is not { } why)
+            return true;
+        return json.Fail(ApiError.BadRequest($"{table.Path(field)} {why}; must be {Expected}"));
     }
 
-    /// <summary>Export never writes line breaks into an object. So a tool such as jq has indented this one.</summary>
+    /// <summary>
+    /// An export never writes line breaks into an object. If an imported object has them, a tool such as jq has
+    /// indented it.
+    /// </summary>
     public static bool HasLineBreaks(ReadOnlySpan<byte> body) => body.ContainsAny((byte)'\r', (byte)'\n');
 }

@@ -11,7 +11,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>The definition of a task in its line. It is read as strictly as createTask reads it.</summary>
+/// <summary>
+/// Writes and reads the field <c>task</c> of a task's line, which has the definition. It is read as strictly as
+/// createTask reads it. <see cref="TaskLineKind"/> has the other fields of the line.
+/// </summary>
 internal static class LineDefinition
 {
     public static readonly Field Field = new(
@@ -65,12 +68,17 @@ internal static class LineDefinition
         return json.Error is null;
     }
 
-    /// <summary>The next apply would start a task of a set again, and a follower in order can get late times.</summary>
+    /// <summary>
+    /// Whether a task is imported although it has finished. If a task of a set were missing, the next apply would start
+    /// it again. A follower in order can still get times from its predecessor.
+    /// </summary>
     public static bool IsKeptWhenFinished(TaskLine line)
     {
         var task = new TaskDraft();
-        return TaskJson.Read(line.Task, ref task) is null && (task.IsSet(TaskFields.Set)
-            || (task.IsSet(TaskFields.InOrder) && !task.IsSet(TaskFields.DoneWithin)));
+        if (TaskJson.Read(line.Task, ref task) is not null)
+            return false;
+        var isFollowerInOrder = task.IsSet(TaskFields.InOrder) && !task.IsSet(TaskFields.DoneWithin);
+        return task.IsSet(TaskFields.Set) || isFollowerInOrder;
     }
 
     /// <summary>Completes the record of a line with its definition, and with the values that follow from it.</summary>
@@ -87,36 +95,36 @@ internal static class LineDefinition
         var isReformatted = LineBody.HasLineBreaks(fields.Bytes(TaskFields.Body));
         if (isReformatted)
             fields.Set(TaskFields.Body, CompactJson.Of(fields.Bytes(TaskFields.Body)));
-        if (line.BodyText is { IsEmpty: false } body)
-        {
-            if (fields.IsSet(TaskFields.Body))
-                return LineContent.Of(TwoBodies);
-            fields.Set(TaskFields.Body, body.Memory);
-        }
-
-        if (line.ExpectText is { } expect)
-        {
-            if (fields.IsSet(TaskFields.Expect) || expect.Span is not [(byte)'{', .., (byte)'}'])
-                return LineContent.Of(BadExpect);
-            fields.Set(TaskFields.Expect, expect.Memory);
-        }
+        if (SetExactTexts(line, ref fields) is { } conflict)
+            return LineContent.Of(conflict);
 
         var nowMs = context.NowMs;
         if (record.CreateTimeMs == 0)
             record.CreateTimeMs = nowMs;
 
-        // A schedule that has begun is not compared with any clock: it was valid when the task was stored. A new one
-        // starts from now, except that a delay counts from the create time.
         var format = fields.Text(TaskFields.Format);
         var isFollower = ScheduleParser.ReadAfter(format) is not null;
         var hasBegun = context.IsBackup || RestoredTask.HasWork(record) || line.IsFinished || isFollower
-            || (record.Phase == (int)TaskPhase.Paused && WaitsForResume(record, fields.Type, format));
-        fields.DueMs = !hasBegun ? 0 : record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
-        var fromMs = hasBegun ? 0 : fields.Type == TaskType.Periodic ? nowMs : record.CreateTimeMs;
-        if (context.Validator.Complete(ref fields, fromMs) is { } error)
+            || WaitsForResume(record, fields.Type, format);
+        long checkedAtMs;
+        if (hasBegun)
+        {
+            // The schedule was valid when the task was stored, so none of its times may count as passed. With a due
+            // time given, the validator computes none.
+            fields.DueMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
+            checkedAtMs = 0;
+        }
+        else
+        {
+            // A new schedule starts now, but the delay of a one-time task counts from its create time.
+            fields.DueMs = 0;
+            checkedAtMs = fields.Type == TaskType.Periodic ? nowMs : record.CreateTimeMs;
+        }
+
+        if (context.Validator.Complete(ref fields, checkedAtMs) is { } error)
             return LineContent.Of(error);
 
-        // As a create encodes it, so that the same task has the same bytes and the same jitter.
+        // The definition is encoded as by a create, so that the same task has the same bytes and the same jitter.
         record.Definition = UnsafeByteOperations.UnsafeWrap(fields.Encode());
 
         // A task of a backup was accepted once, perhaps under a higher max_request_bytes.
@@ -128,12 +136,18 @@ internal static class LineDefinition
             record.Plan = fields.Plan;
         }
 
-        if (!context.IsBackup && record is { NextDueMs: not 0, NextDelayMs: 0 })
-            record.NextDelayMs = Jitter.DelayMs(record.TaskId, record.NextDueMs, fields.MostDelayMs);
         if (line.State.Length == 0 && fields.IsSet(TaskFields.Paused))
             record.Phase = (int)TaskPhase.Paused;
-        if (line.IsFinished && record.ExpireAtMs == 0 && !context.IsBackup)
-            record.ExpireAtMs = context.Settings.ExpireAtMs(nowMs);
+
+        // Only a backup has the delay and the expire time.
+        if (!context.IsBackup)
+        {
+            if (record is { NextDueMs: not 0, NextDelayMs: 0 })
+                record.NextDelayMs = Jitter.DelayMs(record.TaskId, record.NextDueMs, fields.MostDelayMs);
+            if (line.IsFinished && record.ExpireAtMs == 0)
+                record.ExpireAtMs = context.Settings.ExpireAtMs(nowMs);
+        }
+
         return new LineContent(new RestoreItem { Task = record })
         {
             Warning = isReformatted ? Reformatted : null,
@@ -142,8 +156,37 @@ internal static class LineDefinition
         };
     }
 
-    /// <summary>Whether a paused task stays without a due time. A resume then plans it or finishes it.</summary>
-    private static bool WaitsForResume(TaskRecordMessage record, TaskType type, string format) =>
-        ScheduleParser.ReadDelayMs(format) != 0
-        || (type == TaskType.Periodic && record is not { RunSequence: 0, MissedCount: 0, Plan: null });
+    /// <summary>Puts body_text and expect_text of the line into the definition. Returns the error, or null.</summary>
+    private static ApiError? SetExactTexts(TaskLine line, ref TaskDraft fields)
+    {
+        if (line.BodyText is { IsEmpty: false } body)
+        {
+            if (fields.IsSet(TaskFields.Body))
+                return TwoBodies;
+            fields.Set(TaskFields.Body, body.Memory);
+        }
+
+        if (line.ExpectText is { } expect)
+        {
+            var isObject = expect.Span is [(byte)'{', .., (byte)'}'];
+            if (fields.IsSet(TaskFields.Expect) || !isObject)
+                return BadExpect;
+            fields.Set(TaskFields.Expect, expect.Memory);
+        }
+
+        return null;
+    }
+
+    /// <summary>
+    /// Whether the task is paused, and stays without a due time. A resume then plans it or finishes it.
+    /// </summary>
+    private static bool WaitsForResume(TaskRecordMessage record, TaskType type, string format)
+    {
+        if (record.Phase != (int)TaskPhase.Paused)
+            return false;
+        if (ScheduleParser.ReadDelayMs(format) != 0)
+            return true;
+        var isUntouched = record is { RunSequence: 0, MissedCount: 0, Plan: null };
+        return type == TaskType.Periodic && !isUntouched;
+    }
 }

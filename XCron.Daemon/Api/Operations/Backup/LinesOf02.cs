@@ -10,13 +10,14 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
-/// The lines that the import of xcron 0.2 takes. While the cluster has its version, exports have only such lines, and
-/// imports write no others.
+/// Knows which lines xcron 0.2 can import. While the cluster version is 0.2, an export has only such lines, and an
+/// import writes no others.
 /// </summary>
 internal static class LinesOf02
 {
     private const long MsPerSecond = 1000;
 
+    /// <summary>Whether 0.2 would accept the item.</summary>
     public static bool Include(RestoreItem item) =>
         ImportHandler.TaskOf(item) is { } task && ReleasedCommands.Of02.Include(TaskCommands.EncodeImport([task]))
         && WasValidAtCreate(item.Task);
@@ -28,18 +29,22 @@ internal static class LinesOf02
         foreach (var run in runs)
             run.Unsent = false;
 
-        // 0.2 refuses a waiting due time beside a run that waits for a time. So the time is due again.
+        // 0.2 refuses a queued due time beside a run that waits for a retry. So that time becomes the next due time.
         if (task.QueuedDueMs != 0 && Array.Exists(runs, static run => run.RetryAtMs != 0))
         {
             task.NextDueMs = task.QueuedDueMs;
             task.QueuedDueMs = 0;
         }
 
-        // Nodes of 0.3 store new forms of times, also before the cluster has their version. The line has the exact
-        // time as its due_time.
         var fields = TaskDraft.Decode(task.Definition.Memory);
-        if (!fields.IsOneShot || (!TextsOf02.IsNewFormat(fields.Text(TaskFields.Format)) && WasValidAtCreate(task)))
+        if (!fields.IsOneShot)
             return;
+        var isAccepted = !TextsOf02.IsNewFormat(fields.Text(TaskFields.Format)) && WasValidAtCreate(task);
+        if (isAccepted)
+            return;
+
+        // Nodes of 0.3 store new forms of times, also before the cluster has their version. The format becomes a plain
+        // timestamp in whole seconds, and the line keeps the exact time as its due_time.
         var dueMs = Math.Min(Math.Max(task.NextDueMs, task.CreateTimeMs), UnixTime.LastMs);
         fields.Set(TaskFields.Format, Encoding.UTF8.GetBytes(UnixTime.Format(dueMs - (dueMs % MsPerSecond))));
         fields.Reset(TaskFields.Timezone);

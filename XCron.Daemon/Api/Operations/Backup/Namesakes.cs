@@ -8,8 +8,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
-/// Finds the periodic task of the cluster that does the work of one in the file, under another id. Usually it has the
-/// same name. If the application was upgraded or rolled back across a rename, one has the former name of the other.
+/// For a periodic task in the file of an import, finds its namesake: the task of the cluster that does the same work
+/// under another id. For example, the cluster was lost on Monday, and the application declared "pay" again on Tuesday,
+/// before the backup was restored. Usually both tasks have the same name. If the application was upgraded or rolled
+/// back across a rename, one task has the former name of the other.
 /// </summary>
 internal sealed class Namesakes(StateAccess state, IImportTarget target)
 {
@@ -18,9 +20,9 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
     private readonly HashSet<string> _readNames = new(StringComparer.Ordinal);
 
     // The tasks of the cluster, by set and former name.
-    private readonly Dictionary<string, ILookup<string, TaskId>> _renamed = new(StringComparer.Ordinal);
+    private readonly Dictionary<string, ILookup<string, TaskId>> _byFormerName = new(StringComparer.Ordinal);
 
-    /// <summary>0 for an export.</summary>
+    /// <summary>When the backup was written. 0 for an export.</summary>
     public long BackupMs { get; set; }
 
     public static ApiError RefuseRenamed(TaskRecordMessage task, TaskRecord other) => new(
@@ -38,34 +40,56 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
             _readNames.Add(task.Definition.View.Name);
     }
 
-    public TaskRecord? Find(TaskRecordMessage task) =>
-        task.Definition.View is { Type: TaskType.Periodic, Name: not "" and var name }
-        && target.FindByName(name) is { } other ? (IsOther(other) ? other : null) : FindRenamed(task);
+    /// <summary>The namesake under the same name or under another name, or null.</summary>
+    public TaskRecord? Find(TaskRecordMessage task)
+    {
+        var definition = task.Definition.View;
+        var isNamedPeriodic = definition.Type == TaskType.Periodic && definition.Name.Length > 0;
+        if (isNamedPeriodic && target.FindByName(definition.Name) is { } sameName)
+            return IsPeriodicAndNotFromFile(sameName) ? sameName : null;
+        return FindRenamed(task);
+    }
 
-    /// <summary>The namesake, if it has another name.</summary>
+    /// <summary>
+    /// The namesake if it has another name, or null. Only the tasks of a set can have such a namesake.
+    /// </summary>
     public TaskRecord? FindRenamed(TaskRecordMessage task)
     {
         var definition = task.Definition.View;
-        if (definition.Type != TaskType.Periodic || definition.Set.IsEmpty
-            || target.FindByName(definition.Name) is not null || target.Find(new TaskId(task.TaskId)) is not null)
+        if (definition.Type != TaskType.Periodic || definition.Set.IsEmpty)
+            return null;
+        if (target.FindByName(definition.Name) is not null || target.Find(new TaskId(task.TaskId)) is not null)
             return null;
 
         var set = SetOf(definition);
-        if (!_renamed.TryGetValue(set, out var renamed))
-        {
-            _renamed[set] = renamed = state.Tasks.Sets.Of(set).Order().Select(state.Tasks.Find).OfType<TaskRecord>()
-                .ToLookup(static one => one.FormerName, static one => one.Id, StringComparer.Ordinal);
-        }
-
-        // A task that existed beside this one is another task, which has only taken a free name.
-        return renamed[definition.Name].Select(target.Find)
-            .Prepend(task.FormerName.Length == 0 ? null : target.FindByName(task.FormerName)).OfType<TaskRecord>()
-            .FirstOrDefault(one => IsOther(one) && SetOf(one.Definition) == set && one.CreateTimeMs > BackupMs
-                && !_readNames.Contains(one.Definition.Name));
+        var withNewerName = TasksByFormerName(set)[definition.Name].Select(target.Find);
+        var withOlderName = task.FormerName.Length == 0 ? null : target.FindByName(task.FormerName);
+        return withNewerName.Prepend(withOlderName).OfType<TaskRecord>()
+            .FirstOrDefault(candidate => CanBeRenamedNamesake(candidate, set));
     }
 
     private static string SetOf(EncodedDefinition definition) => Encoding.UTF8.GetString(definition.Set);
 
-    private bool IsOther(TaskRecord task) =>
+    private ILookup<string, TaskId> TasksByFormerName(string set)
+    {
+        if (_byFormerName.TryGetValue(set, out var known))
+            return known;
+        var tasks = state.Tasks.Sets.Of(set).Order().Select(state.Tasks.Find).OfType<TaskRecord>()
+            .ToLookup(static task => task.FormerName, static task => task.Id, StringComparer.Ordinal);
+        _byFormerName[set] = tasks;
+        return tasks;
+    }
+
+    private bool CanBeRenamedNamesake(TaskRecord candidate, string set)
+    {
+        if (!IsPeriodicAndNotFromFile(candidate) || SetOf(candidate.Definition) != set)
+            return false;
+
+        // A task that existed beside the task of the file is another task, which has only taken a free name.
+        var existedBeside = candidate.CreateTimeMs <= BackupMs || _readNames.Contains(candidate.Definition.Name);
+        return !existedBeside;
+    }
+
+    private bool IsPeriodicAndNotFromFile(TaskRecord task) =>
         task.Definition.Type == TaskType.Periodic && !_readIds.Contains(task.Id.Value);
 }

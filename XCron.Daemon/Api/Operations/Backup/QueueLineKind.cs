@@ -40,6 +40,9 @@ internal sealed class QueueLineKind : ILineKind
     public LineContent Read(ReadOnlyMemory<byte> line, LineContext context) =>
         Line.ReadLine(line, out var item) is { } error ? LineContent.Of(error) : new LineContent(item);
 
-    private static bool TrySetName(QueueMessage queue, string name) =>
-        Names.IsName(Encoding.UTF8.GetBytes(queue.Name = name)) && name != TaskQueue.Default;
+    private static bool TrySetName(QueueMessage queue, string name)
+    {
+        queue.Name = name;
+        return Names.IsName(Encoding.UTF8.GetBytes(name)) && name != TaskQueue.Default;
+    }
 }

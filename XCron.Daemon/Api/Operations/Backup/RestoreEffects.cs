@@ -12,7 +12,8 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>
-/// What a restore that replaces a unit of tasks does to their days. Ask it before the unit is written.
+/// Finds the warnings for a restore that replaces a unit of tasks (tasks that chains and needs link): what happens to
+/// their runs, and which work was done too early. <see cref="ChainImport"/> asks before it writes the unit.
 /// </summary>
 internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
 {
@@ -20,61 +21,70 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
 
     private readonly Dictionary<string, PlannedTask> _unit = new(StringComparer.Ordinal);
 
-    /// <param name="replaced">The task of the cluster that has this name, or null.</param>
-    /// <param name="restored">As it is written, but not yet paused.</param>
+    /// <summary>Adds a task of the unit. Add followers before their predecessors.</summary>
+    /// <param name="replaced">The task of the cluster that it replaces, or null.</param>
+    /// <param name="restored">The task as it will be written, but not yet paused.</param>
     public void Add(TaskRecord? replaced, TaskRecord restored) =>
         _unit[restored.Definition.Name] = new(replaced, restored, []);
 
     public List<Wording> Warnings()
     {
         var effects = new ChangeEffects(state, calendars, _unit.GetValueOrDefault);
-        var needers = _unit.Keys.SelectMany(name => state.Tasks.Needs.Of(name)).Distinct().Select(state.Tasks.Find)
+        var ofRuns = _unit.Values.Where(static task => task.Before is not null)
+            .SelectMany(task => effects.OfRuns(task.Before!, task.After!, isWatched: false));
+
+        // The tasks outside the unit that need a task of the unit. They stay as they are.
+        var dependents = _unit.Keys.SelectMany(name => state.Tasks.Needs.Of(name)).Distinct().Select(state.Tasks.Find)
             .OfType<TaskRecord>().Where(task => !_unit.ContainsKey(task.Definition.Name))
             .Select(static task => new PlannedTask(task, task, []));
-        var dueMs = FindFirstDue();
-        return
-        [
-            .. _unit.Values.Where(static task => task.Before is not null)
-                .SelectMany(task => effects.OfRuns(task.Before!, task.After!, isWatched: false))
-                .Concat(_unit.Values.Concat(needers).Select(task => OfEarlySuccesses(task, dueMs)).OfType<Wording>())
-                .Take(MaxWarnings),
-        ];
+        var firstDueMs = FindFirstDue();
+        var ofEarlySuccesses = _unit.Values.Concat(dependents).Select(task => OfEarlySuccesses(task, firstDueMs))
+            .OfType<Wording>();
+        return [.. ofRuns.Concat(ofEarlySuccesses).Take(MaxWarnings)];
     }
 
     /// <summary>
-    /// By name: the first past time that the task, or a step before it, has yet to do after the restore.
+    /// By name: the first time that the task, or a task before it in its chain, has yet to do after the restore.
+    /// long.MaxValue if there is no such time.
     /// </summary>
     private Dictionary<string, long> FindFirstDue()
     {
         var dueMs = new Dictionary<string, long>(StringComparer.Ordinal);
 
-        // Followers are written first.
+        // Followers were added first, so in reverse a predecessor is computed before its followers.
         foreach (var (name, (_, task, _)) in _unit.Reverse())
         {
             var waiting = task!.IsWatched ? WaitingTimes.Of(task, calendars, state.NowMs) : [];
-            dueMs[name] = waiting.Append(new RecordAccount(task).FirstUnsettledMs)
-                .Append(dueMs.GetValueOrDefault(task.Definition.After?.Name ?? "", long.MaxValue)).Min();
+            var ownMs = waiting.Append(new RecordAccount(task).FirstUnsettledMs).Min();
+            var predecessorMs = dueMs.GetValueOrDefault(task.Definition.After?.Name ?? "", long.MaxValue);
+            dueMs[name] = Math.Min(ownMs, predecessorMs);
         }
 
         return dueMs;
     }
 
+    /// <summary>
+    /// Warns of successes that should have waited for a time which the restore makes due. For example, a task in order
+    /// has done Tuesday, and the backup brings back an unsettled Monday.
+    /// </summary>
     private Wording? OfEarlySuccesses(PlannedTask task, Dictionary<string, long> dueMs)
     {
-        var before = task.Before;
+        if (task.Before is not { } before)
+            return null;
+
         var definition = task.After!.Definition;
-        var (firstMs, awaited) = definition.Needs.Append(task.After.IsInOrder ? definition.Name : "")
-            .Select(name => (dueMs.GetValueOrDefault(name, long.MaxValue), name)).Min();
+        var awaitedNames = definition.Needs.Append(task.After.IsInOrder ? definition.Name : "");
+        var (firstMs, awaited) = awaitedNames.Min(name => (dueMs.GetValueOrDefault(name, long.MaxValue), name));
         List<long> early =
         [
-            .. (before is null ? [] : new RecordAccount(before).Rows)
+            .. new RecordAccount(before).Rows
                 .Where(row => row.Status == RunStatus.Ok && row.ScheduledMs >= firstMs)
                 .Select(static row => row.ScheduledMs).Distinct().Order(),
         ];
         if (early.Count == 0)
             return null;
-        var zone = state.Tasks.ZoneOf(before!) ?? Zone.Utc;
-        return $"{definition.Name} has already done {WaitingTimes.Name(early, before!, state.Tasks)}, but the restore "
+        var zone = state.Tasks.ZoneOf(before) ?? Zone.Utc;
+        return $"{definition.Name} has already done {WaitingTimes.Name(early, before, state.Tasks)}, but the restore "
             + $"makes {awaited} of {DebtCauses.Format(firstMs, zone)} due, which should have come first. When that is "
             + "done, repeat the later work if it depends on it: "
             + $"{CommandLines.RepeatDays(definition.Name, early[0], early[^1], zone)}";

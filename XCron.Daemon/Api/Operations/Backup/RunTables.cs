@@ -9,7 +9,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>The fields of runs in a line. A field that a run stores needs an entry here.</summary>
+/// <summary>
+/// Declares the fields of open and finished runs in the lines of a backup or an export. Each entry has a name, a getter
+/// and a setter. A field that a run stores needs an entry here, or a restore loses it.
+/// </summary>
 internal static class RunTables
 {
     /// <summary>Much more than a run can have, and too few to cause an overflow.</summary>
@@ -22,7 +25,7 @@ internal static class RunTables
     public static readonly string[] Statuses =
         Array.ConvertAll(Enum.GetNames<RunStatus>(), static name => name.ToLowerInvariant());
 
-    /// <summary>By the numbers of <see cref="Work"/>. The first is never written.</summary>
+    /// <summary>The names of the values of <see cref="Work"/>, by number.</summary>
     public static readonly string[] Works = ["none", "not_started", "failed", "unknown", "in_doubt"];
 
     public static LineTable<FinishedRunMessage> Finished(string prefix) => new LineTable<FinishedRunMessage>(prefix)
@@ -117,6 +120,7 @@ internal static class RunTables
             .Doc("For a one-time task: how many responses must_report has refused.")
         .Marks(run => run.Marks, (run, value) => run.Marks = value);
 
+    /// <summary>Adds a flag for each bit of <see cref="RunMarks"/>.</summary>
     private static LineTable<T> Marks<T>(this LineTable<T> table, Func<T, int> get, Action<T, int> set)
         where T : class, new()
     {

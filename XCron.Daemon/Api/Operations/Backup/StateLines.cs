@@ -41,7 +41,7 @@ internal static class StateLines
             await writer.EndLineAsync(cancellationToken);
         }
 
-        // 0.2 reads no backups, so they keep everything.
+        // Only an export is adapted to 0.2. That release cannot read backups anyway, so a backup keeps everything.
         var isFor02 = !isBackup && !((ClusterVersion)view.Header.Version).Has(Rule.Backups);
         foreach (var kind in isBackup ? BackupFormat.Kinds : [TaskLineKind.Instance])
         {

@@ -6,7 +6,9 @@ using XCron.Daemon.Contract.Json;
 
 namespace XCron.Daemon.Api.Operations.Backup;
 
-/// <summary>The fields of lines that only tasks, runs and changes have.</summary>
+/// <summary>
+/// Adds types of fields to <see cref="LineTable{T}"/> that the lines of tasks, runs and changes share.
+/// </summary>
 internal static class TaskColumns
 {
     /// <summary>The id of a task. It is a string, because it has too many digits for JavaScript and jq.</summary>
@@ -23,7 +25,7 @@ internal static class TaskColumns
             return true;
         });
 
-    /// <summary>Who has done something, and why.</summary>
+    /// <summary>The fields by, user and note: who has done something, and why.</summary>
     public static LineTable<T> Person<T>(
         this LineTable<T> lines,
         Func<T, (string By, string User, string Note)> get,

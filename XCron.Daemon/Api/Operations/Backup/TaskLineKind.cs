@@ -19,20 +19,34 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// </summary>
 internal sealed class TaskLineKind : ILineKind
 {
+    /// <summary>A character that JSON escapes, such as \u0001, takes this many bytes.</summary>
+    private const int EscapedBytes = 6;
+
+    // Upper bounds for the JSON of a run without its texts, of a debt, and of a range or a row of times.
+    private const int RunBytes = 1250;
+    private const int DebtBytes = 160;
+    private const int RangeBytes = 80;
+
     /// <summary>A run with the longest error, response and deciding attempt, if each character is escaped.</summary>
     private const int MaxFinishedRunBytes =
-        1250 + (6 * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters))
-        + (6 * 2 * ReportRules.MaxWorkerBytes);
+        RunBytes + (EscapedBytes * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters))
+        + (EscapedBytes * 2 * ReportRules.MaxWorkerBytes);
 
-    /// <summary>An open run has two logs. The last run, the open failure and one of the own bodies have one.</summary>
-    private const int MaxLogsBytes = ((2 * OpenRuns.MostWithBackfill) + 3) * 6 * ReportRules.MaxLogBytes;
+    /// <summary>
+    /// Each open run has up to two logs. The last run, the open failure and one own body have a log each.
+    /// </summary>
+    private const int MaxLogsBytes = ((2 * OpenRuns.MostWithBackfill) + 3) * EscapedBytes * ReportRules.MaxLogBytes;
 
-    private const int MaxOwnBodiesBytes = OwnBodies.MaxKept * ((6 * OwnBodies.MaxBodyBytes) + MaxFinishedRunBytes);
+    private const int MaxOwnBodiesBytes =
+        OwnBodies.MaxKept * ((EscapedBytes * OwnBodies.MaxBodyBytes) + MaxFinishedRunBytes);
 
     private const int MaxNameLength = 128;
 
-    private const int MaxLedgerBytes = (160 * (Ledger.MaxDebts + 10)) + (80 * TakenTimes.MaxRanges)
-        + (80 * (SettledTimes.MaxDone + SettledTimes.MaxDismissed + SettledTimes.MaxExtra + SettledTimes.MaxForgotten));
+    private const int MaxSettledRanges =
+        SettledTimes.MaxDone + SettledTimes.MaxDismissed + SettledTimes.MaxExtra + SettledTimes.MaxForgotten;
+
+    private const int MaxLedgerBytes =
+        (DebtBytes * (Ledger.MaxDebts + 10)) + (RangeBytes * (TakenTimes.MaxRanges + MaxSettledRanges));
 
     private static readonly LineTable<PauseMessage> Pause = new LineTable<PauseMessage>("pause.")
         .Time("time", one => one.TimeMs, (one, value) => one.TimeMs = value)
@@ -45,7 +59,7 @@ internal sealed class TaskLineKind : ILineKind
             .Doc("By default now.")
         .Text(
             "state", $"one of {string.Join(", ", TaskWords.States)}",
-            line => line.State, (line, value) => TaskWords.States.Contains(line.State = value))
+            line => line.State, TrySetState)
             .Doc("By default scheduled. Paused tasks stay paused. Finished tasks are skipped, except in a backup.")
         .Object("pause", Pause, line => line.Record.Pause, (line, value) => line.Record.Pause = value)
             .Doc("Who has paused the task.")
@@ -75,7 +89,7 @@ internal sealed class TaskLineKind : ILineKind
         .Flag("has_forgotten", line => line.Record.HasForgotten, (line, value) => line.Record.HasForgotten = value)
             .OnlyInBackups().Doc("Whether the history had dropped runs before keep_runs was raised.")
         .Time("forgotten_until", line => line.Record.ForgottenMs, (line, value) => line.Record.ForgottenMs = value)
-        .OnlyInBackups().Doc("The latest scheduled time or end of a run that the history has dropped.")
+            .OnlyInBackups().Doc("The latest scheduled time or end of a run that the history has dropped.")
         .Object(
             "open_failure", RunTables.Finished("open_failure."),
             line => line.Record.OpenFailure, (line, value) => line.Record.OpenFailure = value)
@@ -127,7 +141,10 @@ internal sealed class TaskLineKind : ILineKind
     public IEnumerable<RestoreItem> ItemsOf(StateView state) =>
         state.Records().Select(static task => new RestoreItem { Task = SnapshotFormat.MessageOf(task) });
 
-    /// <summary>0.7 can have left values in the state for which it would refuse the backup.</summary>
+    /// <summary>
+    /// Drops unused values first. Release 0.7 can have left such values in the state, and would refuse a backup that
+    /// has them.
+    /// </summary>
     public void Write(LineWriter line, RestoreItem item)
     {
         RestoredTask.DropUnused(item.Task);
@@ -138,12 +155,27 @@ internal sealed class TaskLineKind : ILineKind
     {
         if (Line.ReadLine(line, out var read) is { } error)
             return LineContent.Of(error);
-        if (read is not { IsFinished: true, HasFollowers: false, Debts: [] } || context.IsBackup
-            || read.Record.Backfill is { FirstTask: not 0 } || LineDefinition.IsKeptWhenFinished(read))
+        if (context.IsBackup || !MayBeSkipped(read))
             return Complete(read, context);
-        return read.Record.Ledger is not null && Complete(read, context) is { Item: not null } watched
-            ? watched with { IsOnlyIfNeeded = true }
-            : default;
+
+        // A finished task that is watched is imported after all if another task needs it.
+        if (read.Record.Ledger is not null && Complete(read, context) is { Item: not null } watched)
+            return watched with { IsOnlyIfNeeded = true };
+        return LineContent.Skipped;
+    }
+
+    private static bool TrySetState(TaskLine line, string state)
+    {
+        line.State = state;
+        return TaskWords.States.Contains(state);
+    }
+
+    /// <summary>Whether the task of an export has finished, and its line shows no reason to import it anyway.</summary>
+    private static bool MayBeSkipped(TaskLine line)
+    {
+        var isInBackfill = line.Record.Backfill is { FirstTask: not 0 };
+        var hasOpenWork = line.Debts.Count > 0 || isInBackfill;
+        return line.IsFinished && !line.HasFollowers && !hasOpenWork && !LineDefinition.IsKeptWhenFinished(line);
     }
 
     private static LineContent Complete(TaskLine read, LineContext context)
@@ -153,11 +185,11 @@ internal sealed class TaskLineKind : ILineKind
 
         // This refuses what no version allows. FileImport asks whether the version in force allows the rest.
         read.Pack();
-        var ignored = RestoredTask.DropUnused(read.Record);
+        var droppedWarning = RestoredTask.DropUnused(read.Record);
         if (RestoredTask.Refusal(read.Record, ClusterVersions.Newest) is { } refusal)
             return LineContent.Of(ApiError.BadRequest(refusal));
         var content = LineDefinition.Read(read, context);
-        return content with { Warning = content.Warning ?? ignored };
+        return content with { Warning = content.Warning ?? droppedWarning };
     }
 }
 
