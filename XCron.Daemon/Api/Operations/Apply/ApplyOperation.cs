@@ -10,7 +10,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Apply;
 
-/// <summary>POST /xcron/apply: makes a set of tasks what the request says, with one log entry.</summary>
+/// <summary>
+/// POST /xcron/apply: makes a set of tasks, with its queues and calendars, match what the request declares. All changes
+/// are one log entry. If an item changes in the meantime, the log refuses that entry, and the plan is made again.
+/// </summary>
 internal sealed class ApplyOperation(
     StateAccess state, ApiSettings settings, MemoryBudget budget, WarningLog warningLog)
     : IBodyOperation<ApplyRequest, ApplyResponse>
@@ -21,7 +24,7 @@ internal sealed class ApplyOperation(
     private const int MaxAttempts = 16;
 
     /// <summary>
-    /// For the request and for its log entry. max_request_bytes would allow only a few hundred tasks.
+    /// The limit for the request and for its log entry. max_request_bytes would allow only a few hundred tasks.
     /// </summary>
     private static readonly int MaxBytes = new RaftOptions().MaxEntryBytes;
 
@@ -30,7 +33,7 @@ internal sealed class ApplyOperation(
         $"the request or its changes are larger than {MaxBytes} bytes, the limit of apply; nothing was changed, so "
         + "split the tasks into several sets");
 
-    private static readonly ApiError Restless = new(
+    private static readonly ApiError KeptChanging = new(
         ApiCode.Conflict,
         "the tasks kept changing during this call; nothing was changed, try again",
         ApiReason.ConcurrentChange);
@@ -41,7 +44,7 @@ internal sealed class ApplyOperation(
         + "plan",
         ApiReason.ConcurrentChange);
 
-    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, KeptChanging);
 
     public BodyRules Rules => new() { MaxBytes = MaxBytes, TooLarge = TooLarge, IsKept = true };
 
@@ -63,8 +66,10 @@ internal sealed class ApplyOperation(
         var leadMs = 0L;
         var result = await _change.RunAsync(TimedTryAsync, caller.Aborted);
 
-        // Also without a change: an earlier call may have just made it, and its response was lost.
-        if (result.Error is null && !request.IsDryRun && (request.Prunes || request.Queues.Count > 0))
+        // The call may have deleted a task or paused a queue, so it waits until no node can start such an attempt. It
+        // also waits if nothing has changed: an earlier call whose response was lost may just have made the change.
+        var mayStopAttempts = request.Prunes || request.Queues.Count > 0;
+        if (result.Error is null && !request.IsDryRun && mayStopAttempts)
             await state.AwaitRecalls(caller.Aborted);
         return result;
 
@@ -88,13 +93,14 @@ internal sealed class ApplyOperation(
         plan.AddQueues(request);
         var tasks = new ApplyTaskPlanner(plan, request, settings, leadMs);
         using var memory = new MemoryReservation(budget);
-        var noMemory = memory.AddAll(tasks.AddSteps());
+        var growthBytes = tasks.AddSteps();
+        var noMemory = memory.AddAll(growthBytes);
         plan.ReportCalendarUpdates(new CalendarForecast(state, settings), tasks.Rescheduled);
         var response = plan.Report.ToResponse(request.IsDryRun);
         if (plan.Report.Error is { } wrong)
             return new ApiResult<ApplyResponse>(response, wrong);
 
-        // Also with an old plan, so that a call whose response was lost can be repeated.
+        // This comes before the check of the fingerprint, so that a call whose response was lost can be repeated.
         if (plan.Batch.Steps.Count == 0)
             return response;
 
@@ -103,12 +109,16 @@ internal sealed class ApplyOperation(
         if (request.Plan is not null && request.Plan != fingerprint)
             return Outdated;
         var command = TaskCommands.EncodeBatch(plan.Batch);
-        if ((command.Length + ApiLimits.MaxAuthorBytes > MaxBytes ? TooLarge : noMemory) is { } refusal)
-            return refusal;
-        if (request.IsDryRun && await state.RefuseUnknownAsync(command) is { } tooOld)
-            return tooOld;
+        if (command.Length + ApiLimits.MaxAuthorBytes > MaxBytes)
+            return TooLarge;
+        if (noMemory is not null)
+            return noMemory;
         if (request.IsDryRun)
+        {
+            if (await state.RefuseUnknownAsync(command) is { } tooOld)
+                return tooOld;
             return response with { Plan = fingerprint };
+        }
 
         var outcome = await state.Replica.ProposeAsync(command);
         if (outcome is not ProposeOutcome.Applied applied)

@@ -16,22 +16,24 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Apply;
 
 /// <summary>
-/// Compares a request with the state as it is now, and makes the batch that removes the differences. The batch expects
-/// every item to be as it was read, also those that do not change. So two applies never leave a mixture.
+/// The batch of commands that makes the state what an apply declares, with the report for its response. This class
+/// plans the calendars and queues, and <see cref="ApplyTaskPlanner"/> adds the tasks. The batch expects every item to
+/// be as it was read, also an item that does not change. So two concurrent applies never leave a mixture.
 /// </summary>
 internal sealed class ApplyPlan : IDisposable
 {
     private const int FingerprintBytes = 16;
 
+    // The index of each item in its array of the request.
     private readonly Dictionary<(string Kind, string Name), int?> _listed = [];
     private readonly List<(ApplyItem Item, StoredCalendar Before, StoredCalendar After)> _updatedCalendars = [];
     private readonly BatchCheck _check;
-    private readonly SlotLimits _places;
+    private readonly SlotLimits _slots;
 
-    public ApplyPlan(StateAccess state, SlotLimits places)
+    public ApplyPlan(StateAccess state, SlotLimits slots)
     {
         State = state;
-        _places = places;
+        _slots = slots;
         _check = new BatchCheck(state.Tasks);
         foreach (var calendar in state.Tasks.Calendars.All)
             Calendars.Put(calendar);
@@ -53,7 +55,8 @@ internal sealed class ApplyPlan : IDisposable
     public bool Lists(string kind, string name) => _listed.ContainsKey((kind, name));
 
     /// <summary>
-    /// Returns the items, except those that are refused because they are no objects or repeat a name.
+    /// Returns the items of one array of the request, and remembers their names. It refuses and leaves out an item that
+    /// is not an object or repeats a name.
     /// </summary>
     public List<(ApplyItem Item, ReadOnlyMemory<byte> Json)> ItemsOf(string kind, List<ReadOnlyMemory<byte>> all)
     {
@@ -93,41 +96,21 @@ internal sealed class ApplyPlan : IDisposable
             var before = Calendars.Find(item.Name!);
             var after = new StoredCalendar(read.Calendar);
             if (State.Guard is { } guard)
-            {
-                // The tasks of a team follow the stored calendar, whoever changes it, and whenever.
-                if (before is null)
-                    Report.Refuse(item, guard.NewCalendar);
-                else if (after.Hash != before.Hash)
-                    Report.Warn(item, [guard.OtherCalendar]);
-                else
-                    Report.CountUnchanged();
-                continue;
-            }
-
-            Calendars.Put(after);
-            Batch.Expected.Add(Expectations.OfCalendar(after.Name, before));
-            Report.Warn(item, [.. read.Warnings, .. CalendarPresenter.WarningsOf(after, before, State)]);
-            if (after.Hash == before?.Hash)
-            {
-                Report.CountUnchanged();
-                continue;
-            }
-
-            if (StateErrors.OfDefinition(Add(new TaskCommand { SetCalendar = after.Message }), default) is { } full)
-                Report.Refuse(item, full);
-            if (before is null)
-                Report.Add(FieldValues.Creation(item, Values.Of(after.Message)));
+                CompareCalendar(item, before, after, guard);
             else
-                _updatedCalendars.Add((item, before, after));
+                AddCalendar(item, before, after, read);
         }
     }
 
-    /// <summary>Reports the calendars that change, with what they do to runs. Call it after the tasks.</summary>
-    /// <param name="forecast">Finds those runs.</param>
-    /// <param name="rescheduled">The tasks whose own changes say what happens to their runs.</param>
+    /// <summary>
+    /// Reports the calendars that change, with what that does to runs. Call this after the tasks are planned.
+    /// </summary>
+    /// <param name="rescheduled">The tasks whose own changes already say what happens to their runs.</param>
     public void ReportCalendarUpdates(CalendarForecast forecast, IEnumerable<TaskId> rescheduled)
     {
-        foreach (var (item, before, after) in Report.Error is null ? _updatedCalendars : [])
+        if (Report.Error is not null)
+            return;
+        foreach (var (item, before, after) in _updatedCalendars)
         {
             var change = FieldValues.Update(item, Values.Of(before.Message), Values.Of(after.Message));
             Report.Add(change with { Effect = forecast.Of(before, after, rescheduled, out var warnings) });
@@ -141,8 +124,8 @@ internal sealed class ApplyPlan : IDisposable
         {
             // A limit that is left out is removed, but a pause stays.
             var queue = new SetQueue { MaxConcurrent = 0, MaxPerSecond = 0 };
-            if ((QueueJson.ReadInto(json, queue) ?? State.Guard?.RefuseName("name", queue.Name))
-                is { } error)
+            var error = QueueJson.ReadInto(json, queue) ?? State.Guard?.RefuseName("name", queue.Name);
+            if (error is not null)
             {
                 Report.Refuse(item, error);
                 continue;
@@ -151,7 +134,7 @@ internal sealed class ApplyPlan : IDisposable
             var before = State.Tasks.Queues.Find(queue.Name)?.Limits;
             var after = QueueHandlers.LimitsAfter(queue, before);
             Batch.Expected.Add(Expectations.OfQueue(queue.Name, before));
-            Report.Warn(item, SlotWarnings.OfQueue(_places, after.MaxConcurrent));
+            Report.Warn(item, SlotWarnings.OfQueue(_slots, after.MaxConcurrent));
             if (after.IsPaused && !queue.HasPaused)
                 Report.Warn(item, ["The queue is paused, and stays so. To resume it, set paused to false."]);
             if (after == before)
@@ -160,8 +143,7 @@ internal sealed class ApplyPlan : IDisposable
                 continue;
             }
 
-            if (StateErrors.OfDefinition(Add(new TaskCommand { SetQueue = queue }), default) is { } full)
-                Report.Refuse(item, full);
+            AddOrRefuse(item, new TaskCommand { SetQueue = queue });
             Report.Add(before is null
                 ? FieldValues.Creation(item, Values.Of(after))
                 : FieldValues.Update(item, Values.Of(before), Values.Of(after)));
@@ -169,8 +151,9 @@ internal sealed class ApplyPlan : IDisposable
     }
 
     /// <summary>
-    /// Stands for the request and for all that the finished plan has read. Runs do not change it. A pause or a resume
-    /// does, because the plan could undo it.
+    /// A hash of the request and of all that the finished plan has read. A dry run returns it as <c>plan</c>, and an
+    /// apply with that value makes changes only if the hash is still the same. Runs do not change it. A pause or a
+    /// resume does, because the plan could undo that.
     /// </summary>
     public string FingerprintOf(ApplyRequest request)
     {
@@ -179,11 +162,12 @@ internal sealed class ApplyPlan : IDisposable
         foreach (var item in request.Calendars.Concat(request.Queues).Concat(request.Tasks))
             hash.Add(item.Span);
 
-        // The size of the set also counts tasks that the key does not see. The others each have an expectation.
+        // The expectation of the set is left out, because its size also counts tasks that the key does not see. Each
+        // task that the key sees has an expectation of its own.
         foreach (var expected in Batch.Expected.Where(static expected => expected.Set.Length == 0))
         {
-            var isPaused = expected.Task is not "" and var name
-                && State.Tasks.FindByName(name) is { Phase: TaskPhase.Paused };
+            var isPaused = expected.Task.Length > 0
+                && State.Tasks.FindByName(expected.Task) is { Phase: TaskPhase.Paused };
             hash.Add([.. expected.ToByteArray(), isPaused ? (byte)1 : (byte)0]);
         }
 
@@ -195,4 +179,46 @@ internal sealed class ApplyPlan : IDisposable
     private static ApiError? RefuseDryRun(CalendarJson read) => read.IsDryRun
         ? ApiError.BadRequest("dry_run is given for one calendar; must be given for the whole request")
         : null;
+
+    /// <summary>
+    /// A key with a prefix cannot change calendars, which all teams share. The batch does not expect the calendar
+    /// either, because the tasks follow the stored calendar whenever it changes.
+    /// </summary>
+    private void CompareCalendar(ApplyItem item, StoredCalendar? stored, StoredCalendar declared, PrefixGuard guard)
+    {
+        if (stored is null)
+            Report.Refuse(item, guard.NewCalendar);
+        else if (declared.Hash != stored.Hash)
+            Report.Warn(item, [guard.OtherCalendar]);
+        else
+            Report.CountUnchanged();
+    }
+
+    private void AddCalendar(ApplyItem item, StoredCalendar? before, StoredCalendar after, CalendarJson read)
+    {
+        Calendars.Put(after);
+        Batch.Expected.Add(Expectations.OfCalendar(after.Name, before));
+        Report.Warn(item, [.. read.Warnings, .. CalendarPresenter.WarningsOf(after, before, State)]);
+        if (after.Hash == before?.Hash)
+        {
+            Report.CountUnchanged();
+            return;
+        }
+
+        AddOrRefuse(item, new TaskCommand { SetCalendar = after.Message });
+        if (before is null)
+            Report.Add(FieldValues.Creation(item, Values.Of(after.Message)));
+        else
+            _updatedCalendars.Add((item, before, after));
+    }
+
+    /// <summary>
+    /// Adds the step for a calendar or a queue, and refuses the item if there would be too many of them.
+    /// </summary>
+    private void AddOrRefuse(ApplyItem item, TaskCommand step)
+    {
+        var code = Add(step);
+        if (StateErrors.OfDefinition(code, definition: default) is { } error)
+            Report.Refuse(item, error);
+    }
 }

@@ -25,14 +25,22 @@ internal sealed partial class ApplyReport
     private int _unchanged;
 
     /// <summary>Sums up the errors, with the code and reason of the first. Null if there are none.</summary>
-    public ApiError? Error => SortedErrors.ToArray() is [var (item, error), .. var others]
-        ? error with
+    public ApiError? Error
+    {
+        get
         {
-            Text = $"{item}: {error.Message}. Nothing was changed"
-                + (others.Length == 0 ? "" : $"; data.errors has this error and {others.Length} more"),
+            if (_errors.Count == 0)
+                return null;
+            var (item, first) = SortedErrors.First();
+            var others = _errors.Count - 1;
+            var more = others == 0 ? "" : $"; data.errors has this error and {others} more";
+            return first with { Text = $"{item}: {first.Message}. Nothing was changed" + more };
         }
-        : null;
+    }
 
+    /// <summary>
+    /// By kind, and then in the order of the request. A task that the request does not list comes last.
+    /// </summary>
     private IEnumerable<(ApplyItem Item, ApiError Error)> SortedErrors =>
         _errors.OrderBy(static one => (Array.IndexOf(Kinds, one.Item.Kind), one.Item.Index ?? int.MaxValue));
 
@@ -44,37 +52,60 @@ internal sealed partial class ApplyReport
 
     public void Warn(ApplyItem item, IEnumerable<Wording> warnings) => _warnings.Add(item.ToString(), warnings);
 
-    /// <summary>These have a limit of their own, so that warnings which every apply repeats cannot hide them.</summary>
+    /// <summary>
+    /// Adds warnings about what a change does. They have a limit of their own, so that the warnings which every apply
+    /// repeats cannot hide them.
+    /// </summary>
     public void WarnOfEffects(ApplyItem item, IEnumerable<Wording> warnings) => _effects.Add(item.ToString(), warnings);
 
-    public ApplyResponse ToResponse(bool isDryRun) => new()
+    public ApplyResponse ToResponse(bool isDryRun) => _errors.Count > 0 ? ToFailure(isDryRun) : ToSuccess(isDryRun);
+
+    private ApplyResponse ToSuccess(bool isDryRun) => new()
     {
         DryRun = isDryRun,
-        Changes = _errors.Count > 0
-            ? []
-            : [.. _changes.OrderBy(static change => Array.IndexOf(Kinds, change.Kind))
-                .ThenBy(static change => change.Name, StringComparer.Ordinal)],
-        Unchanged = _errors.Count > 0 ? 0 : _unchanged,
-        Errors = _errors.Count == 0 ? null : [.. SortedErrors.Select(static one => new ApplyError
-        {
-            Kind = one.Item.Kind,
-            Index = one.Item.Index,
-            Name = one.Item.Name,
-            Field = FieldOf(one.Error),
-            Code = one.Error.Code,
-            Reason = one.Error.Reason,
-            Message = one.Error.Message,
-        })],
-        Warnings = [.. _warnings.ToArray(), .. _errors.Count > 0 ? [] : _effects.ToArray()],
+        Changes =
+        [
+            .. _changes.OrderBy(static change => Array.IndexOf(Kinds, change.Kind))
+                .ThenBy(static change => change.Name, StringComparer.Ordinal),
+        ],
+        Unchanged = _unchanged,
+        Errors = null,
+        Warnings = [.. _warnings.ToArray(), .. _effects.ToArray()],
     };
 
+    /// <summary>
+    /// After an error nothing changes, so the response has neither changes nor warnings about their effects.
+    /// </summary>
+    private ApplyResponse ToFailure(bool isDryRun) => new()
+    {
+        DryRun = isDryRun,
+        Changes = [],
+        Unchanged = 0,
+        Errors = [.. SortedErrors.Select(static refused => Describe(refused.Item, refused.Error))],
+        Warnings = [.. _warnings.ToArray()],
+    };
+
+    private static ApplyError Describe(ApplyItem item, ApiError error) => new()
+    {
+        Kind = item.Kind,
+        Index = item.Index,
+        Name = item.Name,
+        Field = FieldOf(error),
+        Code = error.Code,
+        Reason = error.Reason,
+        Message = error.Message,
+    };
+
+    /// <summary>The path of the field that an error is about, or null.</summary>
     private static string? FieldOf(ApiError error)
     {
+        if (error.Code == ApiCode.UnknownTimezone)
+            return TaskFields.Timezone.Path;
         var groups = NamedField().Match(error.Message).Groups;
-        return error.Code == ApiCode.UnknownTimezone ? TaskFields.Timezone.Path
-            : groups["quoted"].Success ? groups["quoted"].Value
-            : KnownFields.Contains(groups["first"].Value) ? groups["first"].Value
-            : null;
+        if (groups["quoted"].Success)
+            return groups["quoted"].Value;
+        var firstWord = groups["first"].Value;
+        return KnownFields.Contains(firstWord) ? firstWord : null;
     }
 
     /// <summary>A message about a field begins with that field.</summary>

@@ -20,7 +20,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Apply;
 
 /// <summary>
-/// Adds the tasks of a request to a plan that already has its queues and calendars. Use it only once.
+/// Compares the tasks of an apply with the state, and adds the commands that remove the differences to an
+/// <see cref="ApplyPlan"/>. These commands are the steps of the plan's batch. The plan already has its queues and
+/// calendars. <see cref="AddSteps"/> lists the phases. Use an instance only once.
 /// </summary>
 internal sealed class ApplyTaskPlanner
 {
@@ -36,13 +38,12 @@ internal sealed class ApplyTaskPlanner
     private readonly long _nowMs;
     private readonly long _leadMs;
 
-    // The valid tasks of the request and the pruned ones, by name.
-    private readonly Dictionary<string, (ApplyItem Item, PlannedTask Task)> _tasks = new(StringComparer.Ordinal);
+    // By name: the valid tasks of the request, the pruned tasks, and the tasks that only follow a rename.
+    private readonly Dictionary<string, PlannedItem> _tasks = new(StringComparer.Ordinal);
+
+    // By name: the results of DepthOf.
     private readonly Dictionary<string, int> _depths = new(StringComparer.Ordinal);
 
-    /// <param name="plan">Gets the steps.</param>
-    /// <param name="request">The request.</param>
-    /// <param name="settings">For the checks of tasks.</param>
     /// <param name="leadMs">How far from now the changed schedules of existing tasks begin.</param>
     public ApplyTaskPlanner(ApplyPlan plan, ApplyRequest request, ApiSettings settings, long leadMs)
     {
@@ -59,55 +60,28 @@ internal sealed class ApplyTaskPlanner
 
     /// <summary>The existing tasks that the steps delete, pause, resume or give another schedule.</summary>
     public IEnumerable<TaskId> Rescheduled =>
-        from one in _tasks.Values
-        where one.Task.Before is not null && (one.Task.MovesRuns || one.Task.Definition.IsEmpty)
-        select one.Task.Before!.Id;
+        from planned in _tasks.Values
+        let task = planned.Task
+        where task.Before is not null && (task.MovesRuns || task.Definition.IsEmpty)
+        select task.Before!.Id;
 
     /// <summary>Adds the steps. Returns about how much more memory they need.</summary>
     public long AddSteps()
     {
-        // A task can come before the renamed one that it follows.
-        foreach (var read in _plan.ItemsOf(ApplyItem.Task, _request.Tasks).ConvertAll(one => Read(one.Item, one.Json)))
-            PlanTask(read);
+        // All items are read first, which finds all renames. A task can come before the renamed task that it follows.
+        var items = _plan.ItemsOf(ApplyItem.Task, _request.Tasks).ConvertAll(task => Read(task.Item, task.Json));
+        foreach (var read in items)
+            PlanItem(read);
         if (_request.Prunes)
             PlanPrune();
         PlanDependents();
         var mayBeRenamed = WarnOfHiddenRename();
+        var taskBytes = AddStepsToBatch(advisesBackfills: !mayBeRenamed);
 
-        var warnings = new ChangeEffects(
-            _plan.State,
-            _plan.Calendars,
-            name => _tasks.GetValueOrDefault(name).Task is { Steps.Count: > 0 } task ? task : null)
-        {
-            AdvisesBackfills = !mayBeRenamed,
-        };
-
-        // A predecessor is defined before its followers. Deletes come last, and begin at the ends of chains.
-        var changed = _tasks.Values.Where(static one => one.Task.Steps.Count > 0).ToArray();
-        var growth = new GrowthEstimate(_state);
-        var bytes = 0L;
-        foreach (var (item, task) in changed.OrderBy(one =>
-            one.Task.Definition.IsEmpty ? (1, -DepthOf(one.Item.Name!)) : (0, DepthOf(one.Item.Name!))))
-        {
-            foreach (var step in task.Steps)
-            {
-                if (ErrorOf(_plan.Add(step), item, task) is { } error)
-                    _plan.Report.Refuse(item, error);
-            }
-
-            bytes += growth.Add(task.Before, task.Definition.Span)
-                + (sizeof(char) * (task.Steps[0].Update?.Renames == true
-                    ? task.Before!.Definition.Utf8Name.Length
-                    : task.Steps[0].Create?.Tasks[0].FormerName.Length ?? 0));
-            _plan.Report.Add(TaskDifference.Of(task, _plan.Values, _set));
-            _plan.Report.WarnOfEffects(item, warnings.Of(task));
-        }
-
-        // A task with an error of its own would look missing.
+        // A task with an error of its own is not in the batch, so the check would report it as missing.
         if (_plan.Report.Error is null)
             CheckOrder();
-        return bytes + _plan.Batch.Steps.Sum(step => step.SetCalendar is { } calendar
-            && _state.Calendars.Find(calendar.Name) is null ? StoredCalendar.BytesOf(calendar) : 0);
+        return taskBytes + _plan.Batch.Steps.Sum(BytesOfNewCalendar);
     }
 
     /// <summary>Logs the warnings that tasks have got. Call this after the batch was applied.</summary>
@@ -115,38 +89,105 @@ internal sealed class ApplyTaskPlanner
     {
         foreach (var (item, task) in _tasks.Values)
         {
-            if (task.Steps.Count > 0 && !task.Definition.IsEmpty && _state.FindByName(item.Name!) is { } stored)
+            var isCreatedOrUpdated = task.Steps.Count > 0 && !task.Definition.IsEmpty;
+            if (isCreatedOrUpdated && _state.FindByName(item.Name!) is { } stored)
                 warningLog.Report(stored.Id, task.Definition.Span, task.Before?.DefinitionBytes);
         }
     }
 
+    /// <summary>A task that is renamed, or is created with renamed_from, also stores its former name.</summary>
+    private static int BytesOfFormerName(PlannedTask task)
+    {
+        var first = task.Steps[0];
+        if (first.Update is { Renames: true })
+            return sizeof(char) * task.Before!.Definition.Utf8Name.Length;
+        return sizeof(char) * (first.Create?.Tasks[0].FormerName.Length ?? 0);
+    }
+
+    private long BytesOfNewCalendar(TaskCommand step) =>
+        step.SetCalendar is { } calendar && _state.Calendars.Find(calendar.Name) is null
+            ? StoredCalendar.BytesOf(calendar)
+            : 0;
+
+    /// <summary>
+    /// Moves the planned steps into the batch, and reports each change. Returns the growth of task memory.
+    /// </summary>
+    private long AddStepsToBatch(bool advisesBackfills)
+    {
+        var effects = new ChangeEffects(_plan.State, _plan.Calendars, FindChanged)
+        {
+            AdvisesBackfills = advisesBackfills,
+        };
+        var changed = _tasks.Values.Where(static planned => planned.Task.Steps.Count > 0).ToArray();
+        var growth = new GrowthEstimate(_state);
+        var bytes = 0L;
+        foreach (var (item, task) in changed.OrderBy(PositionInBatch))
+        {
+            foreach (var step in task.Steps)
+            {
+                var code = _plan.Add(step);
+                if (ErrorOf(code, item, task) is { } error)
+                    _plan.Report.Refuse(item, error);
+            }
+
+            bytes += growth.Add(task.Before, task.Definition.Span) + BytesOfFormerName(task);
+            _plan.Report.Add(TaskDifference.Of(task, _plan.Values, _set));
+            _plan.Report.WarnOfEffects(item, effects.Of(task));
+        }
+
+        return bytes;
+    }
+
+    private PlannedTask? FindChanged(string name) =>
+        _tasks.GetValueOrDefault(name).Task is { Steps.Count: > 0 } task ? task : null;
+
+    /// <summary>
+    /// A predecessor is defined before its followers. Deletes come last, and begin at the ends of chains.
+    /// </summary>
+    private (bool IsDelete, int Depth) PositionInBatch(PlannedItem planned)
+    {
+        var isDelete = planned.Task.Definition.IsEmpty;
+        var depth = DepthOf(planned.Item.Name!);
+        return (isDelete, isDelete ? -depth : depth);
+    }
+
+    /// <summary>
+    /// Reports the tasks in order that could not rely on a task which they need or follow after the batch.
+    /// </summary>
     private void CheckOrder()
     {
         var errors = 0;
         foreach (var fault in _state.Order.NewCheck().Change(_plan.Batch.Steps).NewFaults())
         {
-            // The task may just have been renamed. The log then refuses the batch.
+            // Somebody may just have renamed the task. The log then refuses the batch.
             if (!_tasks.TryGetValue(fault.Cause, out var cause))
                 continue;
             if (fault.IsWarning)
+            {
                 _plan.Report.WarnOfEffects(cause.Item, [OrderFaults.WarningOf(fault, _plan.State.Guard)]);
-            else if (++errors <= OrderFaults.MaxShown)
-                _plan.Report.Refuse(cause.Item, OrderFaults.ErrorOf(fault, _plan.State.Guard));
-            else
+                continue;
+            }
+
+            errors++;
+            if (errors > OrderFaults.MaxShown)
                 return;
+            _plan.Report.Refuse(cause.Item, OrderFaults.ErrorOf(fault, _plan.State.Guard));
         }
     }
 
+    /// <summary>Reads the fields of an item, and finds the existing task that it changes or renames.</summary>
     private ReadTask Read(ApplyItem item, ReadOnlyMemory<byte> json)
     {
         var task = new TaskDraft();
         var errors = TaskItem.Read(json, _set, ref task);
-        var from = task.Text(TaskFields.RenamedFrom);
-        var record = (TaskRecord?)null;
+        var renamedFrom = task.Text(TaskFields.RenamedFrom);
         task.Reset(TaskFields.RenamedFrom);
-        if (item.Name is not null && _renames.Find(item.Name, from, out record) is { } refusal)
+        if (item.Name is null)
+            return new ReadTask(item, task, Record: null, renamedFrom, errors);
+
+        if (_renames.Register(item.Name, renamedFrom, out var record) is { } refusal)
             errors.Add(refusal);
-        if (errors.Count == 0 && record is not null && record.Definition.Name != from)
+        if (errors.Count == 0 && record is not null && record.Definition.Name != renamedFrom)
         {
             _plan.Report.Warn(
                 item,
@@ -156,26 +197,34 @@ internal sealed class ApplyTaskPlanner
                 ]);
         }
 
-        record ??= item.Name is null ? null : _state.FindHolder(item.Name);
-        if (record is not null && RefuseOwner(record) is { } foreign)
+        record ??= _state.FindHolder(item.Name);
+        if (record is not null && DescribeIfForeign(record) is { } foreign)
         {
             var field = record.Definition.Name == item.Name ? "name" : TaskFields.RenamedFrom.Path;
             errors.Add(new ApiError(ApiCode.Conflict, $"{field} belongs to {foreign}", ApiReason.NameTaken));
         }
 
-        return new ReadTask(item, task, record, from, errors);
+        return new ReadTask(item, task, record, renamedFrom, errors);
     }
 
-    private void PlanTask(ReadTask read)
+    /// <summary>Plans the steps for an item of the request, or reports its errors.</summary>
+    private void PlanItem(ReadTask read)
     {
-        var (item, task, record, from, errors) = read;
+        var (item, task, record, _, errors) = read;
         PlannedTask? planned = null;
-        if (errors.Count == 0 && PlanTask(ref task, record, out planned) is { } error)
+        if (errors.Count == 0)
         {
-            // The validator stops at an error in the schedule, and the callback can have another one.
-            errors.Add(error);
-            if (_validator.CompleteRest(ref task) is { } other && other != error)
-                errors.Add(other);
+            var error = record is null
+                ? _planner.Create(ref task, null, _nowMs, out planned)
+                : PlanUpdate(ref task, record, out planned);
+            if (error is not null)
+            {
+                errors.Add(error);
+
+                // The validator stops at an error in the schedule, but the callback can have an error too.
+                if (_validator.CompleteRest(ref task) is { } other && other != error)
+                    errors.Add(other);
+            }
         }
 
         if (planned is not null && _renames.FindOldNameIn(planned.Definition.Span) is { } old)
@@ -184,19 +233,28 @@ internal sealed class ApplyTaskPlanner
                 $"format or needs has {old}, which the request renames; write {_renames.NewNameOf(old)} there"));
         }
 
-        errors.ForEach(each => _plan.Report.Refuse(item, each));
-        if (planned is null || errors.Count > 0)
-            return;
-        _tasks[item.Name!] = (item, planned);
+        errors.ForEach(error => _plan.Report.Refuse(item, error));
+        if (planned is not null && errors.Count == 0)
+            Accept(read, planned);
+    }
+
+    /// <summary>Keeps a valid task, and makes the batch expect it to be as it was read.</summary>
+    private void Accept(ReadTask read, PlannedTask planned)
+    {
+        var item = read.Item;
+        var record = read.Record;
+        _tasks[item.Name!] = new PlannedItem(item, planned);
         _plan.Batch.Expected.Add(Expectations.OfTask(record?.Definition.Name ?? item.Name!, record));
-        if (record is not null && record.Definition.Name != item.Name)
+        var isRenamed = record is not null && record.Definition.Name != item.Name;
+        if (isRenamed)
         {
+            // The new name must still be free.
             planned.Steps[0].Update.Renames = true;
             _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, null));
         }
 
         if (record is null && _state.Version.Has(Rule.SettledTimes))
-            planned.Steps[0].Create.Tasks[0].FormerName = from;
+            planned.Steps[0].Create.Tasks[0].FormerName = read.RenamedFrom;
         _plan.Report.Warn(item, TaskWarnings.Of(planned.Definition.Span));
         if (record is { IsFinished: true } && !planned.MovesRuns)
             _plan.Report.Warn(item, ["The task has finished and does not run. Change end_at or max_runs to go on."]);
@@ -204,49 +262,54 @@ internal sealed class ApplyTaskPlanner
             _plan.Report.CountUnchanged();
     }
 
-    private ApiError? PlanTask(ref TaskDraft task, TaskRecord? record, out PlannedTask? planned)
+    private ApiError? PlanUpdate(ref TaskDraft task, TaskRecord record, out PlannedTask? planned)
     {
-        if (record is null)
-            return _planner.Create(ref task, null, _nowMs, out planned);
-
         // A delay counts from the create, or each apply would move it.
         planned = null;
         if (_planner.Normalize(ref task, record.CreateTimeMs) is { } error)
             return error;
         TaskItem.KeepSameJson(ref task, TaskDraft.Decode(record.DefinitionBytes));
 
-        // To follow a rename is no new schedule.
-        var followed = _renames.Follow(record);
-        if (_planner.Update(ref task, followed, _nowMs + _leadMs, out planned) is { } wrong)
+        // If "pay" is renamed to "charge", the change from "@after pay" to "@after charge" is not a new schedule. So
+        // the item is compared with a task that already has the new names.
+        var withNewNames = _renames.WithNewNames(record);
+        if (_planner.Update(ref task, withNewNames, _nowMs + _leadMs, out planned) is { } wrong)
             return wrong;
-        if (!ReferenceEquals(followed, record) && planned!.Steps is not [{ Update: not null }, ..])
-            planned.Steps.Insert(0, StepTo(followed));
+
+        // If nothing else differs, the planner has made no update that would store the new names.
+        var namesDiffer = !ReferenceEquals(withNewNames, record);
+        if (namesDiffer && planned!.Steps is not [{ Update: not null }, ..])
+            planned.Steps.Insert(0, UpdateTo(withNewNames));
         planned = planned! with { Before = record };
         return null;
     }
 
-    private static TaskCommand StepTo(TaskRecord followed) => new()
+    private static TaskCommand UpdateTo(TaskRecord task) => new()
     {
         Update = new()
         {
-            TaskId = followed.Id.Value,
-            Revision = followed.Revision,
-            Definition = UnsafeByteOperations.UnsafeWrap(followed.DefinitionBytes),
+            TaskId = task.Id.Value,
+            Revision = task.Revision,
+            Definition = UnsafeByteOperations.UnsafeWrap(task.DefinitionBytes),
         },
     };
 
-    /// <summary>Says whose task it is if the request cannot have it. Otherwise null.</summary>
-    private string? RefuseOwner(TaskRecord record)
+    /// <summary>
+    /// Describes an existing task that the request may not change. Returns null if the request may change it.
+    /// </summary>
+    private string? DescribeIfForeign(TaskRecord record)
     {
         var set = record.Definition.Set;
-        return record.Definition.Type != TaskType.Periodic
-            ? "a one-time task; choose another name, or delete that task"
-            : set.IsEmpty ? _request.Adopts ? null : "a task of no set; to take it over, apply with adopt"
-            : set.SequenceEqual(_set) ? null
-            : $"a task of the set {Shown.Text(set)}; choose another name, or change its set with updateTask";
+        if (record.Definition.Type != TaskType.Periodic)
+            return "a one-time task; choose another name, or delete that task";
+        if (set.IsEmpty)
+            return _request.Adopts ? null : "a task of no set; to take it over, apply with adopt";
+        if (set.SequenceEqual(_set))
+            return null;
+        return $"a task of the set {Shown.Text(set)}; choose another name, or change its set with updateTask";
     }
 
-    /// <summary>Gives the new names to the followers and needs of tasks that the request does not declare.</summary>
+    /// <summary>Updates the tasks that follow or need a renamed task, and that the request does not declare.</summary>
     private void PlanDependents()
     {
         foreach (var id in _renames.Dependents)
@@ -263,22 +326,29 @@ internal sealed class ApplyTaskPlanner
             }
             else if (!_plan.Lists(ApplyItem.Task, item.Name!) && !_tasks.ContainsKey(item.Name!))
             {
-                var followed = _renames.Follow(record!);
-                _tasks[item.Name!] = (item, new PlannedTask(record, followed, [StepTo(followed)]));
+                var updated = _renames.WithNewNames(record!);
+                _tasks[item.Name!] = new PlannedItem(item, new PlannedTask(record, updated, [UpdateTo(updated)]));
                 _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, record));
                 _plan.Report.Warn(item, ["It follows or needs a renamed task. Declare it with the new name."]);
             }
         }
     }
 
-    /// <summary>A new task does not know the days of the one that it replaces. Returns whether it has warned.</summary>
+    /// <summary>
+    /// Warns if the request drops a watched task and creates a similar one, which may be a rename without renamed_from.
+    /// The new task does not know that the old task has done Monday, and could do Monday again. Returns whether it has
+    /// warned.
+    /// </summary>
     private bool WarnOfHiddenRename()
     {
-        var created = _tasks.Values.Where(static one => one.Task is { Before: null, After: { } after }
-            && (after.IsInOrder || after.Definition.Watch.WithinMs != 0 || after.Definition.After is not null))
-            .ToList();
-        var dropped = created.Count == 0 ? [] : _renames.Dropped.Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
-        foreach (var (item, _) in dropped.Count == 0 ? [] : created.Take(MaxNamed))
+        var created = _tasks.Values.Where(static planned => CreatesTaskThatMayOwe(planned.Task)).ToList();
+        if (created.Count == 0)
+            return false;
+        var dropped = _renames.Dropped.Take(MaxNamed).Select(DebtWarnings.NameOf).ToList();
+        if (dropped.Count == 0)
+            return false;
+
+        foreach (var (item, _) in created.Take(MaxNamed))
         {
             _plan.Report.WarnOfEffects(
                 item,
@@ -288,9 +358,17 @@ internal sealed class ApplyTaskPlanner
                 ]);
         }
 
-        return dropped.Count > 0;
+        return true;
     }
 
+    private static bool CreatesTaskThatMayOwe(PlannedTask task)
+    {
+        if (task is not { Before: null, After: { } created })
+            return false;
+        return created.IsInOrder || created.Definition.Watch.WithinMs != 0 || created.Definition.After is not null;
+    }
+
+    /// <summary>Plans to delete the tasks of the set that the request neither declares nor renames.</summary>
     private void PlanPrune()
     {
         var members = _state.Sets.Of(_request.Set);
@@ -298,9 +376,10 @@ internal sealed class ApplyTaskPlanner
         foreach (var record in members.Order().Select(_state.Find).OfType<TaskRecord>())
         {
             var name = record.Definition.Name;
-            if (_plan.Lists(ApplyItem.Task, name) || _renames.Has(name) || !record.Definition.Set.SequenceEqual(_set))
+            var isKept = _plan.Lists(ApplyItem.Task, name) || _renames.IsRenamed(name);
+            if (isKept || !record.Definition.Set.SequenceEqual(_set))
                 continue;
-            _tasks[name] = (new ApplyItem(ApplyItem.Task, null, name), PlannedTask.OfDelete(record));
+            _tasks[name] = new PlannedItem(new ApplyItem(ApplyItem.Task, null, name), PlannedTask.OfDelete(record));
             _plan.Batch.Expected.Add(Expectations.OfTask(name, record));
         }
     }
@@ -308,23 +387,37 @@ internal sealed class ApplyTaskPlanner
     /// <summary>How many tasks are before this one in its chain. In a cycle, it is any number.</summary>
     private int DepthOf(string name)
     {
+        // Walk up the chain until it ends or a depth is known. The provisional 0 ends the walk in a cycle.
         var unknown = new Stack<string>();
         var earlier = name;
-        for (; earlier is not null && _depths.TryAdd(earlier, 0); earlier = PredecessorOf(earlier))
+        while (earlier is not null && _depths.TryAdd(earlier, 0))
+        {
             unknown.Push(earlier);
-        var depth = earlier is null ? -1 : _depths[earlier];
+            earlier = PredecessorOf(earlier);
+        }
+
+        var depth = earlier is null ? 0 : _depths[earlier] + 1;
         while (unknown.TryPop(out var next))
-            _depths[next] = ++depth;
+        {
+            _depths[next] = depth;
+            depth++;
+        }
+
         return _depths[name];
     }
 
+    /// <summary>
+    /// The name that a task follows after the batch, or null. For a pruned task, the name that it follows now.
+    /// </summary>
     private string? PredecessorOf(string name) =>
-        _tasks.TryGetValue(name, out var one) && !one.Task.Definition.IsEmpty
-            ? one.Task.Definition.View.After?.Name
+        _tasks.TryGetValue(name, out var planned) && !planned.Task.Definition.IsEmpty
+            ? planned.Task.Definition.View.After?.Name
             : _state.FindByName(name)?.Definition.After?.Name;
 
     /// <summary>
-    /// Null also if a listed item is missing because of its own errors, or if a task has just changed.
+    /// The error for the result that a step would have, or null. There is no error if the step only lacks an item of
+    /// the request that has errors of its own. Nor is there one if a task has just changed, because the log then
+    /// refuses the batch and it is planned again.
     /// </summary>
     private ApiError? ErrorOf(int code, ApplyItem item, PlannedTask task)
     {
@@ -350,17 +443,19 @@ internal sealed class ApplyTaskPlanner
     /// <summary>The followers that a pruned task would still have.</summary>
     private string FollowersOf(string name, TaskRecord record)
     {
-        var others = record.Followers.Select(_state.Find).OfType<TaskRecord>()
-            .Select(static follower => follower.Definition.Name is not "" and var own
-                ? own
-                : $"task {follower.Id}")
+        var unplanned = record.Followers.Select(_state.Find).OfType<TaskRecord>().Select(DebtWarnings.NameOf)
             .Where(follower => !_tasks.ContainsKey(follower));
-        var listed = _tasks.Where(one => one.Value.Task.Definition.View.After?.Name == name);
-        var names = listed.Select(static one => one.Key).Concat(others).Take(MaxNamed);
+        var planned = _tasks.Where(pair => pair.Value.Task.Definition.View.After?.Name == name)
+            .Select(static pair => pair.Key);
+        var names = planned.Concat(unplanned).Take(MaxNamed);
         return string.Join(", ", names.DefaultIfEmpty(ActionRefusals.UnseenTasks.English));
     }
 
-    /// <summary>An item as it was read, with the task that it is about.</summary>
+    /// <summary>An item as it was read.</summary>
+    /// <param name="Record">The existing task that the item changes or renames, or null.</param>
+    /// <param name="RenamedFrom">The item's renamed_from, or empty.</param>
     private sealed record ReadTask(
-        ApplyItem Item, TaskDraft Task, TaskRecord? Record, string From, List<ApiError> Errors);
+        ApplyItem Item, TaskDraft Task, TaskRecord? Record, string RenamedFrom, List<ApiError> Errors);
+
+    private readonly record struct PlannedItem(ApplyItem Item, PlannedTask Task);
 }

@@ -8,7 +8,10 @@ using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Operations.Apply;
 
-/// <summary>The tasks to which one apply gives another name. They keep their ids, so no day is done twice.</summary>
+/// <summary>
+/// Knows the tasks to which one apply gives another name. A renamed task keeps its id and its runs, so if it has done
+/// Monday under the old name, it does not do Monday again.
+/// </summary>
 /// <param name="plan">Knows which names the request declares.</param>
 /// <param name="set">The set of the request.</param>
 internal sealed class Renames(ApplyPlan plan, string set)
@@ -18,9 +21,9 @@ internal sealed class Renames(ApplyPlan plan, string set)
     // By the name that each task has now.
     private readonly Dictionary<string, (TaskRecord Task, string NewName)> _all = new(StringComparer.Ordinal);
 
-    /// <summary>The tasks that follow or need a renamed one.</summary>
+    /// <summary>The tasks that follow or need a renamed task.</summary>
     public IEnumerable<TaskId> Dependents =>
-        _all.SelectMany(one => one.Value.Task.Followers.Concat(_state.Needs.Of(one.Key))).Distinct().Order();
+        _all.SelectMany(pair => pair.Value.Task.Followers.Concat(_state.Needs.Of(pair.Key))).Distinct().Order();
 
     /// <summary>The tasks of the set that the request does not declare, by their former names.</summary>
     private ILookup<string, TaskRecord> Undeclared => field ??= _state.Sets.Of(set).Order().Select(_state.Find)
@@ -29,22 +32,25 @@ internal sealed class Renames(ApplyPlan plan, string set)
 
     /// <summary>The tasks with done_within that the request no longer declares under any name.</summary>
     public IEnumerable<TaskRecord> Dropped =>
-        Undeclared.SelectMany(static same => same).Where(task => task.IsWatched && !Has(task.Definition.Name));
+        Undeclared.SelectMany(static same => same).Where(task => task.IsWatched && !IsRenamed(task.Definition.Name));
 
-    public bool Has(string name) => _all.ContainsKey(name);
+    public bool IsRenamed(string name) => _all.ContainsKey(name);
 
-    public string NewNameOf(string name) => _all.TryGetValue(name, out var one) ? one.NewName : name;
+    public string NewNameOf(string name) => _all.TryGetValue(name, out var rename) ? rename.NewName : name;
 
-    /// <summary>Finds the task that an item renames, or null. Returns the error, or null.</summary>
+    /// <summary>Finds out whether an item renames a task, and remembers that. Returns the error, or null.</summary>
     /// <param name="name">The name of the item.</param>
-    /// <param name="from">Its renamed_from, or empty.</param>
-    /// <param name="task">The task.</param>
-    public ApiError? Find(string name, string from, out TaskRecord? task)
+    /// <param name="from">The item's renamed_from, or empty.</param>
+    /// <param name="task">The task that the item renames, or null.</param>
+    public ApiError? Register(string name, string from, out TaskRecord? task)
     {
         task = from.Length == 0 ? null : _state.FindHolder(from);
         if (from.Length > 0 && plan.Lists(ApplyItem.Task, from))
             return ApiError.BadRequest($"renamed_from is {from}, which the request declares too; leave one out");
-        if (_state.FindHolder(name) is not null)
+
+        // If only the new name has a task, there is nothing to rename.
+        var isNameTaken = _state.FindHolder(name) is not null;
+        if (isNameTaken)
         {
             return task is null ? null : new ApiError(
                 ApiCode.Conflict,
@@ -52,19 +58,23 @@ internal sealed class Renames(ApplyPlan plan, string set)
                 ApiReason.NameTaken);
         }
 
-        // After a rollback, the request has the former name and knows nothing of the rename.
-        task ??= Undeclared[name].FirstOrDefault(one => !Has(one.Definition.Name));
-        return task is null || _all.TryAdd(task.Definition.Name, (task, name))
+        // After a rollback of the application, the request has the former name and knows nothing of the rename.
+        task ??= Undeclared[name].FirstOrDefault(candidate => !IsRenamed(candidate.Definition.Name));
+        if (task is null)
+            return null;
+        return _all.TryAdd(task.Definition.Name, (task, name))
             ? null
             : ApiError.BadRequest($"renamed_from is {from}, which another task of the request takes over already");
     }
 
     /// <summary>The old name of a renamed task that this definition follows or needs, or null.</summary>
     public string? FindOldNameIn(EncodedDefinition definition) =>
-        definition.Needs.Prepend(definition.After?.Name ?? "").FirstOrDefault(Has);
+        definition.Needs.Prepend(definition.After?.Name ?? "").FirstOrDefault(IsRenamed);
 
-    /// <summary>The task with the new names in its format and its needs.</summary>
-    public TaskRecord Follow(TaskRecord task)
+    /// <summary>
+    /// The task with the new names in its format and its needs. If it has no old name, this returns the same object.
+    /// </summary>
+    public TaskRecord WithNewNames(TaskRecord task)
     {
         if (FindOldNameIn(task.Definition) is null)
             return task;
@@ -74,8 +84,9 @@ internal sealed class Renames(ApplyPlan plan, string set)
         if (task.Definition.After is { Name: var old })
         {
             var format = definition.Format;
-            var at = format.IndexOf(old, format.IndexOf('@') + "@after".Length, StringComparison.Ordinal);
-            definition.Format = format.Remove(at, old.Length).Insert(at, NewNameOf(old));
+            var keywordEnd = format.IndexOf('@') + "@after".Length;
+            var nameStart = format.IndexOf(old, keywordEnd, StringComparison.Ordinal);
+            definition.Format = format.Remove(nameStart, old.Length).Insert(nameStart, NewNameOf(old));
         }
 
         return task with { DefinitionBytes = definition.ToByteArray() };

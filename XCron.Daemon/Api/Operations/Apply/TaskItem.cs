@@ -9,7 +9,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Apply;
 
-/// <summary>Reads a task of an apply.</summary>
+/// <summary>
+/// Reads one element of <c>tasks</c> in an apply. Unlike createTask, it finds several errors at once, so that a user
+/// can correct them together.
+/// </summary>
 internal static class TaskItem
 {
     private const int MaxErrors = 10;
@@ -22,7 +25,7 @@ internal static class TaskItem
     public static List<ApiError> Read(ReadOnlyMemory<byte> item, byte[] set, ref TaskDraft task)
     {
         if (TaskJson.Read(item, ref task) is { } first)
-            return [.. ErrorsOfFields(item, around: null).Prepend(first).Distinct().Take(MaxErrors)];
+            return [.. ErrorsOfFields(item, parent: null).Prepend(first).Distinct().Take(MaxErrors)];
 
         if (!task.Has(TaskFields.Type))
             task.Set(TaskFields.Type, (long)TaskType.Periodic);
@@ -52,15 +55,23 @@ internal static class TaskItem
     {
         foreach (var field in (ReadOnlySpan<TaskField>)[TaskFields.Body, TaskFields.Expect])
         {
-            var none = field == TaskFields.Body && !task.IsGet ? "{}"u8 : "null"u8;
-            if (!task.IsSame(field, in stored) && HaveSameTokens(
-                task.IsSet(field) ? task.Bytes(field) : none, stored.IsSet(field) ? stored.Bytes(field) : none))
+            if (task.IsSame(field, in stored))
+                continue;
+
+            // A request other than GET sends an empty object if it has no body.
+            var ifMissing = field == TaskFields.Body && !task.IsGet ? "{}"u8 : "null"u8;
+            var declaredJson = task.IsSet(field) ? task.Bytes(field) : ifMissing;
+            var storedJson = stored.IsSet(field) ? stored.Bytes(field) : ifMissing;
+            if (HaveSameTokens(declaredJson, storedJson))
                 task.Set(field, stored.Bytes(field).ToArray());
         }
     }
 
-    /// <summary>A reader stops at its first error, so this reads each field by itself.</summary>
-    private static List<ApiError> ErrorsOfFields(ReadOnlyMemory<byte> fields, string? around)
+    /// <summary>A reader stops at its first error, so this reads each field as a document of its own.</summary>
+    /// <param name="parent">
+    /// The object that has these fields, such as "callback". Null for the fields of the task itself.
+    /// </param>
+    private static List<ApiError> ErrorsOfFields(ReadOnlyMemory<byte> fields, string? parent)
     {
         List<ApiError> errors = [];
         var json = new StrictJson(fields);
@@ -69,17 +80,18 @@ internal static class TaskItem
         {
             var name = JsonEncodedText.Encode(utf8Name).Value;
             var value = json.SkipValue();
-            if (around is null && value.Span is [(byte)'{', ..]
-                && Array.Exists(TaskFields.All, field => field is ObjectField && field.Name == name))
+            var isNestedObject = parent is null && value.Span is [(byte)'{', ..]
+                && Array.Exists(TaskFields.All, field => field is ObjectField && field.Name == name);
+            if (isNestedObject)
             {
                 errors.AddRange(ErrorsOfFields(value, name));
                 continue;
             }
 
             var alone = $"{{\"{name}\":{Encoding.UTF8.GetString(value.Span)}}}";
+            var document = parent is null ? alone : $"{{\"{parent}\":{alone}}}";
             var task = new TaskDraft();
-            if (TaskJson.Read(Encoding.UTF8.GetBytes(around is null ? alone : $"{{\"{around}\":{alone}}}"), ref task)
-                is { } error)
+            if (TaskJson.Read(Encoding.UTF8.GetBytes(document), ref task) is { } error)
                 errors.Add(error);
         }
 
@@ -94,9 +106,13 @@ internal static class TaskItem
         {
             while (left.Read())
             {
-                if (!right.Read() || left.TokenType != right.TokenType || !(left.ValueIsEscaped || right.ValueIsEscaped
+                if (!right.Read() || left.TokenType != right.TokenType)
+                    return false;
+                var isEscaped = left.ValueIsEscaped || right.ValueIsEscaped;
+                var isSameValue = isEscaped
                     ? left.GetString() == right.GetString()
-                    : left.ValueSpan.SequenceEqual(right.ValueSpan)))
+                    : left.ValueSpan.SequenceEqual(right.ValueSpan);
+                if (!isSameValue)
                     return false;
             }
 
