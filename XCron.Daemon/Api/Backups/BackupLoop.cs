@@ -5,19 +5,21 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Backups;
 
-/// <summary>Decides when this node writes a backup, and knows how the last ones went.</summary>
-/// <param name="options">How often, and how many.</param>
+/// <summary>
+/// Decides when this node writes an automatic backup, and remembers how the last backups went. A turn is one check
+/// whether a backup is due. An attempt lists the store and then writes a backup, on a <see cref="BackupThread"/>.
+/// </summary>
 /// <param name="open">Opens this node's backups. Called when the node knows its cluster.</param>
-/// <param name="state">What is saved.</param>
 /// <param name="isUpToDate">While this is false, a backup that is due waits.</param>
-/// <param name="logger">Is told of each backup and each failure.</param>
 internal sealed class BackupLoop(
     BackupOptions options, Func<BackupSeries> open, StateAccess state, Func<bool> isUpToDate, ILogger logger)
 {
     /// <summary>A failed backup is tried again after this time, or after its interval if that is shorter.</summary>
     public static readonly TimeSpan RetryAfter = TimeSpan.FromSeconds(30);
 
-    /// <summary>Turns in each look interval. A backup is late by at most one turn.</summary>
+    /// <summary>
+    /// How many turns there are in the interval of <see cref="RunAsync"/>. A backup is late by at most one turn.
+    /// </summary>
     private const int TurnsInInterval = 4;
 
     private const int MaxErrorBytes = 300;
@@ -25,15 +27,20 @@ internal sealed class BackupLoop(
     /// <summary>How long a stop waits until an unfinished backup is removed. The next start does that too.</summary>
     private static readonly TimeSpan MaxStopTime = TimeSpan.FromSeconds(1);
 
+    /// <summary>If a backup starts late by less than this, the wait for the next backup is that much shorter.</summary>
     private static readonly TimeSpan MaxCatchUp = TimeSpan.FromSeconds(0.5);
 
     private readonly TimeProvider _time = state.Time;
 
-    // These belong to the attempt until it has ended, and to the loop otherwise.
+    // The next five fields belong to the attempt until it has ended, and to the loop otherwise.
     private BackupSeries? _series;
-    private bool _hasSchedule;
+    private bool _hasListed;
+
+    // The last attempt wrote nothing, because there were no tasks. The first task then makes a backup due at once.
     private bool _waitsForTasks;
-    private long _since;
+
+    // The next attempt is due when _wait has passed since the timestamp _waitStart.
+    private long _waitStart;
     private TimeSpan _wait;
 
     private Task _attempt = Task.CompletedTask;
@@ -57,23 +64,32 @@ internal sealed class BackupLoop(
     public async Task TurnAsync(CancellationToken stopping)
     {
         var hasFirstTask = _waitsForTasks && state.Tasks.Counters.Tasks > 0;
-        var late = _time.GetElapsedTime(_since) - _wait;
-        if ((!hasFirstTask && late < TimeSpan.Zero) || !isUpToDate())
+        var late = _time.GetElapsedTime(_waitStart) - _wait;
+        var isDue = hasFirstTask || late >= TimeSpan.Zero;
+        if (!isDue || !isUpToDate())
             return;
 
-        // The wait for a turn must not add up, but missed backups are not made up for.
-        var next = options.Every - (late > TimeSpan.Zero && late < MaxCatchUp ? late : TimeSpan.Zero);
+        // Small delays must not add up: after a backup that is 0.2 s late, the wait is 0.2 s shorter. After a long
+        // delay, the missed backups are not made up for.
+        var isSlightlyLate = late > TimeSpan.Zero && late < MaxCatchUp;
+        var nextWait = isSlightlyLate ? options.Every - late : options.Every;
         using var deadline = new BackupDeadline(_time, stopping);
         try
         {
-            // An attempt that hangs in the store still owns everything, so the time runs out for this one too.
+            // An earlier attempt that hangs in the store still owns the fields, so this turn waits for it or fails.
             await Task.WhenAny(_attempt).WaitAsync(deadline.Token);
-            Wait(RetryAfter < options.Every ? RetryAfter : options.Every, _time.GetTimestamp());
+
+            // This wait applies if the attempt fails before it has set another wait.
+            SetNextAttempt(RetryAfter < options.Every ? RetryAfter : options.Every, _time.GetTimestamp());
             var before = _figures;
             var isProven = false;
-            _attempt = BackupThread.RunAsync(async () => isProven = await AttemptAsync(next, deadline));
+            _attempt = BackupThread.RunAsync(async () =>
+            {
+                isProven = await AttemptAsync(nextWait, deadline);
+            });
             await _attempt.WaitAsync(deadline.Token);
-            _figures = (isProven ? new() { Works = true } : before) with { Newest = _series!.Newest?.Time };
+            var figures = isProven ? new BackupFigures { Works = true } : before;
+            _figures = figures with { Newest = _series!.Newest?.Time };
         }
         catch (Exception error) when (!stopping.IsCancellationRequested)
         {
@@ -81,26 +97,32 @@ internal sealed class BackupLoop(
         }
     }
 
-    /// <returns>Whether it has shown that backups work. A mere look at the store does not.</returns>
-    private async Task<bool> AttemptAsync(TimeSpan next, BackupDeadline deadline)
+    /// <summary>Lists the store, and writes a backup unless the last process has written a recent backup.</summary>
+    /// <returns>
+    /// Whether the attempt has shown that backups work. If it has only listed the store, that counts only after a
+    /// failure, because no attempt had got beyond the listing.
+    /// </returns>
+    private async Task<bool> AttemptAsync(TimeSpan nextWait, BackupDeadline deadline)
     {
         var started = _time.GetTimestamp();
-        var series = _series ??= open();
+        _series ??= open();
+        var series = _series;
         await series.RefreshAsync(deadline);
 
-        // The first listing continues the schedule of the last process. A time in the future says nothing.
-        var age = _hasSchedule ? null : _time.GetUtcNow() - series.Newest?.Time;
-        _hasSchedule = true;
+        // The first listing continues the schedule of the last process. With a backup every 60 minutes, of which the
+        // newest is 20 minutes old, the next is due in 40 minutes. A backup with a time in the future is ignored.
+        var age = _hasListed ? null : _time.GetUtcNow() - series.Newest?.Time;
+        _hasListed = true;
         if (age >= TimeSpan.Zero && age < options.Every)
         {
-            Wait(options.Every - age.Value, _time.GetTimestamp());
+            SetNextAttempt(options.Every - age.Value, _time.GetTimestamp());
             return _figures.Failures > 0;
         }
 
         if (!await state.Replica.ReadBarrierAsync(deadline.Token))
             throw new IOException("no leader or no majority responded within request_timeout");
         var isWritten = await series.WriteAsync(state.Tasks, _time.GetUtcNow(), deadline);
-        Wait(next, started);
+        SetNextAttempt(nextWait, started);
         _waitsForTasks = !isWritten;
         if (isWritten)
         {
@@ -113,10 +135,10 @@ internal sealed class BackupLoop(
         return true;
     }
 
-    private void Wait(TimeSpan wait, long since)
+    private void SetNextAttempt(TimeSpan wait, long since)
     {
         _wait = wait;
-        _since = since;
+        _waitStart = since;
         _waitsForTasks = false;
     }
 
@@ -124,11 +146,17 @@ internal sealed class BackupLoop(
     {
         var isOfStore = error is IOException or UnauthorizedAccessException;
         var message = PlainText.Of(BackupName.WithoutNames(error.Message)).TrimEnd('.');
-        var cause = deadline.Token.IsCancellationRequested ? deadline.Cause
-            : isOfStore ? Utf8Text.Cut(message, MaxErrorBytes)
-            : $"{error.GetType().Name}; see the log of the node";
-        logger.BackupFailed(
-            UrlSecrets.Hide(options.To), cause, isOfStore || deadline.Token.IsCancellationRequested ? null : error);
+        string cause;
+        if (deadline.Token.IsCancellationRequested)
+            cause = deadline.Cause;
+        else if (isOfStore)
+            cause = Utf8Text.Cut(message, MaxErrorBytes);
+        else
+            cause = $"{error.GetType().Name}; see the log of the node";
+
+        // Only an unexpected exception is logged with its stack.
+        var isExpected = isOfStore || deadline.Token.IsCancellationRequested;
+        logger.BackupFailed(UrlSecrets.Hide(options.To), cause, isExpected ? null : error);
         _figures = new BackupFigures
         {
             Newest = _attempt.IsCompleted ? _series?.Newest?.Time : _figures.Newest,

@@ -9,7 +9,10 @@ using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Backups;
 
-/// <summary>The backups of one node in a store. It touches no others. For one thread at a time.</summary>
+/// <summary>
+/// Lists, writes and prunes the automatic backups of one node, for <see cref="BackupLoop"/>. It touches only the files
+/// in the store whose names have the prefix. For one thread at a time.
+/// </summary>
 internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger logger) : IDisposable
 {
     private readonly byte[] _part = new byte[store.PartBytes];
@@ -18,7 +21,7 @@ internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger lo
     private List<BackupName> _names = [];
     private bool _mayHaveUnfinished = true;
 
-    /// <summary>The clusters whose tasks this one lacks.</summary>
+    /// <summary>The lost clusters whose tasks this cluster lacks. The first line of each backup names them.</summary>
     public Func<IEnumerable<LostBackup>> Lost { get; init; } = static () => [];
 
     /// <summary>As of the last listing or write.</summary>
@@ -77,10 +80,13 @@ internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger lo
         return true;
     }
 
-    /// <summary>Deletes all but the newest backups. One that somebody holds open does not keep the others.</summary>
+    /// <summary>
+    /// Deletes all but the newest backups. If a file in a directory cannot be deleted, for example because somebody
+    /// holds it open, the other files are still deleted, and the first failure is thrown at the end.
+    /// </summary>
     public async Task PruneAsync(int keep, BackupDeadline deadline)
     {
-        IOException? first = null;
+        IOException? firstFailure = null;
         foreach (var name in _names.SkipLast(keep).ToList())
         {
             deadline.Token.ThrowIfCancellationRequested();
@@ -92,12 +98,12 @@ internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger lo
             }
             catch (IOException failure) when (store is DirectoryStore)
             {
-                first ??= failure;
+                firstFailure ??= failure;
             }
         }
 
-        if (first is not null)
-            throw first;
+        if (firstFailure is not null)
+            throw firstFailure;
     }
 
     public void Dispose() => store.Dispose();

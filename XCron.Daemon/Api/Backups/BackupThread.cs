@@ -24,7 +24,11 @@ internal sealed class BackupThread(BlockingCollection<Action> steps) : Synchroni
         SetSynchronizationContext(new BackupThread(steps));
         var task = RunHereAsync();
         while (!task.IsCompleted)
-            steps.Take()();
+        {
+            var step = steps.Take();
+            step();
+        }
+
         return task;
 
         async Task RunHereAsync() => await work();

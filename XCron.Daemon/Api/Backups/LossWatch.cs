@@ -8,32 +8,46 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Api.Backups;
 
 /// <summary>
-/// Lets a new cluster look for the backups of an earlier one. If those end before it began, the data directories were
-/// probably lost, and nothing else would say so.
+/// Notices that a new cluster has replaced a lost cluster, which nothing else would show. In its first days, a cluster
+/// searches the backup location for backups of other clusters. For example, the newest backup of another cluster is
+/// from Monday, and this cluster began on Tuesday. Then the data directories were probably lost.
 /// </summary>
 /// <param name="location">The setting [backup] to.</param>
 /// <param name="open">Opens that location.</param>
-/// <param name="clusterId">This cluster.</param>
-/// <param name="tasks">Knows when it began, and which losses are settled.</param>
-/// <param name="time">The time of the cluster.</param>
+/// <param name="tasks">Knows when this cluster began, and which losses were restored or accepted.</param>
 internal sealed class LossWatch(
     string location, Func<IBackupStore> open, Func<Guid> clusterId, ITaskReader tasks, TimeProvider time)
 {
-    private static readonly TimeSpan LooksFor = TimeSpan.FromDays(7);
+    /// <summary>For how long after its beginning a cluster counts as young, and searches.</summary>
+    private static readonly TimeSpan YoungFor = TimeSpan.FromDays(7);
 
-    /// <summary>A cluster that shares the location is alive if it writes a new backup, so look again soon.</summary>
-    private static readonly TimeSpan AgainIfLost = TimeSpan.FromSeconds(15);
+    /// <summary>
+    /// The interval after a failed search, and while a cluster seems lost. That cluster may only share the location,
+    /// and its next backup then shows that it is alive.
+    /// </summary>
+    private static readonly TimeSpan ShortInterval = TimeSpan.FromSeconds(15);
 
-    private static readonly TimeSpan Again = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan UsualInterval = TimeSpan.FromMinutes(10);
 
-    // The newest backup of each other cluster. Null until a look has succeeded. Only one look runs at a time.
+    // The newest backup of each other cluster. Null until a search has succeeded. Only one search runs at a time.
     private volatile LostBackup[]? _others;
     private volatile bool _hasTried;
-    private (long At, bool HasFailed)? _last;
-    private Task _look = Task.CompletedTask;
+    private (long At, bool HasFailed)? _lastSearch;
+    private Task _search = Task.CompletedTask;
 
-    /// <summary>Whether this cluster may be new, and has not looked yet. Any thread can ask.</summary>
-    public bool IsUndecided => tasks.Version.IsInitial() ? tasks.Counters.Tasks == 0 : !_hasTried && IsYoung;
+    /// <summary>
+    /// Whether this cluster may be new, and has not searched yet. Backups wait meanwhile. Any thread can ask.
+    /// </summary>
+    public bool IsUndecided
+    {
+        get
+        {
+            // A new cluster has the initial version until all members are there. With tasks, it does not count as new.
+            if (tasks.Version.IsInitial())
+                return tasks.Counters.Tasks == 0;
+            return !_hasTried && IsYoung;
+        }
+    }
 
     /// <summary>The newest backup of each lost cluster, oldest first. Any thread can ask.</summary>
     public LostBackup[] Lost =>
@@ -44,10 +58,22 @@ internal sealed class LossWatch(
            select other,
     ];
 
-    private bool IsYoung => tasks.Start is { BeganMs: not 0 and var beganMs, IsRestored: false }
-        && time.GetUtcNow().ToUnixTimeMilliseconds() - beganMs < LooksFor.TotalMilliseconds;
+    private bool IsYoung
+    {
+        get
+        {
+            var start = tasks.Start;
+            var beganMs = start.BeganMs;
+            if (beganMs == 0 || start.IsRestored)
+                return false;
+            return time.GetUtcNow().ToUnixTimeMilliseconds() - beganMs < YoungFor.TotalMilliseconds;
+        }
+    }
 
-    /// <summary>A loss stays after the first days, across restarts, and while the location cannot be read.</summary>
+    /// <summary>
+    /// The losses that the log has as open incidents. So a loss stays known after the first days, across restarts, and
+    /// while the location cannot be read.
+    /// </summary>
     private LostBackup[] Reported =>
     [
         .. tasks.OpenIncidents.FindingsOf(FindingKinds.DataLost)
@@ -57,23 +83,27 @@ internal sealed class LossWatch(
     /// <summary>Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
-        var wait = Lost is not [] || _last is { HasFailed: true } ? AgainIfLost : Again;
-        if (!_look.IsCompleted || (_last is { } last && time.GetElapsedTime(last.At) < wait)
-            || (!IsYoung && Reported is []))
+        var isUrgent = Lost.Length > 0 || _lastSearch is { HasFailed: true };
+        var interval = isUrgent ? ShortInterval : UsualInterval;
+        if (!_search.IsCompleted)
+            return;
+        if (_lastSearch is { } last && time.GetElapsedTime(last.At) < interval)
+            return;
+        if (!IsYoung && Reported.Length == 0)
             return;
 
         using var deadline = new BackupDeadline(time, stopping);
         var token = deadline.Token;
-        _look = BackupThread.RunAsync(() => LookAsync(token));
+        _search = BackupThread.RunAsync(() => SearchAsync(token));
 
         // If the location does not work, BackupLoop reports that.
-        await _look.WaitAsync(token)
+        await _search.WaitAsync(token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
-        _last = (time.GetTimestamp(), !_look.IsCompletedSuccessfully);
+        _lastSearch = (At: time.GetTimestamp(), HasFailed: !_search.IsCompletedSuccessfully);
         _hasTried = true;
     }
 
-    private async Task LookAsync(CancellationToken cancellationToken)
+    private async Task SearchAsync(CancellationToken cancellationToken)
     {
         using var store = open();
         var files = await store.ListAsync(BackupName.Beginning, cancellationToken);
