@@ -3,7 +3,7 @@ using XCron.Daemon.Schedules;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>What the configuration says about calls. A reload changes only late_after.</summary>
+/// <summary>The settings of the configuration that operations need. A reload changes only late_after.</summary>
 internal sealed record ApiSettings
 {
     public const int DefaultMaxRequestBytes = 256 * 1024;

@@ -4,7 +4,9 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>The cluster as one node sees it. Thread-safe.</summary>
+/// <summary>
+/// Gives operations the members of the cluster and their health, as this node sees them. Thread-safe.
+/// </summary>
 internal interface IClusterView
 {
     /// <summary>Null until this node runs in a cluster.</summary>
@@ -14,7 +16,7 @@ internal interface IClusterView
     ClusterFigures Read();
 
     /// <summary>
-    /// Returns the same with new answers. Takes half a second if a member does not answer.
+    /// Like <see cref="Read"/>, but asks the members first. Takes half a second if a member does not answer.
     /// </summary>
     Task<ClusterFigures> AskAsync(CancellationToken cancellationToken);
 
@@ -22,7 +24,7 @@ internal interface IClusterView
     string? HostOf(NodeId id);
 }
 
-/// <summary>The cluster as one node sees it.</summary>
+/// <summary>The state of the cluster at one moment, as one node sees it.</summary>
 internal sealed record ClusterFigures
 {
     /// <inheritdoc cref="IClusterView.ClusterId"/>
@@ -112,7 +114,7 @@ internal sealed record MemberFigures
 
     public bool IsDrained { get; init; }
 
-    /// <summary>Whether a majority can count on it.</summary>
+    /// <summary>Whether it keeps up with the log, so that it can be part of a majority.</summary>
     public bool FollowsLog { get; init; }
 
     /// <summary>Why it is not ready, or null.</summary>
@@ -130,7 +132,7 @@ internal sealed record MemberFigures
     /// <summary>Whether it would form a cluster of its own after the loss of its disk.</summary>
     public bool NamesNoPeers { get; init; }
 
-    /// <summary>The empty variable that has switched off the API keys of its file.</summary>
+    /// <summary>The empty environment variable that overrides the API keys in its configuration, or null.</summary>
     public string? KeysEmptiedBy { get; init; }
 
     /// <summary>Whether its clients need a key or a token.</summary>

@@ -44,7 +44,7 @@ internal interface ICaller
     /// <summary>The role of the API key. If no keys are configured, all rights.</summary>
     ApiRole Role { get; }
 
-    /// <summary>Tells API keys and the holders of tokens apart. Null if there is neither.</summary>
+    /// <summary>Identifies the API key or the holder of the token. Null if the request has neither.</summary>
     string? KeyId { get; }
 
     /// <summary>The label of the API key. Null if the configuration gives none.</summary>
@@ -55,7 +55,10 @@ internal interface ICaller
 
     Audience Audience { get; }
 
-    /// <summary>For an operation with <see cref="BodyRules.ToleratesQuery"/>.</summary>
+    /// <summary>
+    /// Whether the URL has a query. An operation with <see cref="BodyRules.ToleratesQuery"/> then warns that it is
+    /// ignored.
+    /// </summary>
     bool HasSentQuery { get; }
 }
 

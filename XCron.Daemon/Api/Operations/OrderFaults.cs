@@ -7,13 +7,18 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>The words for an <see cref="OrderFault"/>. They name only tasks that the key sees.</summary>
+/// <summary>
+/// Makes the error or the warning for an <see cref="OrderFault"/>, which says why a task in order cannot rely on a task
+/// that it needs or follows. For example, "report" needs "pay", and "pay" is not watched. The messages name only tasks
+/// that the API key sees.
+/// </summary>
 internal static class OrderFaults
 {
     /// <summary>How many faults one response names.</summary>
     public const int MaxShown = 100;
 
-    /// <summary>The error of one change in the present state, or null. The definition is empty for a delete.</summary>
+    /// <summary>The first error that one change would cause in the present state, or null.</summary>
+    /// <param name="after">The new definition, or empty for a delete.</param>
     public static ApiError? Refuse(StateAccess state, TaskRecord? before, EncodedDefinition after) =>
         state.Tasks.Order.NewCheck().Change(before, after).Errors.FirstOrDefault() is { } fault
             ? ErrorOf(fault, state.Guard)
@@ -25,11 +30,12 @@ internal static class OrderFaults
         var other = Show(fault.Other, guard);
         var problem = ProblemOf(fault.Kind);
         var follows = fault.Kind == OrderFaultKind.PredecessorNotInOrder;
-        if (fault.Cause == fault.Task)
-        {
-            return ApiError.BadRequest(TaskRefusals.WrongLink(follows, other, problem, AdviceOf(fault.Kind)));
-        }
 
+        // The changed task has the wrong link itself.
+        if (fault.Cause == fault.Task)
+            return ApiError.BadRequest(TaskRefusals.WrongLink(follows, other, problem, AdviceOf(fault.Kind)));
+
+        // The change would break the link of another task.
         var message = TaskRefusals.BreaksLink(
             task, VerbOf(fault), other, problem, follows ? TaskRefusals.OrderOfFollower : TaskRefusals.NameInNeeds);
         return fault.Kind == OrderFaultKind.Cycle
@@ -45,8 +51,11 @@ internal static class OrderFaults
     public static IEnumerable<Wording> WarningsOf(OrderCheck check, PrefixGuard? guard) =>
         check.NewFaults().Take(MaxShown).Select(fault => WarningOf(fault, guard));
 
-    private static Wording Show(string name, PrefixGuard? guard) =>
-        guard?.Prefix.Covers(name) == false ? TaskRefusals.UnseenTask : $"\"{name}\"";
+    private static Wording Show(string name, PrefixGuard? guard)
+    {
+        var isHidden = guard is not null && !guard.Prefix.Covers(name);
+        return isHidden ? TaskRefusals.UnseenTask : $"\"{name}\"";
+    }
 
     private static Wording VerbOf(OrderFault fault) =>
         fault.Kind == OrderFaultKind.PredecessorNotInOrder ? TaskRefusals.FollowsInOrder : TaskRefusals.DependsOn;

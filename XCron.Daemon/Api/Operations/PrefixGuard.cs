@@ -9,9 +9,9 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Api.Operations;
 
 /// <summary>
-/// Limits a key to the names that begin with its prefix. Such a key gets operations of its own, on a state in which
-/// other tasks do not exist: they cannot be read, and no command can reach them. So an operation cannot forget the
-/// prefix. The node that gets the request enforces this, before it proposes anything. Thread-safe.
+/// Limits an API key to the names that begin with its prefix. Such a key gets its own instances of the operations, on a
+/// view of the state in which other tasks do not exist. So an operation cannot forget the prefix. This class checks the
+/// names that the key writes, on the node that gets the request and before anything is proposed. Thread-safe.
 /// </summary>
 internal sealed class PrefixGuard(NamePrefix prefix)
 {
@@ -36,11 +36,11 @@ internal sealed class PrefixGuard(NamePrefix prefix)
         NodeRefusals.OutsidePrefix(field, name.Length == 0 ? "missing" : Shown.Text(name), Prefix));
 
     /// <summary>
-    /// Returns the error if the key cannot store this definition, or null. A queue or another task outside the prefix
-    /// does not exist. A task can keep the set, queue, predecessor and needs that a key with more rights gave it.
+    /// Returns the error if the key cannot store this definition, or null. For this key, a queue or a task outside the
+    /// prefix does not exist. But a task can keep the set, queue, predecessor and needs that a key with more rights
+    /// gave it.
     /// </summary>
-    /// <param name="definition">The encoded definition.</param>
-    /// <param name="before">The one that it replaces, or empty.</param>
+    /// <param name="before">The definition that it replaces, or empty.</param>
     public ApiError? RefuseTask(EncodedDefinition definition, EncodedDefinition before = default)
     {
         if (RefuseName("name", definition.Name) is { } error)
@@ -52,13 +52,12 @@ internal sealed class PrefixGuard(NamePrefix prefix)
         foreach (var need in definition.Needs)
         {
             if (!Prefix.Covers(need) && !before.Needs.Contains(need))
-                return OrderFaults.ErrorOf(new(OrderFaultKind.Missing, "", need), guard: null);
+                return OrderFaults.ErrorOf(new(OrderFaultKind.Missing, Task: "", Other: need), guard: null);
         }
 
-        return definition.After is { } after && !Prefix.Covers(after.Name)
-            && after.Name != before.After?.Name
-            ? StateErrors.OfDefinition(ResultCode.NoPredecessor, definition)
-            : null;
+        var hasNewPredecessorOutside = definition.After is { } after && !Prefix.Covers(after.Name)
+            && after.Name != before.After?.Name;
+        return hasNewPredecessorOutside ? StateErrors.OfDefinition(ResultCode.NoPredecessor, definition) : null;
     }
 
     private bool IsNewAndOutside(ReadOnlySpan<byte> name, ReadOnlySpan<byte> before) =>

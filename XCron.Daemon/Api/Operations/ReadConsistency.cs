@@ -4,7 +4,9 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>The parameter consistency of reads: whether the node must first make sure that it is up to date.</summary>
+/// <summary>
+/// The query parameter <c>consistency</c>: whether the node must make sure that it is up to date before it reads.
+/// </summary>
 internal readonly record struct ReadConsistency(bool IsStale)
 {
     private const string Linearizable = "linearizable";

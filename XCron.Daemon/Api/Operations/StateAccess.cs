@@ -8,7 +8,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>The replicated state, as far as one API key may read and change it.</summary>
+/// <summary>What an operation uses to read and change the replicated state, as far as one API key may do so.</summary>
 internal sealed record StateAccess
 {
     public required IReplica Replica { get; init; }

@@ -11,12 +11,15 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>Turns each <see cref="ResultCode"/> of the state into an error of the API.</summary>
+/// <summary>
+/// Turns the <see cref="ResultCode"/> with which the state has refused a command into an error of the API. The
+/// operations call it after a proposal.
+/// </summary>
 internal static class StateErrors
 {
     private const int MaxNamed = 10;
 
-    /// <summary>The task changed every time before the command was applied.</summary>
+    /// <summary>The error if the task has changed, on every attempt, before the command was applied.</summary>
     public static ApiError Restless { get; } = new(
         ApiCode.Conflict,
         ActionRefusals.Restless,
@@ -65,16 +68,14 @@ internal static class StateErrors
         ResultCode.HasFollowers => Conflict(
             ActionRefusals.HasFollowers(FollowersOf(state, about)),
             ApiReason.HasFollowers),
+
+        // If the check finds no fault now, the state has changed again since the command was applied.
         ResultCode.BreaksOrder =>
             OrderFaults.Refuse(state, about.Task.FindIn(state.Tasks), about.Definition.Span) ?? Restless,
         ResultCode.JobAtWork => Conflict(ActionRefusals.JobAtWork(RunOf(state, about)), ApiReason.RunInProgress),
         ResultCode.NoSuchQueue when about.Name is { } name => new ApiError(
             ApiCode.NoSuchTask, ActionRefusals.NoSuchQueue(Shown.Text(name)), ApiReason.QueueNotFound),
-        ResultCode.QueueInUse => Conflict(
-            state.FindQueue(about.Name!) is { Tasks: > 0 and var tasks }
-                ? ActionRefusals.QueueInUse(about.Name, tasks)
-                : ActionRefusals.QueueUsedBy(about.Name, ActionRefusals.UnseenTasks),
-            ApiReason.InUse),
+        ResultCode.QueueInUse => Conflict(UsersOfQueue(state, about.Name!), ApiReason.InUse),
         ResultCode.NoSuchCalendar when about.Name is { } name => new ApiError(
             ApiCode.NoSuchTask, ActionRefusals.NoSuchCalendar(Shown.Text(name)), ApiReason.CalendarNotFound),
         ResultCode.CalendarInUse => Conflict(
@@ -84,8 +85,7 @@ internal static class StateErrors
             ?? throw new InvalidDataException($"The state machine answered a change with code {code}."),
     };
 
-    /// <summary>The rows that need no state. Null for other codes.</summary>
-    /// <param name="code">The result.</param>
+    /// <summary>The errors that can be worded without reading the state. Null for all other codes.</summary>
     /// <param name="definition">The encoded definition that was refused, or empty for a queue or a calendar.</param>
     public static ApiError? OfDefinition(long code, EncodedDefinition definition) => code switch
     {
@@ -126,14 +126,28 @@ internal static class StateErrors
     private static string PredecessorOf(EncodedDefinition definition) =>
         Shown.Text(definition.After!.Name);
 
+    /// <summary>A key with a prefix may see none of the tasks that use the queue.</summary>
+    private static Wording UsersOfQueue(StateAccess state, string name)
+    {
+        var visibleTasks = state.FindQueue(name)?.Tasks ?? 0;
+        return visibleTasks > 0
+            ? ActionRefusals.QueueInUse(name, visibleTasks)
+            : ActionRefusals.QueueUsedBy(name, ActionRefusals.UnseenTasks);
+    }
+
+    private static string NameOf(TaskRecord task)
+    {
+        var name = task.Definition.Name;
+        return name.Length > 0 ? name : $"task {task.Id}";
+    }
+
     private static Wording FollowersOf(StateAccess state, Subject about)
     {
         TaskRecord[] followers =
             [.. (about.Task.FindIn(state.Tasks)?.Followers ?? []).Select(state.Tasks.Find).OfType<TaskRecord>()];
         if (followers.Length == 0)
             return ActionRefusals.UnseenTasks;
-        var names = followers.Take(MaxNamed).Select(static task =>
-            task.Definition.Name is not "" and var name ? name : $"task {task.Id}");
+        var names = followers.Take(MaxNamed).Select(NameOf);
         var more = followers.Length - MaxNamed;
         return Wording.Concat(string.Join(", ", names), more > 0 ? ActionRefusals.AndMore(more) : "");
     }

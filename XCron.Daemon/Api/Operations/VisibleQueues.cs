@@ -6,21 +6,24 @@ using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>The queues with the counts that a key may see.</summary>
+/// <summary>
+/// Returns queues as one API key may see them. A key with a prefix sees only the queues under that prefix, and their
+/// counts include only its own tasks.
+/// </summary>
 internal static class VisibleQueues
 {
     public static TaskQueue? FindQueue(this StateAccess state, string name) => state.Guard is { } guard
-        ? Array.Find(Count(state, guard.Prefix), queue => queue.Name == name)
+        ? Array.Find(CopyWithOwnCounts(state, guard.Prefix), queue => queue.Name == name)
         : state.Tasks.Queues.Find(name);
 
     public static IEnumerable<TaskQueue> AllQueues(this StateAccess state) =>
-        state.Guard is { } guard ? Count(state, guard.Prefix) : state.Tasks.Queues.All;
+        state.Guard is { } guard ? CopyWithOwnCounts(state, guard.Prefix) : state.Tasks.Queues.All;
 
     /// <summary>
     /// Returns copies of the queues that the key sees. A key with more rights can put other tasks into them, so their
     /// tasks are counted again.
     /// </summary>
-    private static TaskQueue[] Count(StateAccess state, NamePrefix prefix)
+    private static TaskQueue[] CopyWithOwnCounts(StateAccess state, NamePrefix prefix)
     {
         TaskQueue[] queues =
         [
@@ -35,7 +38,8 @@ internal static class VisibleQueues
             if (!named.TryGetValue(Encoding.UTF8.GetString(task.Definition.Queue), out var queue))
                 continue;
             queue.Count(null, task.ToRecord(queue));
-            queue.Waiting += TaskStates.Of(task, state.Time) == TaskStates.Waiting ? 1 : 0;
+            if (TaskStates.Of(task, state.Time) == TaskStates.Waiting)
+                queue.Waiting++;
         }
 
         return queues;

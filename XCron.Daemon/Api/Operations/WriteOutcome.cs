@@ -5,7 +5,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations;
 
-/// <summary>Converts the outcome of a proposal to an error of the API.</summary>
+/// <summary>
+/// Converts a proposal that Raft has rejected, or whose outcome is unknown, to an error of the API. If a command was
+/// applied and the state has refused it, <see cref="StateErrors"/> has the error.
+/// </summary>
 internal static class WriteOutcome
 {
     private static readonly ApiError NoLeader = new(ApiCode.NoLeader, NodeRefusals.NoLeader, ApiReason.NotWritten);

@@ -9,12 +9,13 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Memory;
 
 /// <summary>
-/// About how much more memory the tasks count for after the changes of one call. A definition alone does not tell,
-/// because a follower is watched like its predecessor, and a watched task keeps much more. Not thread-safe.
+/// Estimates by how many bytes the changes of one call increase the memory of tasks. The definitions alone are not
+/// enough: a watched task (done_within) keeps much more, and the followers of its successes inherit its watch. So
+/// giving done_within to the first task of a chain makes the whole chain grow. Not thread-safe.
 /// </summary>
 internal sealed class GrowthEstimate(ITaskLookup tasks)
 {
-    // The watches that differ from those in the state after the changes so far.
+    // The watches after the changes so far: of the changed tasks by name, and of the followers that inherit them by id.
     private readonly Dictionary<string, WatchTerms> _defined = [];
     private readonly Dictionary<TaskId, WatchTerms> _inherited = [];
 
@@ -29,38 +30,44 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
     /// <param name="definition">Empty if the task is deleted.</param>
     public long Add(TaskRecord? before, EncodedDefinition definition)
     {
-        var had = WatchOf(before);
-        var gets = WatchFor(definition);
-        var bytes = TaskGrowth.WithTask(definition, gets) - TaskGrowth.WithTask(before?.DefinitionBytes, had)
+        var oldWatch = WatchOf(before);
+        var newWatch = WatchFor(definition);
+        var bytes = TaskGrowth.WithTask(definition, newWatch) - TaskGrowth.WithTask(before?.DefinitionBytes, oldWatch)
             + TaskGrowth.OfKeptBodies(before, definition);
-        if (gets.WithinMs == 0 && had.WithinMs == 0)
+        if (newWatch.WithinMs == 0 && oldWatch.WithinMs == 0)
             return bytes;
 
         var name = definition.Name;
-        _defined[name] = gets;
-        return bytes + PassOn(gets, [.. before?.Followers ?? [], .. tasks.Unlinked.Of(name)]);
+        _defined[name] = newWatch;
+        return bytes + PassOn(newWatch, [.. before?.Followers ?? [], .. tasks.Unlinked.Of(name)]);
     }
 
+    /// <summary>Passes a watch down the chain, and returns the growth of the followers that inherit it.</summary>
     private long PassOn(WatchTerms watch, TaskId[] followers)
     {
         var bytes = 0L;
-        for (var next = new Stack<TaskId>(followers); next.TryPop(out var id);)
+        var pending = new Stack<TaskId>(followers);
+        while (pending.TryPop(out var id))
         {
-            if (tasks.Find(id) is not { } task || WatchOf(task) == watch
-                || task.Definition.After is not { When: AfterWhen.Succeeds })
+            if (tasks.Find(id) is not { } task || WatchOf(task) == watch)
+                continue;
+            var followsSuccesses = task.Definition.After is { When: AfterWhen.Succeeds };
+            if (!followsSuccesses)
                 continue;
             bytes += TaskGrowth.WithTask(task.Definition, watch) - TaskGrowth.WithTask(task.Definition, WatchOf(task));
             _inherited[id] = watch;
             foreach (var follower in task.Followers)
-                next.Push(follower);
+                pending.Push(follower);
         }
 
         return bytes;
     }
 
+    /// <summary>The watch of an existing task after the changes so far. The default value means no watch.</summary>
     private WatchTerms WatchOf(TaskRecord? task) =>
         task is null ? default : _inherited.GetValueOrDefault(task.Id, task.Watch);
 
+    /// <summary>The watch that a task gets with this definition: its own, or the watch of its predecessor.</summary>
     private WatchTerms WatchFor(EncodedDefinition definition)
     {
         if (definition.Type != TaskType.Periodic)

@@ -8,12 +8,12 @@ internal sealed class MemoryBudget
     private long _reservedBytes;
 
     /// <summary>
-    /// The error if tasks could not grow once they have this many more bytes, or null. A call that makes them grow uses
-    /// a <see cref="MemoryReservation"/>.
+    /// Returns an error if no memory would be free once tasks had this many more bytes, and otherwise null. A call that
+    /// makes tasks grow asks through a <see cref="MemoryReservation"/>.
     /// </summary>
     public required Func<long, ApiError?> RefuseGrowth { get; init; }
 
-    /// <summary>The memory of tasks from which <see cref="RefuseGrowth"/> returns an error.</summary>
+    /// <summary>The limit for the memory of all tasks.</summary>
     public required Func<long> MaxTaskBytes { get; init; }
 
     /// <summary>How many bytes of a worker's message there is memory for now.</summary>
@@ -21,6 +21,6 @@ internal sealed class MemoryBudget
 
     public long ReservedBytes => Volatile.Read(ref _reservedBytes);
 
-    /// <summary>Returns the new sum.</summary>
+    /// <summary>Adds to the reserved bytes. A negative number releases memory. Returns the new sum.</summary>
     public long Reserve(long bytes) => Interlocked.Add(ref _reservedBytes, bytes);
 }

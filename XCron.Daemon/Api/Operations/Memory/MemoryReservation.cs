@@ -3,27 +3,34 @@ using XCron.Daemon.Contract;
 namespace XCron.Daemon.Api.Operations.Memory;
 
 /// <summary>
-/// The task memory that one call is about to use. The state counts a task only when it is applied. Until then the
-/// reservation does, so that neither the tasks of one call nor concurrent calls can take the same free memory. Release
-/// it when the command is applied. Not thread-safe.
+/// The task memory that one call is about to use. The state counts a task only when its command is applied. Until then
+/// the reservation counts it, so that two tasks cannot take the same free memory. Release the reservation when the
+/// command is applied. Not thread-safe.
 /// </summary>
 internal sealed class MemoryReservation(MemoryBudget budget) : IDisposable
 {
     private long _bytes;
 
-    /// <summary>Whether it is so much that the limit must be judged by the latest state.</summary>
+    /// <summary>
+    /// Whether it exceeds a tenth of the limit. The caller should then check the limit against the latest state.
+    /// </summary>
     public bool IsLarge => _bytes > budget.MaxTaskBytes() / 10;
 
-    /// <summary>For one task, which is accepted as long as any memory is free. Returns the error, or null.</summary>
-    /// <param name="bytes">How much more memory is needed. Without any, the result is null.</param>
-    /// <param name="assumedBytes">Counts as used in this check only. It can be negative.</param>
+    /// <summary>
+    /// Reserves memory for one task, which is accepted as long as any memory is free. Returns the error, or null.
+    /// </summary>
+    /// <param name="bytes">How much more memory is needed. If this is 0 or less, there is never an error.</param>
+    /// <param name="assumedBytes">
+    /// Counts as used in this check only. A negative value allows that much above the limit.
+    /// </param>
     public ApiError? Add(long bytes, long assumedBytes = 0)
     {
         if (bytes <= 0)
             return null;
 
-        // Reserve first and look afterwards, so that of two concurrent calls at least one sees the other.
-        var error = budget.RefuseGrowth(Hold(bytes) - bytes + assumedBytes);
+        // Reserve first and check afterwards, so that of two concurrent calls at least one sees the other.
+        var reservedBefore = Hold(bytes) - bytes;
+        var error = budget.RefuseGrowth(reservedBefore + assumedBytes);
         if (error is not null)
             Release(bytes);
         return error;

@@ -6,27 +6,32 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Api.Operations.Requests;
 
-/// <summary>A family looks like a pattern, but lacks the tasks whose ids xcron cannot guess.</summary>
+/// <summary>
+/// Warns if the filter <c>family</c> of a bulk call selects fewer tasks than it seems to. A family such as
+/// order/*/cancel looks like a pattern, but it has a task only if xcron recognizes the middle part of the name as an
+/// id. The filter <c>match</c> would select the other tasks too.
+/// </summary>
 internal static class FamilyReach
 {
-    /// <summary>Empty unless the family would select more tasks as a pattern.</summary>
-    /// <param name="tasks">Those that the caller sees.</param>
-    /// <param name="family">In UTF-8, or null.</param>
-    /// <param name="isMeant">The other filters of the call.</param>
+    /// <summary>Returns a warning if the family would select more tasks as a pattern, and otherwise nothing.</summary>
+    /// <param name="tasks">The tasks that the caller sees.</param>
+    /// <param name="family">The filter in UTF-8, or null if the call has none.</param>
+    /// <param name="isMeant">Whether a task passes the other filters of the call.</param>
     public static Wording[] WarningsOf(ITaskReader tasks, byte[]? family, Predicate<TaskRecord> isMeant)
     {
         if (family is null || !family.Contains((byte)'*'))
             return [];
 
-        var others = 0L;
+        var missed = 0L;
         using var scan = new TaskScan(tasks);
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
             var isMissed = task.Definition.HasPattern(family) && !task.Definition.IsInFamily(family);
-            others += isMissed && isMeant(task.ToRecord(tasks.Queues.Of(task.Definition))) ? 1 : 0;
+            if (isMissed && isMeant(task.ToRecord(tasks.Queues.Of(task.Definition))))
+                missed++;
         }
 
-        return others == 0 ? [] : [LeftOutWarnings.OfOtherFamilies(others, Encoding.UTF8.GetString(family))];
+        return missed == 0 ? [] : [LeftOutWarnings.OfOtherFamilies(missed, Encoding.UTF8.GetString(family))];
     }
 }

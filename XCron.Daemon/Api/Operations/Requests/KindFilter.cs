@@ -5,7 +5,10 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Requests;
 
-/// <summary>The filters type, family and match, which lists of tasks and lists of runs share.</summary>
+/// <summary>
+/// Reads the query parameters type, family, match and merge, which lists of tasks and lists of runs share. A family is
+/// the one-time tasks whose names differ only in an id, such as order/*/cancel.
+/// </summary>
 internal static class KindFilter
 {
     public static readonly Field TypeField = new("type", FieldType.Integer, TaskFields.Type.Expected)
@@ -30,8 +33,9 @@ internal static class KindFilter
     /// <summary>Returns the error, or null.</summary>
     public static ApiError? ReadMerge(QueryValues values, out bool merges)
     {
-        merges = values[MergeField.Name] == "true";
-        return !merges && values[MergeField.Name] is { } given ? values.Refuse(MergeField.Name, given) : null;
+        var given = values[MergeField.Name];
+        merges = given == "true";
+        return given is null || merges ? null : values.Refuse(MergeField.Name, given);
     }
 
     /// <summary>Returns the error, or null.</summary>

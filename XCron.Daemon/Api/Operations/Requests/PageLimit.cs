@@ -8,21 +8,21 @@ namespace XCron.Daemon.Api.Operations.Requests;
 internal static class PageLimit
 {
     private const int Default = 50;
-    private const int Most = 1000;
+    private const int Max = 1000;
 
-    public static readonly Field Field = new("limit", FieldType.Integer, $"an integer, 1 to {Most} (default {Default})")
+    public static readonly Field Field = new("limit", FieldType.Integer, $"an integer, 1 to {Max} (default {Default})")
     {
-        Range = (1, Most),
+        Range = (1, Max),
         Doc = "A page can have fewer items although more follow: see next_cursor.",
     };
 
-    /// <summary>What is wrong with it, or null.</summary>
+    /// <summary>Returns the error, or null.</summary>
     public static ApiError? Read(QueryValues values, out int limit)
     {
         limit = Default;
         if (values[Field.Name] is not { } text)
             return null;
         var isNumber = int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out limit);
-        return isNumber && limit is >= 1 and <= Most ? null : values.Refuse(Field.Name, text);
+        return isNumber && limit is >= 1 and <= Max ? null : values.Refuse(Field.Name, text);
     }
 }

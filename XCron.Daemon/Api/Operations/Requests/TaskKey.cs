@@ -49,13 +49,21 @@ internal readonly record struct TaskKey(TaskId Id, string? Name)
         ApiCode.NoSuchTask, Name is null ? ActionRefusals.NoSuchTask(Id) : ActionRefusals.NoSuchName(Name));
 }
 
-/// <summary>A body that identifies a task. Each call adds the other fields that it takes to its reader.</summary>
+/// <summary>
+/// The body of a call that identifies a task, such as a pause or a delete. Each call adds the other fields that it
+/// takes to its reader.
+/// </summary>
 internal sealed class TaskKeyBody
 {
     /// <summary>The time from which a delay in the request counts.</summary>
     public long NowMs;
+
+    /// <summary>The field until of a pause, or 0.</summary>
     public long UntilMs;
+
     public bool IsDryRun;
+
+    /// <summary>Set by <see cref="Read"/>.</summary>
     public TaskKey Key;
 
     private string? _id;

@@ -12,9 +12,9 @@ internal static class TaskStates
     /// <summary>The state of a task in the API, including whether it is waiting for its queue or its service.</summary>
     public static string Of(TaskRecord task, TimeProvider time) => task switch
     {
-        { HasOnlyHeldRuns: true } => Of(TaskPhase.Paused, isRunning: false),
+        { HasOnlyHeldRuns: true } => NameOf(TaskPhase.Paused),
         { Runs.AreWaiting: true } => Waiting,
-        _ => Of(task.Definition, task.Phase, !task.Runs.IsEmpty, NextRunMs(task), time),
+        _ => Of(task.Definition, task.Phase, isRunning: !task.Runs.IsEmpty, NextRunMs(task), time),
     };
 
     /// <inheritdoc cref="Of(TaskRecord, TimeProvider)"/>
@@ -22,7 +22,13 @@ internal static class TaskStates
         ? Of(task.ToRecord(queue: null), time)
         : Of(task.Definition, task.Phase, isRunning: false, NextRunMs(task), time);
 
-    private static string Of(TaskPhase phase, bool isRunning) => isRunning ? "running" : phase switch
+    /// <summary>When the task runs next, or 0.</summary>
+    public static long NextRunMs(TaskRecord record) =>
+        NextRunMs(record.Phase, record.QueuedDueMs, record.NextRunMs);
+
+    public static long NextRunMs(in TaskFrame task) => NextRunMs(task.Phase, task.QueuedDueMs, task.NextRunMs);
+
+    private static string NameOf(TaskPhase phase) => phase switch
     {
         TaskPhase.Scheduled => "scheduled",
         TaskPhase.Paused => "paused",
@@ -35,18 +41,22 @@ internal static class TaskStates
     private static string Of(
         EncodedDefinition definition, TaskPhase phase, bool isRunning, long nextRunMs, TimeProvider time)
     {
-        var isWaiting = !isRunning && phase == TaskPhase.Scheduled && nextRunMs != 0
-            && nextRunMs <= time.GetUtcNow().ToUnixTimeMilliseconds()
-            && (!definition.Queue.IsEmpty || definition.IsInOrder || definition.RetryForMs != 0);
-        return isWaiting ? Waiting : Of(phase, isRunning);
+        if (isRunning)
+            return "running";
+
+        // A due task is shown as waiting only if a queue, its order or its service can hold it back.
+        var isDue = phase == TaskPhase.Scheduled && nextRunMs != 0
+            && nextRunMs <= time.GetUtcNow().ToUnixTimeMilliseconds();
+        return isDue && CanBeHeldBack(definition) ? Waiting : NameOf(phase);
     }
 
-    /// <summary>When the task runs next, or 0.</summary>
-    public static long NextRunMs(TaskRecord record) =>
-        NextRunMs(record.Phase, record.QueuedDueMs, record.NextRunMs);
+    private static bool CanBeHeldBack(EncodedDefinition definition) =>
+        !definition.Queue.IsEmpty || definition.IsInOrder || definition.RetryForMs != 0;
 
-    public static long NextRunMs(in TaskFrame task) => NextRunMs(task.Phase, task.QueuedDueMs, task.NextRunMs);
-
-    private static long NextRunMs(TaskPhase phase, long queuedDueMs, long nextRunMs) =>
-        phase == TaskPhase.Paused ? 0 : queuedDueMs != 0 ? queuedDueMs : nextRunMs;
+    private static long NextRunMs(TaskPhase phase, long queuedDueMs, long nextRunMs)
+    {
+        if (phase == TaskPhase.Paused)
+            return 0;
+        return queuedDueMs != 0 ? queuedDueMs : nextRunMs;
+    }
 }

@@ -8,8 +8,12 @@ namespace XCron.Daemon.Api.Operations.Requests;
 /// <summary>The parameters from, to and step: a span of time, divided into equal steps.</summary>
 internal readonly record struct TimeSteps(long FromMs, long StepMs, int Count)
 {
-    private const int MostSteps = 1000;
+    private const int MaxSteps = 1000;
     private const long MsPerSecond = 1000;
+
+    // A step is a multiple of the shortest step, and lasts at most a week.
+    private const int MinStepSeconds = 10;
+    private const int MaxStepSeconds = 604_800;
 
     private const string From = "from";
     private const string To = "to";
@@ -18,14 +22,14 @@ internal readonly record struct TimeSteps(long FromMs, long StepMs, int Count)
     public static readonly Field[] Fields =
     [
         Field.OfTime(From, "Rounded down to 10 seconds. timeline has the past for one day.") with { IsRequired = true },
-        new(To, FieldType.Text, $"a time later than from, by at most {MostSteps} steps")
+        new(To, FieldType.Text, $"a time later than from, by at most {MaxSteps} steps")
         {
             IsRequired = true,
             Doc = "timeline has future runs for 8 days.",
         },
         new(Step, FieldType.Integer, "an integer, a multiple of 10, 10 to 604800")
         {
-            Range = (10, 604_800),
+            Range = (MinStepSeconds, MaxStepSeconds),
             IsRequired = true,
             Doc = "The length of a step in seconds.",
         },
@@ -41,17 +45,17 @@ internal readonly record struct TimeSteps(long FromMs, long StepMs, int Count)
         var toMs = 0L;
         if ((query.ReadTime(From, nowMs, ref fromMs) ?? query.ReadTime(To, nowMs, ref toMs)) is { } badTime)
             return badTime;
-        if (!int.TryParse(query[Step], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds)
-            || seconds is < 10 or > 604_800 || seconds % 10 != 0)
-        {
+        var isNumber = int.TryParse(query[Step], NumberStyles.None, CultureInfo.InvariantCulture, out var seconds);
+        var isInRange = seconds is >= MinStepSeconds and <= MaxStepSeconds;
+        if (!isNumber || !isInRange || seconds % MinStepSeconds != 0)
             return query.Refuse(Step, query[Step]!);
-        }
 
         fromMs -= fromMs % OutcomeCounts.StepMs;
         var stepMs = seconds * MsPerSecond;
-        if (toMs <= fromMs || toMs - fromMs > MostSteps * stepMs)
+        if (toMs <= fromMs || toMs - fromMs > MaxSteps * stepMs)
             return query.Refuse(To, query[To]!);
-        steps = new TimeSteps(fromMs, stepMs, (int)((toMs - fromMs + stepMs - 1) / stepMs));
+        var countRoundedUp = (int)((toMs - fromMs + stepMs - 1) / stepMs);
+        steps = new TimeSteps(fromMs, stepMs, countRoundedUp);
         return null;
     }
 

@@ -7,9 +7,14 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Api.Operations.Warnings;
 
-/// <summary>Says what a change does to the unsettled times of a task in order, or of a follower.</summary>
+/// <summary>
+/// Makes the warnings that say what a change does to the backlog of a task in order, or of a follower. The backlog has
+/// ended times, which are unsettled and which xcron does not send again by itself, and <see cref="WaitingTimes"/>,
+/// which are due and not sent yet. For example, Monday was cancelled and Tuesday waits for it.
+/// </summary>
 internal static class BacklogWarnings
 {
+    /// <summary>For a task that is resumed: which times the resume does not retry, and which times it sends.</summary>
     public static IEnumerable<Wording> OfResume(StateAccess state, TaskRecord task, CalendarTable calendars)
     {
         if (EndedTimes(task) is [_, ..] ended)
@@ -21,14 +26,14 @@ internal static class BacklogWarnings
 
         if (!task.Ordering.SendsEveryTime && !task.IsFollower)
             yield break;
-        var open = task.Runs.Where(static run => !run.IsUnderWay)
-            .Select(static run => run.ScheduledMs);
+        var open = task.Runs.Where(static run => !run.IsUnderWay).Select(static run => run.ScheduledMs);
         List<long> times = [.. open.Union(WaitingTimes.Of(task, calendars, state.NowMs)).Order()];
         if (times.Count == 0)
             yield break;
+        var named = WaitingTimes.Name(times, task, state.Tasks);
+        var isFirstHeld = state.Tasks.Order.HoldOf(task, times[0]) is not null;
         yield return ChangeWarnings.ResumeSends(
-            DebtWarnings.NameOf(task), WaitingTimes.Name(times, task, state.Tasks),
-            state.Tasks.Order.HoldOf(task, times[0]) is null ? "" : ChangeWarnings.WaitsFirst);
+            DebtWarnings.NameOf(task), named, isFirstHeld ? ChangeWarnings.WaitsFirst : "");
     }
 
     /// <summary>For a task that has just got in_order.</summary>
@@ -36,8 +41,8 @@ internal static class BacklogWarnings
     {
         if (EndedTimes(task) is [_, ..] ended)
         {
-            yield return ChangeWarnings.OrderWaits(
-                WaitingTimes.Name(ended, task, state.Tasks, new RecordAccount(task).OlderDebts.Count > 0));
+            var mayBeMore = new RecordAccount(task).OlderDebts.Count > 0;
+            yield return ChangeWarnings.OrderWaits(WaitingTimes.Name(ended, task, state.Tasks, mayBeMore));
         }
 
         if (WaitingTimes.Of(task, calendars, state.NowMs) is [_, ..] waiting)
@@ -60,24 +65,31 @@ internal static class BacklogWarnings
         yield return ChangeWarnings.MisfireDecides(WaitingTimes.Name(waiting, task, state.Tasks), effect);
     }
 
-    /// <summary>Names the waiting times that end, and the past ones that become due, as by another calendar.</summary>
+    /// <summary>
+    /// For a change of the due days, such as by another calendar: which waiting times are dropped without being sent,
+    /// and which past times become due.
+    /// </summary>
     public static IEnumerable<Wording> OfNewDays(
         StateAccess state, TaskRecord before, TaskRecord after, CalendarTable calendars)
     {
         var nowMs = state.NowMs;
         var old = WaitingTimes.Of(before, state.Tasks.Calendars, nowMs);
         var next = WaitingTimes.Of(after, calendars, nowMs);
-        if (Lacking(old, next) is { } ended)
+        if (NameMissing(old, missingIn: next) is { } ended)
             yield return ChangeWarnings.EndsUnsent(ended, DebtWarnings.NameOf(after));
-        if (Lacking(next, old) is { } added)
+        if (NameMissing(next, missingIn: old) is { } added)
             yield return ChangeWarnings.AlsoSends(DebtWarnings.NameOf(after), added);
 
-        static bool IsCut(List<long> times) => times.Count == WaitingTimes.MaxListed;
+        static bool IsTruncated(List<long> times) => times.Count == WaitingTimes.MaxListed;
 
-        Wording? Lacking(List<long> times, List<long> others) =>
-            times.Except(others).Where(timeMs => !IsCut(others) || timeMs < others[^1]).ToList() is [_, ..] lacking
-                ? WaitingTimes.Name(lacking, before, state.Tasks, IsCut(times) || IsCut(others))
-                : null;
+        // Names the times that the other list lacks. A truncated list says nothing about the times after its end.
+        Wording? NameMissing(List<long> times, List<long> missingIn)
+        {
+            var missing = times.Except(missingIn)
+                .Where(timeMs => !IsTruncated(missingIn) || timeMs < missingIn[^1]).ToList();
+            var mayBeMore = IsTruncated(times) || IsTruncated(missingIn);
+            return missing.Count == 0 ? null : WaitingTimes.Name(missing, before, state.Tasks, mayBeMore);
+        }
     }
 
     /// <summary>The times that are not done, and that xcron will not send by itself.</summary>

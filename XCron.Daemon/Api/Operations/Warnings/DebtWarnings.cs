@@ -5,18 +5,25 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Warnings;
 
-/// <summary>The words for a change that ends debts.</summary>
+/// <summary>Makes the warning for a change that drops unpaid debts, such as the delete of a watched task.</summary>
 internal static class DebtWarnings
 {
-    public static Wording[] OfDelete(TaskRecord? task) =>
-        task is { IsWatched: true } && new RecordAccount(task).DebtCount is > 0 and var count
-            ? [OfEnded(count, NameOf(task))]
-            : [];
+    public static Wording[] OfDelete(TaskRecord? task)
+    {
+        if (task is not { IsWatched: true })
+            return [];
+        var count = new RecordAccount(task).DebtCount;
+        return count > 0 ? [OfEnded(count, NameOf(task))] : [];
+    }
 
     public static Wording OfEnded(long count, Wording whose) => count == 1
         ? ChangeWarnings.EndsDebt(whose)
         : ChangeWarnings.EndsDebts(count, whose);
 
-    public static string NameOf(TaskRecord task) =>
-        task.Definition.Name is not "" and var name ? name : $"task {task.Id}";
+    /// <summary>How a message names a task: by its name, or by its id if it has no name.</summary>
+    public static string NameOf(TaskRecord task)
+    {
+        var name = task.Definition.Name;
+        return name.Length > 0 ? name : $"task {task.Id}";
+    }
 }

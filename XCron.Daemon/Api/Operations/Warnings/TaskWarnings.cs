@@ -44,41 +44,58 @@ internal static class TaskWarnings
         return ScheduleParser.FindAmbiguity(format)?.Warning ?? LongStep.FindWarning(format);
     }
 
-    /// <summary>Compares with the usual time between runs, which is the median of some in a row.</summary>
+    /// <summary>
+    /// Warns if a retry would wait at least as long as the usual time between runs. For example, a task runs every 60
+    /// seconds, and its first retry would come after 90 seconds.
+    /// </summary>
     private static Wording? LongBackoff(EncodedDefinition definition)
     {
         const long ShortestIntervalMs = 1000;
-        if (definition.Type != TaskType.Periodic || definition.MinBackoffMs <= ShortestIntervalMs
-            || definition.IsSentAtMostOnce || definition.IsInOrder
-            || ScheduleParser.Parse(definition.Format, "UTC", 0)
-                is not ScheduleParse.Parsed { Schedule: (CrontabSchedule or IntervalSchedule) and var schedule })
+        if (definition.Type != TaskType.Periodic || definition.MinBackoffMs <= ShortestIntervalMs)
             return null;
 
-        Span<long> gapsMs = stackalloc long[9];
+        // A task that is sent at most once has no retries. In a task in order, the next run waits for the retry.
+        if (definition.IsSentAtMostOnce || definition.IsInOrder)
+            return null;
+        if (ScheduleParser.Parse(definition.Format, "UTC", 0) is not ScheduleParse.Parsed parsed)
+            return null;
+        if (parsed.Schedule is not (CrontabSchedule or IntervalSchedule))
+            return null;
+        if (MedianGapMs(parsed.Schedule) is not { } usualMs || usualMs > definition.MinBackoffMs)
+            return null;
+        return ChangeWarnings.BackoffTooLong(SecondsField.Text(definition.MinBackoffMs), SecondsField.Text(usualMs));
+    }
+
+    /// <summary>The median of the times between the first runs of a schedule, or null if it has too few runs.</summary>
+    private static long? MedianGapMs(ISchedule schedule)
+    {
+        const int SampledGaps = 9;
+        Span<long> gapsMs = stackalloc long[SampledGaps];
         var timeMs = schedule.NextAfter(0);
         foreach (ref var gapMs in gapsMs)
         {
-            if (schedule.NextAfter(timeMs) is not (> 0 and var nextMs))
+            var nextMs = schedule.NextAfter(timeMs);
+            if (nextMs <= 0)
                 return null;
             gapMs = nextMs - timeMs;
             timeMs = nextMs;
         }
 
         gapsMs.Sort();
-        return gapsMs[gapsMs.Length / 2] is var usualMs && usualMs <= definition.MinBackoffMs
-            ? ChangeWarnings.BackoffTooLong(SecondsField.Text(definition.MinBackoffMs), SecondsField.Text(usualMs))
-            : null;
+        return gapsMs[SampledGaps / 2];
     }
 
+    /// <summary>Warns of a long job in which a dead worker would be noticed only at the timeout.</summary>
     private static Wording? SilentJob(EncodedDefinition definition)
     {
         if (!definition.IsAsync)
             return null;
         var (timeoutMs, heartbeatMs) = definition.AsyncLimits;
-        var cause = heartbeatMs == 0 ? ChangeWarnings.NoHeartbeat
-            : heartbeatMs > timeoutMs ? ChangeWarnings.HeartbeatTooLong
-            : null;
-        return cause is null ? null : ChangeWarnings.SilentJob(cause, timeoutMs / 1000m);
+        if (heartbeatMs == 0)
+            return ChangeWarnings.SilentJob(ChangeWarnings.NoHeartbeat, timeoutMs / 1000m);
+        if (heartbeatMs > timeoutMs)
+            return ChangeWarnings.SilentJob(ChangeWarnings.HeartbeatTooLong, timeoutMs / 1000m);
+        return null;
     }
 }
 
@@ -91,7 +108,6 @@ internal sealed class WarningList
     private long _others;
 
     /// <param name="source">Names the task in the request, such as "line 3".</param>
-    /// <param name="warnings">Those of the task.</param>
     public void Add(string source, IEnumerable<Wording> warnings) =>
         Add(warnings.Select(warning => FieldRefusals.At(source, warning)));
 

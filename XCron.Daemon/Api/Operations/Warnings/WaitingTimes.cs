@@ -9,13 +9,19 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Operations.Warnings;
 
-/// <summary>Lists and names the due times that have come, and that the schedule of a task has yet to send.</summary>
+/// <summary>
+/// Lists the times of a task that are due and that its schedule has yet to send, and names them in warnings. For
+/// example, a daily task in order was paused on Sunday night. On Tuesday night, Monday and Tuesday are waiting.
+/// </summary>
 internal static class WaitingTimes
 {
     public const int MaxListed = 10_000;
     private const int MaxNamed = 10;
 
-    /// <summary>The oldest of them, as the owner plans them by these calendars.</summary>
+    /// <summary>
+    /// The waiting times, oldest first and at most <see cref="MaxListed"/>, as the owner would plan them with these
+    /// calendars.
+    /// </summary>
     public static List<long> Of(TaskRecord task, CalendarTable calendars, long nowMs)
     {
         task = CalendarPlanner.AsReplanned(task, calendars, nowMs);
@@ -44,6 +50,7 @@ internal static class WaitingTimes
         var zone = state.ZoneOf(task) ?? Zone.Utc;
         var named = string.Join(", ", times.Take(MaxNamed).Select(timeMs => DebtCauses.Format(timeMs, zone)));
         return ChangeWarnings.RunsAt(
-            mayBeMore || times.Count >= MaxListed, times.Count, times.Count == 1, named, times.Count > MaxNamed);
+            mayBeMore: mayBeMore || times.Count >= MaxListed, times.Count, isOne: times.Count == 1, named,
+            isCut: times.Count > MaxNamed);
     }
 }

@@ -7,8 +7,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Api.Operations.Writes;
 
 /// <summary>
-/// The result of all calls that change a task: the task, its last run, and whether a run is open. So the
-/// client knows whether the call came too late to affect a run.
+/// Makes the response of the calls that change a task. It has the task's id, its last run, and whether a run is open.
+/// So the client knows whether the call came too late to affect a run.
 /// </summary>
 internal static class ChangePresenter
 {
@@ -18,10 +18,13 @@ internal static class ChangePresenter
         state.ResultOf(about, await state.Replica.ProposeAsync(command));
 
     public static ApiResult<ChangeResponse> ResultOf(
-        this StateAccess state, Subject about, ProposeOutcome outcome, Wording[]? warnings = null) =>
-        state.ErrorOf(outcome, about) is { } error
-            ? error
-            : Of(ChangeResult.Decode(((ProposeOutcome.Applied)outcome).Result.Data.Span), warnings);
+        this StateAccess state, Subject about, ProposeOutcome outcome, Wording[]? warnings = null)
+    {
+        if (state.ErrorOf(outcome, about) is { } error)
+            return error;
+        var applied = (ProposeOutcome.Applied)outcome;
+        return Of(ChangeResult.Decode(applied.Result.Data.Span), warnings);
+    }
 
     public static ApiResult<ChangeResponse> Of(ChangeResult changed, Wording[]? warnings) =>
         ResponseOf(changed, warnings);

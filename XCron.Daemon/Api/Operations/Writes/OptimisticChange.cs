@@ -13,13 +13,16 @@ namespace XCron.Daemon.Api.Operations.Writes;
 /// <param name="keptChanging">The error if the state has refused all attempts.</param>
 internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiError keptChanging)
 {
-    /// <summary>The leader writes faster, so a change on a follower can lose many times in a row.</summary>
+    /// <summary>
+    /// The maxAttempts for <see cref="RunInTurnAsync"/>. It is high, because changes that arrive at the leader are
+    /// faster, so a change on another node can lose many times in a row.
+    /// </summary>
     public const int AttemptsInTurn = 256;
 
     private readonly Lock _lock = new();
 
     // For each task, the change that arrived last. Its result says whether it has found a leader.
-    private readonly Dictionary<TaskKey, Task<bool>> _lines = [];
+    private readonly Dictionary<TaskKey, Task<bool>> _lastChanges = [];
 
     /// <summary>
     /// Runs the changes of one task in the order of their arrival. If they ran at once, the state would accept only
@@ -29,20 +32,21 @@ internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiErr
         TaskKey task, Func<Task<ApiResult<TResponse>?>> attempt, CancellationToken cancellationToken)
     {
         var own = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
-        Task<bool>? before;
+        Task<bool>? previous;
         lock (_lock)
         {
-            before = _lines.GetValueOrDefault(task);
-            _lines[task] = own.Task;
+            previous = _lastChanges.GetValueOrDefault(task);
+            _lastChanges[task] = own.Task;
         }
 
         var hasLeader = true;
         try
         {
-            // Without a leader, each change of a long line would wait for its own timeout.
-            var result = before is null || await before
-                ? await RunAsync(attempt, cancellationToken)
-                : WriteOutcome.OfBarrier;
+            // If the previous change has found no leader, fail at once. Otherwise each would wait for its own timeout.
+            var mayProceed = previous is null || await previous;
+            var result = mayProceed ? await RunAsync(attempt, cancellationToken) : WriteOutcome.OfBarrier;
+
+            // A call whose client has left says nothing about the leader.
             hasLeader = result.Error?.Code != ApiCode.NoLeader || cancellationToken.IsCancellationRequested;
             return result;
         }
@@ -50,14 +54,15 @@ internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiErr
         {
             lock (_lock)
             {
-                if (_lines[task] == own.Task)
-                    _lines.Remove(task);
+                if (_lastChanges[task] == own.Task)
+                    _lastChanges.Remove(task);
             }
 
             own.SetResult(hasLeader);
         }
     }
 
+    /// <summary>Repeats an attempt until it has a result.</summary>
     /// <param name="attempt">Reads, plans and proposes. Returns null if the state has changed in between.</param>
     /// <param name="cancellationToken">Abandons the wait for the current state.</param>
     public async Task<ApiResult<TResponse>> RunAsync<TResponse>(

@@ -14,12 +14,13 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Writes;
 
 /// <summary>
-/// Checks whether the fields of a task are consistent, and computes values for the command: the type, the time zone and
-/// the first due time.
+/// Checks the fields of a task before it is proposed, for every call that creates, changes or imports tasks. To
+/// complete a task means to check it and to compute what its command needs: the type, the time zone and the first due
+/// time. The methods return the first error, or null. For a time in milliseconds, 0 means none.
 /// </summary>
-/// <param name="state">For calendars, names and the prefix.</param>
-/// <param name="settings">The limits and defaults.</param>
-/// <param name="calendars">Those that will exist when the task is stored, if they are not the present ones.</param>
+/// <param name="calendars">
+/// The calendars that will exist when the task is stored. Null for the calendars of the state.
+/// </param>
 internal sealed class TaskValidator(StateAccess state, ApiSettings settings, CalendarTable? calendars = null)
 {
     private static readonly TimeField[] Times = [.. TaskFields.All.OfType<TimeField>()];
@@ -27,12 +28,13 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     private static readonly TaskField[] NotForOneShot =
         Array.FindAll(TaskFields.All, static field => field.NotForOneShot is not null);
 
-    private static readonly (ObjectField Around, TaskField Field)[] RequiredInOptional =
+    /// <summary>The required fields of optional objects.</summary>
+    private static readonly (ObjectField Parent, TaskField Field)[] RequiredInOptional =
     [
-        .. from around in TaskFields.All.OfType<ObjectField>()
-           from field in around.Group.Flatten()
-           where field.IsRequired && !around.IsRequired
-           select (around, field),
+        .. from parent in TaskFields.All.OfType<ObjectField>()
+           from field in parent.Group.Flatten()
+           where field.IsRequired && !parent.IsRequired
+           select (parent, field),
     ];
 
     private static readonly ApiError NeedsNoZone = ApiError.BadRequest(TaskRefusals.NeedsNoZone);
@@ -41,12 +43,12 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         "if_past is \"run\", but a periodic task begins with its next run; leave it out, and use runTask with "
         + "scheduled_time for a past one");
 
-    private readonly CallbackUrls _urls = new(settings.RefuseTarget);
-
     private static readonly ApiError RenameOutsideApply =
         ApiError.BadRequest("renamed_from is given, but only apply takes it; use apply, or rename with updateTask");
 
-    // The tasks of a batch mostly have the same schedule.
+    private readonly CallbackUrls _urls = new(settings.RefuseTarget);
+
+    // These reuse the last decoded string, because the tasks of a batch mostly have the same schedule.
     private readonly LastText _formats = new();
     private readonly LastText _timezones = new();
 
@@ -59,17 +61,18 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     /// <summary>Completes the fields of a task that a user has just written. Returns the error, or null.</summary>
     public ApiError? CompleteNew(ref TaskDraft task, long nowMs) =>
-        Complete(ref task, nowMs) ?? CheckNewFormat(in task) ?? state.Guard?.RefuseTask(task.Encode())
+        Complete(ref task, nowMs)
+        ?? CheckNewFormat(in task)
+        ?? state.Guard?.RefuseTask(task.Encode())
         ?? CheckRepeatedBeforeUpgrade(in task);
 
-    /// <summary>Refuses the expressions that only tasks which already have them may keep.</summary>
+    /// <summary>Refuses an expression that existing tasks may keep, but that no task may newly get.</summary>
     public static ApiError? CheckNewFormat(in TaskDraft task) =>
         !task.IsOneShot && ScheduleParser.RefuseIfNew(task.Text(TaskFields.Format)) is { } refusal
             ? Refusal(refusal) with { MayBeRepeatedCreate = true }
             : null;
 
     /// <summary>Completes the fields of a task that may have existed before. Returns the error, or null.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="nowMs">Times before this have passed.</param>
     /// <param name="delaysFromMs">From when a delay in start_at or end_at counts, if not from now.</param>
     public ApiError? Complete(ref TaskDraft task, long nowMs, long? delaysFromMs = null)
@@ -114,7 +117,9 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         _ => throw new System.Diagnostics.UnreachableException($"No refusal: {parse}."),
     };
 
-    /// <summary>Do not silently ignore an option, so two different time zones are an error.</summary>
+    /// <summary>
+    /// The error if the field timezone and the expression name different zones. Neither is silently ignored.
+    /// </summary>
     public static ApiError TwoZones(string given, string named) => ApiError.BadRequest(
         TaskRefusals.TwoZones(Shown.Text(given), named));
 
@@ -124,10 +129,16 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     /// <summary>Checks everything that does not depend on the current time.</summary>
     public ApiError? CompleteRest(ref TaskDraft task) =>
-        CheckCallback(in task) ?? CheckObjects(in task) ?? CheckName(in task) ?? CheckUpdatedFollower(in task)
-        ?? ManualOptions.Check(in task) ?? CheckWatch(in task) ?? OrderOptions.Check(in task)
+        CheckCallback(in task)
+        ?? CheckObjects(in task)
+        ?? CheckName(in task)
+        ?? CheckUpdatedFollower(in task)
+        ?? ManualOptions.Check(in task)
+        ?? CheckWatch(in task)
+        ?? OrderOptions.Check(in task)
         ?? (task.Has(TaskFields.RenamedFrom) ? RenameOutsideApply : null)
-        ?? CheckMustReport(in task) ?? RetryOptions.Complete(ref task, DefaultRetryForMs);
+        ?? CheckMustReport(in task)
+        ?? RetryOptions.Complete(ref task, DefaultRetryForMs);
 
     /// <summary>Checks the size of tasks that were not created by a single request.</summary>
     public ApiError? CheckSize(int definitionBytes) => TaskSize.Check(definitionBytes, settings.MaxRequestBytes);
@@ -153,6 +164,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         return null;
     }
 
+    /// <summary>The zone in the field timezone or in the expression, or null if the task names none.</summary>
     private static string? NamedZone(in TaskDraft task, long nowMs)
     {
         if (task.Has(TaskFields.Timezone))
@@ -164,22 +176,32 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     }
 
     /// <summary>
-    /// A node of 0.3 stores times that 0.2 cannot read, also before the cluster has its version. The repetition of such
-    /// a create must find its task, so it must not get as far as <c>VersionGuard</c>.
+    /// A node of 0.3 stores times that 0.2 cannot read, even while the cluster version is 0.2. If a client repeats such
+    /// a create, <c>VersionGuard</c> would refuse it. So this refuses it earlier, with an error that makes the caller
+    /// look for the existing task.
     /// </summary>
-    private ApiError? CheckRepeatedBeforeUpgrade(in TaskDraft task) =>
-        !state.Tasks.Version.Has(Rule.MoreFormats) && task.IsSet(TaskFields.Name)
-        && TextsOf02.IsNewFormat(task.Text(TaskFields.Format))
-        && state.Tasks.FindByName(task.Text(TaskFields.Name)) is not null
-            ? UpgradeCheck.ErrorOf("this format", "the cluster version is 0.2") with { MayBeRepeatedCreate = true }
-            : null;
+    private ApiError? CheckRepeatedBeforeUpgrade(in TaskDraft task)
+    {
+        if (state.Tasks.Version.Has(Rule.MoreFormats) || !task.IsSet(TaskFields.Name))
+            return null;
+        if (!TextsOf02.IsNewFormat(task.Text(TaskFields.Format)))
+            return null;
+        if (state.Tasks.FindByName(task.Text(TaskFields.Name)) is null)
+            return null;
+        return UpgradeCheck.ErrorOf("this format", "the cluster version is 0.2") with { MayBeRepeatedCreate = true };
+    }
 
     private ApiError? CompleteOneShot(ref TaskDraft task, long nowMs)
     {
         // The command does not show if_past, so VersionGuard cannot refuse it.
         var runsIfPast = task.IsSet(TaskFields.IfPast);
-        if (runsIfPast && state.Tasks.Version is var version && !version.Has(Rule.ManualTasks))
-            return UpgradeCheck.ErrorOf(TaskFields.IfPast.Path, $"the cluster version is {version.Name()}");
+        if (runsIfPast)
+        {
+            var version = state.Tasks.Version;
+            if (!version.Has(Rule.ManualTasks))
+                return UpgradeCheck.ErrorOf(TaskFields.IfPast.Path, $"the cluster version is {version.Name()}");
+        }
+
         var error = OneShotTime.Read(
             task.Bytes(TaskFields.Format), task.Bytes(TaskFields.Timezone), nowMs, out var dueMs,
             runsIfPast ? settings.CompletedRetention : null);
@@ -200,9 +222,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             ? _timezones.Of(task.Bytes(TaskFields.Timezone))
             : settings.DefaultTimezone;
 
-        // An interval keeps the phase of the known due time.
-        var knownMs = task.DueMs != 0 ? task.DueMs : task.KeptDueMs;
-        var startMs = knownMs != 0 ? knownMs : startAtMs != 0 ? startAtMs : nowMs;
+        var startMs = IntervalStartMs(in task, startAtMs, nowMs);
         var parse = ScheduleParser.Parse(_formats.Of(task.Bytes(TaskFields.Format)), timezone, startMs);
         if (parse is not ScheduleParse.Parsed parsed)
             return Refusal(parse);
@@ -221,22 +241,50 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         var planner = terms is { } work && Calendars.Find(work.Name) is { } calendar
             ? new CalendarPlanner(parsed, work, calendar)
             : null;
+        var hasCalendar = terms is not null;
         var fromMs = parsed.Schedule is IntervalSchedule ? Math.Max(nowMs, startMs) : nowMs;
 
         // The exact jitter depends on the id of the task and is computed later.
         var due = new DueTimes(
-            planner?.Schedule ?? parsed.Schedule, 0, startAtMs, endAtMs, task.Number(TaskFields.Jitter));
-        var isKept = task.KeptDueMs > nowMs && (endAtMs == 0 || task.KeptDueMs <= endAtMs);
-        task.FirstDueMs = task.DueMs != 0 || isKept ? knownMs : due.NextAfter(fromMs);
+            planner?.Schedule ?? parsed.Schedule, taskId: 0, startAtMs, endAtMs, task.Number(TaskFields.Jitter));
+        task.FirstDueMs = FirstDueMs(in task, due, fromMs, endAtMs, nowMs);
         if (task.FirstDueMs == 0)
-            return NeverFires(endAtMs, terms is not null);
-        if (terms is not null && task.DueMs == 0)
+            return NeverFires(endAtMs, hasCalendar);
+
+        // An imported task with a due time brings its own plan.
+        if (hasCalendar && task.DueMs == 0)
             task.Plan = planner?.Begin(fromMs, task.FirstDueMs) ?? new CalendarPlan { StartMs = fromMs };
         task.MostDelayMs = due.MostDelayMs(task.FirstDueMs);
         return null;
     }
 
-    /// <summary>These two options move no runs, so an update that sets them does not check the schedule.</summary>
+    /// <summary>The time from which an interval counts. A task that already has a due time keeps its phase.</summary>
+    private static long IntervalStartMs(in TaskDraft task, long startAtMs, long nowMs)
+    {
+        if (task.DueMs != 0)
+            return task.DueMs;
+        if (task.KeptDueMs != 0)
+            return task.KeptDueMs;
+        return startAtMs != 0 ? startAtMs : nowMs;
+    }
+
+    /// <summary>
+    /// An import gives the due time. An update can keep it: a task that is due on Tuesday and is updated on Monday
+    /// stays due on Tuesday, unless it now ends earlier. Otherwise the schedule decides.
+    /// </summary>
+    private static long FirstDueMs(in TaskDraft task, DueTimes due, long fromMs, long endAtMs, long nowMs)
+    {
+        if (task.DueMs != 0)
+            return task.DueMs;
+        var isKeptTimeAhead = task.KeptDueMs > nowMs;
+        var isKeptTimeBeforeEnd = endAtMs == 0 || task.KeptDueMs <= endAtMs;
+        return isKeptTimeAhead && isKeptTimeBeforeEnd ? task.KeptDueMs : due.NextAfter(fromMs);
+    }
+
+    /// <summary>
+    /// An update of misfire or overlap moves no runs, so it skips <see cref="CompleteSchedule"/>. But a follower is
+    /// limited in these options, so they are checked here.
+    /// </summary>
     private static ApiError? CheckUpdatedFollower(in TaskDraft task) =>
         task.IsUpdate && (task.Has(TaskFields.Misfire) || task.Has(TaskFields.Overlap))
             ? FollowerOptions.Check(in task)
@@ -245,26 +293,28 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     private static ApiError? CheckWatch(in TaskDraft task)
     {
         if (!task.IsSet(TaskFields.DoneWithin))
-        {
             return task.IsSet(TaskFields.OnlyLatest) ? ApiError.BadRequest(TaskRefusals.OnlyLatestAlone) : null;
-        }
 
         var format = task.Text(TaskFields.Format);
-        var why = ScheduleParser.ReadAfter(format) is not null
-            ? TaskRefusals.FollowerHasDoneWithin
-            : ScheduleParser.ReadDelayMs(format) != 0 ? TaskRefusals.DelayHasNoTimes
-            : null;
-        return why is null ? null : ApiError.BadRequest(TaskRefusals.NoDoneWithin(why));
+        if (ScheduleParser.ReadAfter(format) is not null)
+            return ApiError.BadRequest(TaskRefusals.NoDoneWithin(TaskRefusals.FollowerHasDoneWithin));
+        if (ScheduleParser.ReadDelayMs(format) != 0)
+            return ApiError.BadRequest(TaskRefusals.NoDoneWithin(TaskRefusals.DelayHasNoTimes));
+        return null;
     }
 
-    /// <summary>These two options judge a response, which then decides nothing.</summary>
+    /// <summary>
+    /// ok_status and expect judge the response. With must_report only reports count, so they would do nothing.
+    /// </summary>
     private static ApiError? CheckMustReport(in TaskDraft task)
     {
-        var other = !task.IsSet(TaskFields.MustReport) ? null
-            : task.IsSet(TaskFields.OkStatus) ? TaskFields.OkStatus
-            : task.IsSet(TaskFields.Expect) ? (TaskField)TaskFields.Expect
-            : null;
-        return other is null ? null : ApiError.BadRequest(TaskRefusals.OnlyReportsCount(other.Path));
+        if (!task.IsSet(TaskFields.MustReport))
+            return null;
+        if (task.IsSet(TaskFields.OkStatus))
+            return ApiError.BadRequest(TaskRefusals.OnlyReportsCount(TaskFields.OkStatus.Path));
+        if (task.IsSet(TaskFields.Expect))
+            return ApiError.BadRequest(TaskRefusals.OnlyReportsCount(TaskFields.Expect.Path));
+        return null;
     }
 
     private static ApiError? CheckWindow(long startAtMs, long endAtMs, long nowMs)
@@ -318,17 +368,24 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// <summary>An optional object that is given must have its required fields.</summary>
     private static ApiError? CheckObjects(in TaskDraft task)
     {
-        foreach (var (around, field) in RequiredInOptional)
+        foreach (var (parent, field) in RequiredInOptional)
         {
-            if (task.Has(around) && !task.Has(field) && !task.IsSet(field))
+            if (task.Has(parent) && !task.Has(field) && !task.IsSet(field))
                 return field.Missing();
         }
 
         return null;
     }
 
-    private static ApiError? CheckName(in TaskDraft task) => task.IsSet(TaskFields.Name) ? null
-        : task.IsSet(TaskFields.Set) ? ApiError.BadRequest(TaskRefusals.SetWithoutName)
-        : task.IsSet(TaskFields.IfExists) ? ApiError.BadRequest("if_exists is \"replace\", but name is not given")
-        : null;
+    /// <summary>The fields set and if_exists need a name.</summary>
+    private static ApiError? CheckName(in TaskDraft task)
+    {
+        if (task.IsSet(TaskFields.Name))
+            return null;
+        if (task.IsSet(TaskFields.Set))
+            return ApiError.BadRequest(TaskRefusals.SetWithoutName);
+        if (task.IsSet(TaskFields.IfExists))
+            return ApiError.BadRequest("if_exists is \"replace\", but name is not given");
+        return null;
+    }
 }

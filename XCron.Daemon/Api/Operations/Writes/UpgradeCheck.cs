@@ -8,16 +8,20 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Api.Operations.Writes;
 
-/// <summary>Refuses what needs a newer cluster version while a member may not know it.</summary>
+/// <summary>
+/// Handles a request that needs a newer cluster version. It tries to raise the version, and refuses the request if that
+/// fails, for example because a member still runs an older release.
+/// </summary>
 internal static class UpgradeCheck
 {
     /// <summary>
-    /// Returns the error, or null if the cluster has the version. <c>VersionGuard</c> refuses new
-    /// commands and fields anyway. Use this for what it cannot see, and before the first of several writes.
+    /// Returns the error, or null if the cluster has the version. <c>VersionGuard</c> refuses new commands and fields
+    /// anyway. Use this for what that guard cannot see, and before the first of several writes.
     /// </summary>
-    /// <param name="state">Those of the operation.</param>
     /// <param name="needed">The rule that the request depends on.</param>
-    /// <param name="what">What the request asks for, as the subject of "needs".</param>
+    /// <param name="what">
+    /// What the request asks for, such as "a backup". The error says that this needs a newer version.
+    /// </param>
     /// <param name="cancellationToken">Abandons the wait for the other nodes.</param>
     public static Task<ApiError?> RefuseUntilUpgradedAsync(
         this StateAccess state, Rule needed, Wording what, CancellationToken cancellationToken) =>
@@ -36,15 +40,21 @@ internal static class UpgradeCheck
 
     /// <summary>Returns the error, or null if the version of the cluster is enough or could be raised.</summary>
     private static async Task<ApiError?> RefuseUnlessAsync(
-        this StateAccess state, Func<ClusterVersion, bool> isEnough, Wording what,
-        CancellationToken cancellationToken) =>
-        isEnough(state.Tasks.Version) ? null : await state.RaiseVersion(cancellationToken) switch
+        this StateAccess state, Func<ClusterVersion, bool> isEnough, Wording what, CancellationToken cancellationToken)
+    {
+        if (isEnough(state.Tasks.Version))
+            return null;
+        var outcome = await state.RaiseVersion(cancellationToken);
+
+        // This node may have been behind. The attempt to raise the version brings it up to date.
+        if (isEnough(state.Tasks.Version))
+            return null;
+        return outcome switch
         {
-            // This node may have been behind. The attempt to raise the version brings it up to date.
-            _ when isEnough(state.Tasks.Version) => null,
             MemberOutcome.Done => null,
             MemberOutcome.Refused refused => ErrorOf(what, refused.Why),
             MemberOutcome.NoLeader or MemberOutcome.Unknown => WriteOutcome.OfBarrier,
-            var answer => throw new UnreachableException($"No answer: {answer}."),
+            _ => throw new UnreachableException($"No answer: {outcome}."),
         };
+    }
 }
