@@ -321,7 +321,7 @@ internal static class RestoreCommand
         if (RefusesOnlyLines(error, refused))
             message = $"{refused.Failed} of {Words.Count(refused.Lines, "line")} cannot be restored";
         else if (refused.DryRun)
-            message = message.Split("; before that")[0];
+            message = ImportProgress.CauseOf(message);
         var exit = refused.DryRun && error.Code == ApiCode.BadRequest ? ExitCode.Usage : error.Exit;
         var advice = ReplaceAdvice(cli, refused)
             + (maySkip ? $" With --skip-conflicts, the other lines are restored.{LossOf(refused)}" : "");

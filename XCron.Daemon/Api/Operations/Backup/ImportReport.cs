@@ -36,7 +36,7 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
     {
         ({ } stop, _) => ErrorOfStop(stop.Line, stop.Error),
         (_, { } line) => ApiError.BadRequest(
-            $"the backup is cut off after line {line}: its last line is missing; {Written}; import the whole file"),
+            $"the backup is cut off after line {line}: its last line is missing{Progress}; import the whole file"),
         _ when _failed > 0 => ErrorOfRejections(),
         _ => null,
     };
@@ -45,9 +45,7 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
 
     private bool HasWritten => !isDryRun && _counts.Values.Any(static count => count.Created > 0);
 
-    private string Written => isDryRun
-        ? $"before that, {Tasks.Created} tasks would be created, {Tasks.Unchanged} unchanged and {_failed} refused"
-        : $"before that, {Tasks.Created} tasks were created, {Tasks.Unchanged} were unchanged and {_failed} failed";
+    private string Progress => ImportProgress.Describe(isDryRun, Tasks.Created, Tasks.Unchanged, _failed);
 
     public void CountLine() => _lines++;
 
@@ -129,7 +127,7 @@ internal sealed class ImportReport(bool isDryRun, ComingSends sends)
         return error with
         {
             Text = $"the import {(isDryRun ? "would stop" : "stopped")} at line {line}: "
-                + $"{OfTheRest(cause.Message)}; {Written}; you can repeat the import",
+                + $"{OfTheRest(cause.Message)}{Progress}; you can repeat the import",
         };
     }
 
