@@ -3,17 +3,23 @@ using XCron.Daemon.State.Encodings;
 
 namespace XCron.Daemon.Planning.Compatibility;
 
-/// <summary>What a release knows of a message or an enum, and of the messages and enums in it.</summary>
+/// <summary>
+/// What an older release knows of one protobuf message, enum or text, and of everything nested in it.
+/// <see cref="ReleasedCommands"/> builds a tree of these shapes, and checks encoded commands against the tree.
+/// </summary>
 /// <param name="last">The number of the last field or value.</param>
 /// <param name="unused">The numbers below it that the release did not have.</param>
-internal sealed class MessageShape(uint last, ulong[]? unused = null)
+internal sealed class MessageShape(int last, ulong[]? unused = null)
 {
     private readonly MessageShape?[] _fields = new MessageShape?[last + 1];
 
-    /// <summary>Only for a text: whether it says something that the release cannot read.</summary>
+    /// <summary>Says whether a text has a form that the release cannot read. Null for a message or an enum.</summary>
     public Func<string, bool>? IsNewText { get; init; }
 
-    /// <summary>The shape of a field that the release did not have yet is dropped.</summary>
+    /// <summary>
+    /// The shape of a field's value, or null if any value will do. Setting a shape has no effect if the release did not
+    /// have the field yet.
+    /// </summary>
     public MessageShape? this[int field]
     {
         get => _fields[field];
@@ -24,6 +30,7 @@ internal sealed class MessageShape(uint last, ulong[]? unused = null)
         }
     }
 
+    /// <summary>Whether the release understands all fields and values in these bytes.</summary>
     public bool Fits(ReadOnlySpan<byte> message)
     {
         if (IsNewText is not null)
@@ -33,16 +40,23 @@ internal sealed class MessageShape(uint last, ulong[]? unused = null)
         while (!reader.AtEnd)
         {
             var tag = reader.ReadTag();
-            if (!Has(tag >> 3))
+            var fieldNumber = tag >> 3;
+            if (!Has(fieldNumber))
                 return false;
-            if (this[(int)(tag >> 3)] is not { } inner)
+            if (this[(int)fieldNumber] is not { } inner)
+            {
                 reader.Skip(tag);
-            else if ((tag & 7) == WireTag.Bytes ? !inner.Fits(reader.ReadBytes()) : !inner.Has(reader.ReadVarint()))
+                continue;
+            }
+
+            var isEnum = (tag & 7) != WireTag.Bytes;
+            var isUnderstood = isEnum ? inner.Has(reader.ReadVarint()) : inner.Fits(reader.ReadBytes());
+            if (!isUnderstood)
                 return false;
         }
 
         return true;
     }
 
-    private bool Has(ulong number) => number <= last && !unused.AsSpan().Contains(number);
+    private bool Has(ulong number) => number <= (ulong)last && !unused.AsSpan().Contains(number);
 }

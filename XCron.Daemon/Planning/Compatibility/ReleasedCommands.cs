@@ -1,262 +1,463 @@
+using XCron.Daemon.State;
 using XCron.Proto.Tasks;
+using static XCron.Daemon.State.ClusterVersion;
 
 namespace XCron.Daemon.Planning.Compatibility;
 
-/// <summary>The commands that an older release understands.</summary>
+/// <summary>
+/// The commands that an older release understands: which fields each message had, and which values each enum had.
+/// <see cref="KnownCommands"/> uses this to keep newer commands out of the log during an upgrade.
+/// </summary>
 /// <remarks>
-/// Each message has the number of its last field, and each enum that of its last value: first for 0.2, then for 0.3,
-/// and so on. The last number also holds for later releases. 0 stands for a message that the release did not have.
-/// These numbers describe releases, so they never change. A new release only adds numbers at the end.
+/// New fields get higher numbers, so it is enough to name the last field that a release had. <c>new(last: X)</c>
+/// describes a message that no listed release has extended. <see cref="LastByRelease"/> describes a message that has
+/// grown, with one row for each release that added fields. Enums are described in the same way. The entries in braces
+/// describe the fields that are themselves messages, enums or texts with new forms.
+/// <para>
+/// For example, PauseTask ends with Name from V02 on, and with UntilMs from V06 on. So 0.5 understands a plain pause,
+/// but not a pause that has an end.
+/// </para>
+/// <para>
+/// The rows describe published releases, so they never change. A new release only adds rows.
+/// </para>
 /// </remarks>
 internal sealed class ReleasedCommands
 {
-    // 2 for 0.2, and so on.
-    private readonly int _release;
+    // These numbers are gaps in tasks.proto, which has no names for them.
+    private static readonly ulong[] GapsInCommand = [12, 13, 18, 19, 23, 25, 28, 29, 30, 31, 34, 35];
+    private static readonly ulong[] UnusedInDefinition = [28, 32, 33];
+    private static readonly ulong[] UnusedInRecord = [15];
+
+    // A deciding attempt uses the field numbers of a finished run, but lacks these fields.
+    private static readonly ulong[] UnusedInDecidingAttempt =
+    [
+        FinishedRunMessage.SecretsFieldNumber,
+        FinishedRunMessage.AfterRunFieldNumber,
+        FinishedRunMessage.HungUpFieldNumber,
+        FinishedRunMessage.DecidingAttemptFieldNumber,
+        FinishedRunMessage.MissedFieldNumber,
+        FinishedRunMessage.MissedUntilMsFieldNumber,
+        FinishedRunMessage.UrlChangedFieldNumber,
+        FinishedRunMessage.MarksFieldNumber,
+    ];
+
+    private readonly ClusterVersion _release;
     private readonly MessageShape _command;
 
-    private ReleasedCommands(int release)
+    private ReleasedCommands(ClusterVersion release)
     {
         _release = release;
 
         // The steps of a batch are never batches themselves.
-        var batch = new MessageShape(3)
+        var batch = new MessageShape(last: Batch.ExpectedFieldNumber)
         {
-            [Batch.StepsFieldNumber] = Command(batch: null),
-            [Batch.ExpectedFieldNumber] = new(5),
+            [Batch.StepsFieldNumber] = TaskCommandShape(batch: null),
+            [Batch.ExpectedFieldNumber] = new(last: Expectation.HashFieldNumber),
         };
-        _command = Command(batch);
+        _command = TaskCommandShape(batch);
     }
 
-    public static ReleasedCommands Of02 { get; } = new(2);
+    public static ReleasedCommands Of02 { get; } = new(V02);
 
-    public static ReleasedCommands Of03 { get; } = new(3);
+    public static ReleasedCommands Of03 { get; } = new(V03);
 
-    public static ReleasedCommands Of04 { get; } = new(4);
+    public static ReleasedCommands Of04 { get; } = new(V04);
 
-    public static ReleasedCommands Of05 { get; } = new(5);
+    public static ReleasedCommands Of05 { get; } = new(V05);
 
-    public static ReleasedCommands Of06 { get; } = new(6);
+    public static ReleasedCommands Of06 { get; } = new(V06);
 
-    public static ReleasedCommands Of07 { get; } = new(7);
+    public static ReleasedCommands Of07 { get; } = new(V07);
 
-    private bool Is02 => _release == 2;
+    /// <summary>Replace came with 0.3, and got a number below the last command of 0.2.</summary>
+    private ulong[] UnusedCommands =>
+        _release == V02 ? [.. GapsInCommand, TaskCommand.ReplaceFieldNumber] : GapsInCommand;
 
-    private static MessageShape Session => new(2);
+    private static MessageShape SessionShape => new(last: Session.IncarnationFieldNumber);
 
-    private static MessageShape Plan => new(6);
+    private static MessageShape CalendarPlanShape => new(last: CalendarPlan.FirstMarkFieldNumber);
 
-    private static MessageShape Calendar => new(5);
+    private static MessageShape CalendarShape => new(last: CalendarMessage.ThroughFieldNumber);
 
-    private static MessageShape Skipped => new(3);
+    private static MessageShape SkippedTimesShape => new(last: SkippedTimes.CountFieldNumber);
 
-    private static MessageShape Expected => new(3);
+    private static MessageShape ExpectedTaskShape => new(last: ExpectedTask.ReplaceFieldNumber);
 
-    private static MessageShape BackfillPlan => new(13) { [Backfill.StepsFieldNumber] = new(3) };
-
-    private MessageShape Deciding => new(Last(0, 0, 16, 23), unused: [11, 12, 14, 17, 18, 19, 20, 21]);
-
-    private MessageShape Owed => new(Last(0, 0, 2, 3))
+    private static MessageShape BackfillShape => new(last: Backfill.StoppedByFieldNumber)
     {
-        [OwedTimes.TimesFieldNumber] = new(3),
-        [OwedTimes.OlderFieldNumber] = Skipped,
+        [Backfill.StepsFieldNumber] = new(last: BackfillStep.LeftOutFieldNumber),
     };
 
-    private MessageShape? Body => Is02 ? Text(TextsOf02.IsNewBody) : null;
+    private MessageShape DecidingAttemptShape => new(
+        LastByRelease(
+            (V04, DecidingAttemptMessage.ProgressFieldNumber),
+            (V05, DecidingAttemptMessage.WorkerFieldNumber)),
+        unused: UnusedInDecidingAttempt);
 
-    private MessageShape FinishedRun => new(Last(0, 13, 20, 24))
+    private MessageShape OwedTimesShape => new(LastByRelease(
+        (V04, OwedTimes.OlderFieldNumber),
+        (V05, OwedTimes.LaterFieldNumber)))
     {
-        [FinishedRunMessage.DecidingAttemptFieldNumber] = Deciding,
+        [OwedTimes.TimesFieldNumber] = new(last: EvenTimes.MoreFieldNumber),
+        [OwedTimes.OlderFieldNumber] = SkippedTimesShape,
     };
 
-    private MessageShape Definition => new(Last(23, 35, 38, 41, 41, 42), unused: [28, 32, 33])
+    // For the next four texts, null means that the release reads every text that is valid today.
+    private MessageShape? BodyText => _release == V02 ? Text(TextsOf02.IsNewBody) : null;
+
+    private MessageShape? TimezoneText => _release == V02 ? Text(TextsOf02.IsNewTimezone) : null;
+
+    private MessageShape? ExpectText => _release <= V04 ? Text(TextsOf04.IsNewExpect) : null;
+
+    private MessageShape? FormatText => _release switch
     {
-        [TaskDefinition.TypeFieldNumber] = new(2),
-        [TaskDefinition.FormatFieldNumber] =
-            _release <= 4 ? Text(Is02 ? TextsOf02.IsNewFormat : TextsOf04.IsNewFormat) : null,
-        [TaskDefinition.TimezoneFieldNumber] = Is02 ? Text(TextsOf02.IsNewTimezone) : null,
-        [TaskDefinition.BodyFieldNumber] = Body,
-        [TaskDefinition.ExpectFieldNumber] = _release <= 4 ? Text(TextsOf04.IsNewExpect) : null,
-        [TaskDefinition.HeadersFieldNumber] = new(2),
-        [TaskDefinition.MisfireFieldNumber] = new(2),
-        [TaskDefinition.TagsFieldNumber] = new(2),
-        [TaskDefinition.OverlapFieldNumber] = new(2),
+        V02 => Text(TextsOf02.IsNewFormat),
+        V03 or V04 => Text(TextsOf04.IsNewFormat),
+        _ => null,
     };
 
-    private MessageShape OpenRun => new(Last(0, 14, 21, 22, 22, 25))
+    private MessageShape FinishedRunShape => new(LastByRelease(
+        (V03, FinishedRunMessage.MessageFieldNumber),
+        (V04, FinishedRunMessage.UrlChangedFieldNumber),
+        (V05, FinishedRunMessage.LogFieldNumber)))
     {
-        [OpenRunMessage.ClaimedByFieldNumber] = Session,
-        [OpenRunMessage.LastAttemptFieldNumber] = FinishedRun,
-        [OpenRunMessage.JobFieldNumber] = new(Last(0, 11, 12, 15)),
-        [OpenRunMessage.DecidingAttemptFieldNumber] = Deciding,
+        [FinishedRunMessage.DecidingAttemptFieldNumber] = DecidingAttemptShape,
     };
 
-    private MessageShape Record => new(Last(0, 22, 26, 29, 30, 33), unused: [15])
+    private MessageShape TaskDefinitionShape => new(
+        LastByRelease(
+            (V02, TaskDefinition.NoAlertFieldNumber),
+            (V03, TaskDefinition.SetFieldNumber),
+            (V04, TaskDefinition.OkStatusFieldNumber),
+            (V05, TaskDefinition.AsyncMustReportFieldNumber),
+            (V07, TaskDefinition.RetryForMsFieldNumber)),
+        unused: UnusedInDefinition)
     {
-        [TaskRecordMessage.DefinitionFieldNumber] = Definition,
-        [TaskRecordMessage.OpenRunFieldNumber] = OpenRun,
-        [TaskRecordMessage.LastRunFieldNumber] = FinishedRun,
-        [TaskRecordMessage.MoreRunsFieldNumber] = OpenRun,
-        [TaskRecordMessage.EarlierRunsFieldNumber] = new(1) { [RunHistoryMessage.RunsFieldNumber] = FinishedRun },
-        [TaskRecordMessage.PlanFieldNumber] = Plan,
-        [TaskRecordMessage.OpenFailureFieldNumber] = FinishedRun,
-        [TaskRecordMessage.LedgerFieldNumber] = new(Last(0, 0, 9, 11)),
-        [TaskRecordMessage.PauseFieldNumber] = new(Last(0, 0, 4, 4, 5)),
-        [TaskRecordMessage.TakenTimesFieldNumber] = new(2),
-        [TaskRecordMessage.SettledTimesFieldNumber] = new(4)
+        [TaskDefinition.TypeFieldNumber] = new(last: (int)TaskType.OneShot),
+        [TaskDefinition.FormatFieldNumber] = FormatText,
+        [TaskDefinition.TimezoneFieldNumber] = TimezoneText,
+        [TaskDefinition.BodyFieldNumber] = BodyText,
+        [TaskDefinition.ExpectFieldNumber] = ExpectText,
+        [TaskDefinition.HeadersFieldNumber] = new(last: Header.ValueFieldNumber),
+        [TaskDefinition.MisfireFieldNumber] = new(last: (int)Misfire.FireAll),
+        [TaskDefinition.TagsFieldNumber] = new(last: Tag.ValueFieldNumber),
+        [TaskDefinition.OverlapFieldNumber] = new(last: (int)Overlap.Allow),
+    };
+
+    private MessageShape OpenRunShape => new(LastByRelease(
+        (V03, OpenRunMessage.AfterRunFieldNumber),
+        (V04, OpenRunMessage.HeldFieldNumber),
+        (V05, OpenRunMessage.MarksFieldNumber),
+        (V07, OpenRunMessage.UnreportedFieldNumber)))
+    {
+        [OpenRunMessage.ClaimedByFieldNumber] = SessionShape,
+        [OpenRunMessage.LastAttemptFieldNumber] = FinishedRunShape,
+        [OpenRunMessage.JobFieldNumber] = new(LastByRelease(
+            (V03, LongJobMessage.StoppingFieldNumber),
+            (V04, LongJobMessage.InDoubtFieldNumber),
+            (V05, LongJobMessage.LogFieldNumber))),
+        [OpenRunMessage.DecidingAttemptFieldNumber] = DecidingAttemptShape,
+    };
+
+    private MessageShape TaskRecordShape => new(
+        LastByRelease(
+            (V03, TaskRecordMessage.PlanFieldNumber),
+            (V04, TaskRecordMessage.PauseFieldNumber),
+            (V05, TaskRecordMessage.OwnBodiesFieldNumber),
+            (V06, TaskRecordMessage.BackfillFieldNumber),
+            (V07, TaskRecordMessage.FormerNameFieldNumber)),
+        unused: UnusedInRecord)
+    {
+        [TaskRecordMessage.DefinitionFieldNumber] = TaskDefinitionShape,
+        [TaskRecordMessage.OpenRunFieldNumber] = OpenRunShape,
+        [TaskRecordMessage.LastRunFieldNumber] = FinishedRunShape,
+        [TaskRecordMessage.MoreRunsFieldNumber] = OpenRunShape,
+        [TaskRecordMessage.EarlierRunsFieldNumber] = new(last: RunHistoryMessage.RunsFieldNumber)
         {
-            [SettledTimesMessage.DoneFieldNumber] = new(3),
-            [SettledTimesMessage.DismissedFieldNumber] = new(3),
-            [SettledTimesMessage.ForgottenFieldNumber] = new(2),
-            [SettledTimesMessage.ExtraFieldNumber] = new(3),
+            [RunHistoryMessage.RunsFieldNumber] = FinishedRunShape,
         },
-        [TaskRecordMessage.OwnBodiesFieldNumber] = new(3) { [OwnBodyMessage.FailureFieldNumber] = FinishedRun },
-        [TaskRecordMessage.BackfillFieldNumber] = new(4)
+        [TaskRecordMessage.PlanFieldNumber] = CalendarPlanShape,
+        [TaskRecordMessage.OpenFailureFieldNumber] = FinishedRunShape,
+        [TaskRecordMessage.LedgerFieldNumber] = new(LastByRelease(
+            (V04, LedgerMessage.DebtsFieldNumber),
+            (V05, LedgerMessage.SkipUntilMsFieldNumber))),
+        [TaskRecordMessage.PauseFieldNumber] = new(LastByRelease(
+            (V04, PauseMessage.NoteFieldNumber),
+            (V06, PauseMessage.UntilMsFieldNumber))),
+        [TaskRecordMessage.TakenTimesFieldNumber] = new(last: TimeRange.LastMsFieldNumber),
+        [TaskRecordMessage.SettledTimesFieldNumber] = new(last: SettledTimesMessage.ExtraFieldNumber)
         {
-            [BackfillStateMessage.StoppedRunFieldNumber] = FinishedRun,
-            [BackfillStateMessage.BackfillsFieldNumber] = BackfillPlan,
+            [SettledTimesMessage.DoneFieldNumber] = new(last: EvenTimes.MoreFieldNumber),
+            [SettledTimesMessage.DismissedFieldNumber] = new(last: EvenTimes.MoreFieldNumber),
+            [SettledTimesMessage.ForgottenFieldNumber] = new(last: TimeRange.LastMsFieldNumber),
+            [SettledTimesMessage.ExtraFieldNumber] = new(last: EvenTimes.MoreFieldNumber),
+        },
+        [TaskRecordMessage.OwnBodiesFieldNumber] = new(last: OwnBodyMessage.FailureFieldNumber)
+        {
+            [OwnBodyMessage.FailureFieldNumber] = FinishedRunShape,
+        },
+        [TaskRecordMessage.BackfillFieldNumber] = new(last: BackfillStateMessage.BackfillsFieldNumber)
+        {
+            [BackfillStateMessage.StoppedRunFieldNumber] = FinishedRunShape,
+            [BackfillStateMessage.BackfillsFieldNumber] = BackfillShape,
         },
     };
 
-    private MessageShape RestoredItem => new(Last(0, 4, 5))
+    private MessageShape RestoreItemShape => new(LastByRelease(
+        (V03, RestoreItem.CalendarFieldNumber),
+        (V04, RestoreItem.ChangeFieldNumber)))
     {
-        [RestoreItem.TaskFieldNumber] = Record,
-        [RestoreItem.QueueFieldNumber] = new(5),
-        [RestoreItem.FailureFieldNumber] = new(Last(0, 2, 3, 4))
+        [RestoreItem.TaskFieldNumber] = TaskRecordShape,
+        [RestoreItem.QueueFieldNumber] = new(last: QueueMessage.WaitingFieldNumber),
+        [RestoreItem.FailureFieldNumber] = new(LastByRelease(
+            (V03, RestoreFailure.UnrepeatedFieldNumber),
+            (V04, RestoreFailure.ForgottenUntilMsFieldNumber),
+            (V05, RestoreFailure.MayReplaceFieldNumber)))
         {
-            [RestoreFailure.FailedFieldNumber] = new(3)
+            [RestoreFailure.FailedFieldNumber] = new(last: FailedRun.RunFieldNumber)
             {
-                [FailedRun.DefinitionFieldNumber] = Definition,
-                [FailedRun.RunFieldNumber] = FinishedRun,
+                [FailedRun.DefinitionFieldNumber] = TaskDefinitionShape,
+                [FailedRun.RunFieldNumber] = FinishedRunShape,
             },
         },
-        [RestoreItem.CalendarFieldNumber] = Calendar,
-        [RestoreItem.ChangeFieldNumber] = new(Last(0, 0, 2, 3))
+        [RestoreItem.CalendarFieldNumber] = CalendarShape,
+        [RestoreItem.ChangeFieldNumber] = new(LastByRelease(
+            (V04, RestoreChange.HasForgottenFieldNumber),
+            (V05, RestoreChange.GapsFieldNumber)))
         {
-            [RestoreChange.GapsFieldNumber] = new(2),
-            [RestoreChange.EntryFieldNumber] = new(Last(0, 0, 22, 23))
+            [RestoreChange.GapsFieldNumber] = new(last: JournalGap.UntilMsFieldNumber),
+            [RestoreChange.EntryFieldNumber] = new(LastByRelease(
+                (V04, ChangeEntry.IsJsonFieldNumber),
+                (V05, ChangeEntry.NamesFieldNumber)))
             {
-                [ChangeEntry.ActionFieldNumber] = new(Last(0, 0, 10, 14, 16)),
-                [ChangeEntry.KindFieldNumber] = new(Last(0, 0, 2, 3)),
-                [ChangeEntry.LongValuesFieldNumber] = new(3),
+                [ChangeEntry.ActionFieldNumber] = new(LastByRelease(
+                    (V04, (int)ChangeAction.Apply),
+                    (V05, (int)ChangeAction.Lead),
+                    (V06, (int)ChangeAction.Recover))),
+                [ChangeEntry.KindFieldNumber] = new(LastByRelease(
+                    (V04, (int)ChangeKind.Calendar),
+                    (V05, (int)ChangeKind.Node))),
+                [ChangeEntry.LongValuesFieldNumber] = new(last: LongValue.AfterFieldNumber),
             },
         },
     };
 
-    /// <param name="command">An encoded TaskCommand.</param>
+    /// <summary>Whether the release understands everything in an encoded TaskCommand.</summary>
     public bool Include(ReadOnlySpan<byte> command) => _command.Fits(command);
 
-    private static MessageShape Text(Func<string, bool> isNew) => new(0) { IsNewText = isNew };
+    private static MessageShape Text(Func<string, bool> isNew) => new(last: 0) { IsNewText = isNew };
 
-    private uint Last(params ReadOnlySpan<uint> byRelease) =>
-        byRelease[Math.Min(_release - 2, byRelease.Length - 1)];
-
-    private MessageShape Command(MessageShape? batch) =>
-        new(
-            Last(21, 36, 41, 42, 45),
-            unused: Is02 ? [12, 13, 15, 18, 19] : [12, 13, 18, 19, 23, 25, 28, 29, 30, 31, 34, 35])
+    /// <summary>
+    /// The number of the last field or value that this release had. A row holds from its release on, until the next
+    /// row. Returns 0 for a release before the first row, which did not have the message.
+    /// </summary>
+    private int LastByRelease(params ReadOnlySpan<(ClusterVersion Since, int Last)> rows)
+    {
+        var last = 0;
+        foreach (var row in rows)
         {
-            [TaskCommand.CreateFieldNumber] = new(1)
+            if (row.Since <= _release)
+                last = row.Last;
+        }
+
+        return last;
+    }
+
+    private MessageShape TaskCommandShape(MessageShape? batch) => new(
+        LastByRelease(
+            (V02, TaskCommand.AlertFieldNumber),
+            (V03, TaskCommand.BatchFieldNumber),
+            (V04, TaskCommand.AuthorFieldNumber),
+            (V05, TaskCommand.NodeFieldNumber),
+            (V06, TaskCommand.CancelBackfillFieldNumber)),
+        unused: UnusedCommands)
+    {
+        [TaskCommand.CreateFieldNumber] = new(last: CreateTasks.TasksFieldNumber)
+        {
+            [CreateTasks.TasksFieldNumber] = new(LastByRelease(
+                (V02, CreateTask.MostDelayMsFieldNumber),
+                (V03, CreateTask.PlanFieldNumber),
+                (V07, CreateTask.FormerNameFieldNumber)))
             {
-                [CreateTasks.TasksFieldNumber] = new(Last(4, 5, 5, 5, 5, 6))
+                [CreateTask.DefinitionFieldNumber] = TaskDefinitionShape,
+                [CreateTask.PlanFieldNumber] = CalendarPlanShape,
+            },
+        },
+        [TaskCommand.DeleteFieldNumber] = new(last: DeleteTask.NameFieldNumber),
+        [TaskCommand.ClaimFieldNumber] = new(LastByRelease(
+            (V02, ClaimRuns.WaitsFieldNumber),
+            (V05, ClaimRuns.TargetWaitsFieldNumber)))
+        {
+            [ClaimRuns.SessionFieldNumber] = SessionShape,
+            [ClaimRuns.ClaimsFieldNumber] = new(LastByRelease(
+                (V02, ClaimRun.SendingFieldNumber),
+                (V03, ClaimRun.DropsQueuedFieldNumber),
+                (V04, ClaimRun.OwedFieldNumber)))
+            {
+                [ClaimRun.ActionFieldNumber] = new(LastByRelease(
+                    (V02, (int)ClaimAction.GiveUp),
+                    (V03, (int)ClaimAction.Replan),
+                    (V04, (int)ClaimAction.SkipWaiting),
+                    (V07, (int)ClaimAction.KeepFailed))),
+                [ClaimRun.ReasonFieldNumber] = new(LastByRelease(
+                    (V02, (int)SkipReason.End),
+                    (V03, (int)SkipReason.Calendar),
+                    (V04, (int)SkipReason.NewSchedule),
+                    (V05, (int)SkipReason.Dismissed))),
+                [ClaimRun.PlanFieldNumber] = CalendarPlanShape,
+                [ClaimRun.OwedFieldNumber] = OwedTimesShape,
+            },
+            [ClaimRuns.WaitsFieldNumber] = new(last: QueueWait.WaitingFieldNumber),
+            [ClaimRuns.TargetWaitsFieldNumber] = new(last: TargetWait.UntilMsFieldNumber),
+        },
+        [TaskCommand.FinishFieldNumber] = new(last: FinishAttempts.AttemptsFieldNumber)
+        {
+            [FinishAttempts.SessionFieldNumber] = SessionShape,
+            [FinishAttempts.AttemptsFieldNumber] = new(LastByRelease(
+                (V02, FinishAttempt.AnswerFieldNumber),
+                (V03, FinishAttempt.InDoubtFieldNumber),
+                (V04, FinishAttempt.WorkFieldNumber),
+                (V05, FinishAttempt.AddressFieldNumber)))
+            {
+                [FinishAttempt.OutcomeFieldNumber] = new(LastByRelease(
+                    (V02, (int)AttemptOutcome.Returned),
+                    (V03, (int)AttemptOutcome.Accepted))),
+            },
+        },
+        [TaskCommand.RenewFieldNumber] = new(LastByRelease(
+            (V02, RenewSession.DiskFullFieldNumber),
+            (V05, RenewSession.YieldsToFieldNumber)))
+        {
+            [RenewSession.SessionFieldNumber] = SessionShape,
+        },
+        [TaskCommand.PauseFieldNumber] = new(LastByRelease(
+            (V02, PauseTask.NameFieldNumber),
+            (V06, PauseTask.UntilMsFieldNumber))),
+        [TaskCommand.ResumeFieldNumber] = new(LastByRelease(
+            (V02, ResumeTask.NowMsFieldNumber),
+            (V03, ResumeTask.PlanFieldNumber),
+            (V04, ResumeTask.PauseMsFieldNumber)))
+        {
+            [ResumeTask.PlanFieldNumber] = CalendarPlanShape,
+            [ResumeTask.SkippedFieldNumber] = SkippedTimesShape,
+            [ResumeTask.OwedFieldNumber] = OwedTimesShape,
+        },
+        [TaskCommand.RunFieldNumber] = new(LastByRelease(
+            (V02, RunTask.OffScheduleFieldNumber),
+            (V05, RunTask.HadOwnBodyFieldNumber),
+            (V07, RunTask.ExtraFieldNumber))),
+        [TaskCommand.UpdateFieldNumber] = new(LastByRelease(
+            (V02, UpdateTask.DropsQueuedFieldNumber),
+            (V03, UpdateTask.UsedMsFieldNumber),
+            (V04, UpdateTask.OwedFieldNumber),
+            (V05, UpdateTask.CorrectedMsFieldNumber),
+            (V06, UpdateTask.KeepsDayFieldNumber),
+            (V07, UpdateTask.ComingFieldNumber)))
+        {
+            [UpdateTask.DefinitionFieldNumber] = TaskDefinitionShape,
+            [UpdateTask.PlanFieldNumber] = CalendarPlanShape,
+            [UpdateTask.SkippedFieldNumber] = SkippedTimesShape,
+            [UpdateTask.OwedFieldNumber] = OwedTimesShape,
+            [UpdateTask.ComingFieldNumber] = OwedTimesShape,
+        },
+        [TaskCommand.EndFieldNumber] = new(last: EndSession.ProposedFieldNumber)
+        {
+            [EndSession.SessionFieldNumber] = SessionShape,
+        },
+        [TaskCommand.DrainFieldNumber] = new(last: DrainSession.RenewalsFieldNumber),
+        [TaskCommand.ImportFieldNumber] = new(last: ImportTasks.TasksFieldNumber)
+        {
+            [ImportTasks.TasksFieldNumber] = new(last: ImportTask.QueuedDueMsFieldNumber)
+            {
+                [ImportTask.DefinitionFieldNumber] = TaskDefinitionShape,
+                [ImportTask.OpenRunsFieldNumber] = new(last: ImportRun.BodyFieldNumber)
                 {
-                    [CreateTask.DefinitionFieldNumber] = Definition,
-                    [CreateTask.PlanFieldNumber] = Plan,
+                    [ImportRun.BodyFieldNumber] = BodyText,
                 },
             },
-            [TaskCommand.DeleteFieldNumber] = new(2),
-            [TaskCommand.ClaimFieldNumber] = new(Last(4, 4, 4, 5))
+        },
+        [TaskCommand.ReplaceFieldNumber] = new(last: ReplaceTasks.CountersFieldNumber)
+        {
+            [ReplaceTasks.TasksFieldNumber] = new(last: ReplaceTask.EndedFieldNumber)
             {
-                [ClaimRuns.SessionFieldNumber] = Session,
-                [ClaimRuns.ClaimsFieldNumber] = new(Last(12, 15, 17))
-                {
-                    [ClaimRun.ActionFieldNumber] = new(Last(10, 13, 14, 14, 14, 16)),
-                    [ClaimRun.ReasonFieldNumber] = new(Last(4, 5, 8, 9)),
-                    [ClaimRun.PlanFieldNumber] = Plan,
-                    [ClaimRun.OwedFieldNumber] = Owed,
-                },
-                [ClaimRuns.WaitsFieldNumber] = new(2),
-                [ClaimRuns.TargetWaitsFieldNumber] = new(4),
+                [ReplaceTask.RecordFieldNumber] = TaskRecordShape,
+                [ReplaceTask.EndedFieldNumber] = FinishedRunShape,
             },
-            [TaskCommand.FinishFieldNumber] = new(2)
+        },
+        [TaskCommand.SetQueueFieldNumber] = new(last: SetQueue.PausedFieldNumber),
+        [TaskCommand.DeleteQueueFieldNumber] = new(last: DeleteQueue.NameFieldNumber),
+        [TaskCommand.IncidentFieldNumber] = new(LastByRelease(
+            (V02, ReportIncident.DetailFieldNumber),
+            (V06, ReportIncident.IsQuietFieldNumber)))
+        {
+            [ReportIncident.KindFieldNumber] = new(LastByRelease(
+                (V02, (int)IncidentKind.DiskNearlyFull),
+                (V03, (int)IncidentKind.CalendarEnding),
+                (V04, (int)IncidentKind.RunsOutstanding),
+                (V05, (int)IncidentKind.MemoryNearlyFull),
+                (V06, (int)IncidentKind.Finding))),
+        },
+        [TaskCommand.AlertFieldNumber] = new(LastByRelease(
+            (V02, RecordAlert.ConfiguredFieldNumber),
+            (V05, RecordAlert.WaitMsFieldNumber))),
+        [TaskCommand.RaiseFieldNumber] = new(LastByRelease(
+            (V03, RaiseVersion.VersionFieldNumber),
+            (V06, RaiseVersion.NowMsFieldNumber))),
+        [TaskCommand.RestoreFieldNumber] = new(LastByRelease(
+            (V03, Restore.ShowsHistoryFieldNumber),
+            (V05, Restore.ExpectedFieldNumber)))
+        {
+            [Restore.ItemsFieldNumber] = RestoreItemShape,
+            [Restore.ExpectedFieldNumber] = ExpectedTaskShape,
+        },
+        [TaskCommand.ReportFieldNumber] = new(LastByRelease(
+            (V03, ReportRun.ExpireAtMsFieldNumber),
+            (V05, ReportRun.LogFieldNumber)))
+        {
+            [ReportRun.StatusFieldNumber] = new(last: (int)ReportStatus.Failed),
+        },
+        [TaskCommand.CancelFieldNumber] = new(last: CancelRun.ExpireAtMsFieldNumber),
+        [TaskCommand.SetCalendarFieldNumber] = CalendarShape,
+        [TaskCommand.DeleteCalendarFieldNumber] = new(last: DeleteCalendar.NameFieldNumber),
+        [TaskCommand.BatchFieldNumber] = batch,
+        [TaskCommand.RetryFieldNumber] = new(LastByRelease(
+            (V04, RetryRun.NowMsFieldNumber),
+            (V05, RetryRun.UnlessSettledFieldNumber))),
+        [TaskCommand.WatchFieldNumber] = new(last: WatchDebts.TasksFieldNumber)
+        {
+            [WatchDebts.TasksFieldNumber] = new(last: WatchTask.NextOwedMsFieldNumber)
             {
-                [FinishAttempts.SessionFieldNumber] = Session,
-                [FinishAttempts.AttemptsFieldNumber] = new(Last(14, 15, 17, 18))
-                {
-                    [FinishAttempt.OutcomeFieldNumber] = new(Last(5, 6)),
-                },
+                [WatchTask.OwedFieldNumber] = OwedTimesShape,
             },
-            [TaskCommand.RenewFieldNumber] = new(Last(14, 14, 14, 15)) { [RenewSession.SessionFieldNumber] = Session },
-            [TaskCommand.PauseFieldNumber] = new(Last(2, 2, 2, 2, 3)),
-            [TaskCommand.ResumeFieldNumber] = new(Last(8, 9, 12))
-            {
-                [ResumeTask.PlanFieldNumber] = Plan,
-                [ResumeTask.SkippedFieldNumber] = Skipped,
-                [ResumeTask.OwedFieldNumber] = Owed,
-            },
-            [TaskCommand.RunFieldNumber] = new(Last(8, 8, 8, 11, 11, 12)),
-            [TaskCommand.UpdateFieldNumber] = new(Last(7, 9, 13, 14, 16, 18))
-            {
-                [UpdateTask.DefinitionFieldNumber] = Definition,
-                [UpdateTask.PlanFieldNumber] = Plan,
-                [UpdateTask.SkippedFieldNumber] = Skipped,
-                [UpdateTask.OwedFieldNumber] = Owed,
-                [UpdateTask.ComingFieldNumber] = Owed,
-            },
-            [TaskCommand.EndFieldNumber] = new(2) { [EndSession.SessionFieldNumber] = Session },
-            [TaskCommand.DrainFieldNumber] = new(2),
-            [TaskCommand.ImportFieldNumber] = new(1)
-            {
-                [ImportTasks.TasksFieldNumber] = new(12)
-                {
-                    [ImportTask.DefinitionFieldNumber] = Definition,
-                    [ImportTask.OpenRunsFieldNumber] = new(8) { [ImportRun.BodyFieldNumber] = Body },
-                },
-            },
-            [TaskCommand.ReplaceFieldNumber] = new(3)
-            {
-                [ReplaceTasks.TasksFieldNumber] = new(2)
-                {
-                    [ReplaceTask.RecordFieldNumber] = Record,
-                    [ReplaceTask.EndedFieldNumber] = FinishedRun,
-                },
-            },
-            [TaskCommand.SetQueueFieldNumber] = new(4),
-            [TaskCommand.DeleteQueueFieldNumber] = new(1),
-            [TaskCommand.IncidentFieldNumber] = new(Last(6, 6, 6, 6, 7))
-            {
-                [ReportIncident.KindFieldNumber] = new(Last(5, 6, 7, 11, 12)),
-            },
-            [TaskCommand.AlertFieldNumber] = new(Last(6, 6, 6, 8)),
-            [TaskCommand.RaiseFieldNumber] = new(Last(1, 1, 1, 1, 2)),
-            [TaskCommand.RestoreFieldNumber] = new(Last(0, 2, 2, 3))
-            {
-                [Restore.ItemsFieldNumber] = RestoredItem,
-                [Restore.ExpectedFieldNumber] = Expected,
-            },
-            [TaskCommand.ReportFieldNumber] = new(Last(0, 8, 8, 10)) { [ReportRun.StatusFieldNumber] = new(3) },
-            [TaskCommand.CancelFieldNumber] = new(4),
-            [TaskCommand.SetCalendarFieldNumber] = Calendar,
-            [TaskCommand.DeleteCalendarFieldNumber] = new(1),
-            [TaskCommand.BatchFieldNumber] = batch,
-            [TaskCommand.RetryFieldNumber] = new(Last(0, 0, 4, 5)),
-            [TaskCommand.WatchFieldNumber] = new(2)
-            {
-                [WatchDebts.TasksFieldNumber] = new(4) { [WatchTask.OwedFieldNumber] = Owed },
-            },
-            [TaskCommand.DismissFieldNumber] = new(Last(0, 0, 6, 9, 10, 11))
-            {
-                [DismissRun.OwedFieldNumber] = Owed,
-                [DismissRun.ComingFieldNumber] = Owed,
-            },
-            [TaskCommand.RemindFieldNumber] = new(2),
-            [TaskCommand.AuthorFieldNumber] = new(7),
-            [TaskCommand.NodeFieldNumber] = new(5) { [ChangeNode.ActionFieldNumber] = new(Last(0, 0, 0, 14, 16)) },
-            [TaskCommand.SettleFieldNumber] = new(Last(1, 1, 1, 1, 1, 2)) { [SettleLoss.BackupFieldNumber] = new(2) },
-            [TaskCommand.BackfillFieldNumber] = new(4)
-            {
-                [StartBackfill.BackfillFieldNumber] = BackfillPlan,
-                [StartBackfill.ExpectedFieldNumber] = Expected,
-            },
-            [TaskCommand.CancelBackfillFieldNumber] = new(3),
-        };
+        },
+        [TaskCommand.DismissFieldNumber] = new(LastByRelease(
+            (V04, DismissRun.OwedFieldNumber),
+            (V05, DismissRun.AheadFieldNumber),
+            (V06, DismissRun.RunsFollowersFieldNumber),
+            (V07, DismissRun.ComingFieldNumber)))
+        {
+            [DismissRun.OwedFieldNumber] = OwedTimesShape,
+            [DismissRun.ComingFieldNumber] = OwedTimesShape,
+        },
+        [TaskCommand.RemindFieldNumber] = new(last: RemindIncidents.NewsFieldNumber),
+        [TaskCommand.AuthorFieldNumber] = new(last: Author.IsMemoryShortFieldNumber),
+        [TaskCommand.NodeFieldNumber] = new(last: ChangeNode.IsWithdrawnFieldNumber)
+        {
+            [ChangeNode.ActionFieldNumber] = new(LastByRelease(
+                (V05, (int)ChangeAction.Lead),
+                (V06, (int)ChangeAction.Recover))),
+        },
+        [TaskCommand.SettleFieldNumber] = new(LastByRelease(
+            (V06, SettleLoss.ClusterFieldNumber),
+            (V07, SettleLoss.BackupFieldNumber)))
+        {
+            [SettleLoss.BackupFieldNumber] = new(last: RestoredBackup.LostFieldNumber),
+        },
+        [TaskCommand.BackfillFieldNumber] = new(last: StartBackfill.ExpectedFieldNumber)
+        {
+            [StartBackfill.BackfillFieldNumber] = BackfillShape,
+            [StartBackfill.ExpectedFieldNumber] = ExpectedTaskShape,
+        },
+        [TaskCommand.CancelBackfillFieldNumber] = new(last: CancelBackfill.PlanFieldNumber),
+    };
 }

@@ -15,9 +15,12 @@ internal static partial class TextsOf02
 
     private static readonly string[] DateFormats = ["yyyy-MM-dd'T'HH:mm:ss.FFFFFFFK", "yyyy-MM-dd'T'HH:mmK"];
 
-    public static bool IsNewFormat(string format) =>
-        format.Length > 0 && !TimestampOrDelay().IsMatch(format) && !IsDate(format)
-        && (TextsOf04.IsNewFormat(format) || ScheduleParser.HasNewSyntax(format));
+    public static bool IsNewFormat(string format)
+    {
+        if (format.Length == 0 || TimestampOrDelay().IsMatch(format) || IsDate(format))
+            return false;
+        return TextsOf04.IsNewFormat(format) || ScheduleParser.HasNewSyntax(format);
+    }
 
     /// <summary>0.2 has no built-in zones. It asks .NET, which knows only the files of this machine.</summary>
     public static bool IsNewTimezone(string timezone) =>
