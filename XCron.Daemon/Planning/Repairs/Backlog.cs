@@ -6,12 +6,20 @@ using XCron.Daemon.State.Tables;
 
 namespace XCron.Daemon.Planning.Repairs;
 
-/// <summary>Why a task in order is behind, for people. It needs time zones, so the applier does not use it.</summary>
-/// <param name="Root">The one time that holds back all others. It can be another task's.</param>
-/// <param name="Time">Its account; null if its task is missing.</param>
-/// <param name="Waiting">How many due times of the task's chain wait behind it.</param>
+/// <summary>
+/// Explains to people why a task with in_order is behind: which time blocks the task, and how many times wait. It needs
+/// time zones, so the applier does not use it.
+/// </summary>
+/// <remarks>
+/// Monday's run of "export" has failed, and "pay" needs "export". On Tuesday, the root of the backlog of "pay" is
+/// Monday's time of "export". Monday and Tuesday of "pay" wait behind it.
+/// </remarks>
+/// <param name="Root">The time that holds back all others. It can belong to another task.</param>
+/// <param name="Time">The account of that time. Null if the task that is needed does not exist.</param>
+/// <param name="Waiting">How many due times of the task's chain wait behind the root.</param>
 internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
 {
+    /// <summary>Why the root has not succeeded. Null if its task does not exist.</summary>
     public DebtCause? Cause =>
         Root.Task is { } task ? DebtCauses.Of(task, Time!.Debt ?? new(Time.ScheduledMs, 0)) : null;
 
@@ -21,11 +29,14 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         null or DebtCause.Paused or DebtCause.Failed or DebtCause.Skipped or DebtCause.Cancelled => true,
         DebtCause.Running => false,
 
-        // A time can be owed although it never had a run, and none is to come.
+        // A person must also act if no run of the time is open or to come, or if the queue is paused.
         _ => Repair.For(Time!) is Repair.Retry or Repair.MakeUp || Root.Task!.Queue is { Limits.IsPaused: true },
     };
 
-    /// <summary>Null if the task is not in order, if nothing waits or has gone wrong, or behind a backfill.</summary>
+    /// <summary>
+    /// Returns null if the task is not in order, if nothing waits and nothing has gone wrong, or if the task only waits
+    /// for a backfill.
+    /// </summary>
     public static Backlog? Of(TaskRecord task, ITaskReader state, long nowMs)
     {
         var order = state.Order;
@@ -34,22 +45,24 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         if (first.Task!.IsAboutToSkip(first.ScheduledMs) && CountDue(first.Task, state, nowMs) == 0)
             return null;
 
-        // Only an import can have made a cycle.
-        var root = first;
-        var seen = new HashSet<(TaskId, long)>();
-        while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs))
-            && (order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, state)) is { } earlier)
-            root = earlier;
+        var root = FindRoot(first, order, state);
         if (root.IsBackfill)
             return null;
 
-        // The first unsettled time of the chain waits too, unless it is the root.
-        var head = order.FirstOf(task);
-        var waiting = CountDue(head, state, nowMs) + (ReferenceEquals(root, first) ? 0 : 1)
-            - (first.Task.Id == head.Id && head.IsStillDue(first.ScheduledMs) ? 1 : 0);
+        var firstStep = order.FirstOf(task);
+        var waiting = CountDue(firstStep, state, nowMs);
+
+        // The first unsettled time of the chain waits too, unless it is the root. It must not be counted twice.
+        if (!ReferenceEquals(root, first))
+            waiting++;
+        var isFirstAmongDue = first.Task.Id == firstStep.Id && firstStep.IsStillDue(first.ScheduledMs);
+        if (isFirstAmongDue)
+            waiting--;
+
         var time = root.Task is null ? null : new TaskAccount(root.Task, state.Failures).At(root.ScheduledMs);
         var backlog = new Backlog(root, time, Math.Max(0, waiting));
-        return waiting > 0 || backlog.NeedsPerson || time!.Result is not null ? backlog : null;
+        var isWorthShowing = waiting > 0 || backlog.NeedsPerson || time!.Result is not null;
+        return isWorthShowing ? backlog : null;
     }
 
     /// <summary>How many times have come that the schedule has yet to send.</summary>
@@ -60,24 +73,54 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         var afterMs = Math.Max(task.NextDueMs - 1, account.DismissedUntilMs);
         if (task.NextDueMs != 0 && afterMs < nowMs)
         {
-            // After a change of the hour, the next due time can be none of the schedule's.
+            // The next due time is counted separately. After a change of the hour, the schedule may not have it.
             var due = new ScheduleCache().FindDueTimes(task, state.Calendars);
-            count += (afterMs < task.NextDueMs ? 1 : 0) + (due?.Count(Math.Max(afterMs, task.NextDueMs), nowMs) ?? 0)
-                - account.Debts.Count(debt => debt.State == DebtState.Dismissed
-                    && afterMs < debt.ScheduledMs && debt.ScheduledMs <= nowMs);
+            if (afterMs < task.NextDueMs)
+                count++;
+            count += due?.Count(Math.Max(afterMs, task.NextDueMs), nowMs) ?? 0;
+            count -= account.Debts.Count(debt =>
+                debt.State == DebtState.Dismissed && afterMs < debt.ScheduledMs && debt.ScheduledMs <= nowMs);
         }
 
         var maxRuns = task.Definition.Terms.MaxRuns;
-        return Math.Max(0, maxRuns == 0 ? count : Math.Min(count, maxRuns - task.CountedRuns));
+        if (maxRuns != 0)
+            count = Math.Min(count, maxRuns - task.CountedRuns);
+        return Math.Max(0, count);
+    }
+
+    /// <summary>
+    /// Follows each hold to the time that it waits for, until it reaches a time that waits for nothing.
+    /// </summary>
+    private static Hold FindRoot(Hold first, Order order, ITaskReader state)
+    {
+        var root = first;
+
+        // The set ends the loop in a cycle, which only an import can have made.
+        var seen = new HashSet<(TaskId, long)>();
+        while (root.Task is { } holder && seen.Add((holder.Id, root.ScheduledMs)))
+        {
+            var earlier = order.HoldOf(holder, root.ScheduledMs) ?? RunBefore(holder, root.ScheduledMs, state);
+            if (earlier is null)
+                break;
+            root = earlier;
+        }
+
+        return root;
     }
 
     /// <summary>
     /// The open run of an earlier step that this step waits for, or null. <see cref="Order.HoldOf"/> does not find it,
     /// because it belongs to the same time.
     /// </summary>
-    private static Hold? RunBefore(TaskRecord task, long timeMs, ITaskReader state) =>
-        task is { IsInOrder: true, IsFollower: true } && new TaskAccount(task, state.Failures).At(timeMs).Latest is null
-        && state.Order.Up(task).FirstOrDefault(one => one.Runs.FindAt(timeMs) is { HasOwnBody: false }) is { } before
-            ? new Hold(before.Definition.Name, before, timeMs, IsNeed: false)
-            : null;
+    private static Hold? RunBefore(TaskRecord task, long timeMs, ITaskReader state)
+    {
+        if (task is not { IsInOrder: true, IsFollower: true })
+            return null;
+        var hasOwnRun = new TaskAccount(task, state.Failures).At(timeMs).Latest is not null;
+        if (hasOwnRun)
+            return null;
+
+        var before = state.Order.Up(task).FirstOrDefault(step => step.Runs.FindAt(timeMs) is { HasOwnBody: false });
+        return before is null ? null : new Hold(before.Definition.Name, before, timeMs, IsNeed: false);
+    }
 }

@@ -10,49 +10,57 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Planning.Repairs;
 
-/// <summary>Says why a due time has not succeeded. The cause changes with the task, so it is not stored.</summary>
+/// <summary>
+/// Says why a due time has not succeeded, for the API and for alerts. The cause changes with the task, so it is
+/// computed and not stored.
+/// </summary>
 internal static class DebtCauses
 {
     /// <summary>How many of the oldest times a description names, beside the newest.</summary>
     private const int MaxNamed = 4;
 
-    /// <summary>Like <see cref="Of"/>, but also knows what a time waits for in its order.</summary>
+    /// <summary>
+    /// Like <see cref="Of"/>, but also knows the holds of a task with in_order. If Tuesday waits because Monday has
+    /// failed, the cause for Tuesday is <see cref="DebtCause.EarlierRun"/>.
+    /// </summary>
     public static DebtCause CauseOf(this Order order, TaskRecord task, Debt debt)
     {
         var cause = Of(task, debt);
-        if (cause is DebtCause.Late or DebtCause.Queue or DebtCause.Retrying
-            && order.HoldOf(task, debt.ScheduledMs) is { } hold)
+        var mayBeHeld = cause is DebtCause.Late or DebtCause.Queue or DebtCause.Retrying;
+        if (mayBeHeld && order.HoldOf(task, debt.ScheduledMs) is { } hold)
             return hold.IsNeed ? DebtCause.Needs : DebtCause.EarlierRun;
+        if (cause != DebtCause.Late || !task.IsInOrder)
+            return cause;
 
-        // An extra run goes first, also between its attempts.
-        return cause == DebtCause.Late && task.IsInOrder && order.NextStart(task).Run is { IsRetrying: true } extra
-            && extra.ScheduledMs != debt.ScheduledMs
-                ? DebtCause.EarlierRun
-                : cause;
+        // An extra run goes first, so the time also waits between the attempts of that run.
+        var nextRun = order.NextStart(task).Run;
+        var waitsForExtraRun = nextRun is { IsRetrying: true } && nextRun.ScheduledMs != debt.ScheduledMs;
+        return waitsForExtraRun ? DebtCause.EarlierRun : cause;
     }
 
-    public static DebtCause Of(TaskRecord task, Debt debt) => task.Runs.FindAt(debt.ScheduledMs) is { } run
-        ? run.IsHeldBy(task.Phase == TaskPhase.Paused) ? DebtCause.Paused : run.State switch
-        {
-            RunState.NotBegun or RunState.GivenBack => OfWaiting(task, isPaused: false, run),
-            RunState.Claimed => run.Failures > 0 ? DebtCause.Retrying : DebtCause.Running,
-            RunState.AwaitingRetry => DebtCause.Retrying,
-            RunState.Accepted => DebtCause.Running,
-            RunState.Stopping => DebtCause.Cancelled,
-        }
-        : debt.Status switch
+    public static DebtCause Of(TaskRecord task, Debt debt)
+    {
+        var isPaused = task.Phase == TaskPhase.Paused;
+        if (task.Runs.FindAt(debt.ScheduledMs) is { } run)
+            return run.IsHeldBy(isPaused) ? DebtCause.Paused : OfOpenRun(task, run);
+
+        return debt.Status switch
         {
             RunStatus.Failed => DebtCause.Failed,
             RunStatus.Skipped => DebtCause.Skipped,
             RunStatus.Cancelled => DebtCause.Cancelled,
-            _ => OfWaiting(task, task.Phase == TaskPhase.Paused, null),
+            _ when isPaused => DebtCause.Paused,
+            _ => OfWaiting(task, own: null),
         };
+    }
 
-    /// <summary>Since when an open run keeps later ones from starting; the maximum if it does not.</summary>
+    /// <summary>
+    /// Since when an open run keeps later runs from starting. <see cref="long.MaxValue"/> if no run is kept waiting.
+    /// </summary>
     public static long HeldBackSinceMs(TaskRecord task)
     {
         OpenRun[] runs = [.. task.Runs];
-        if (OfWaiting(task, isPaused: false, null) != DebtCause.EarlierRun)
+        if (OfWaiting(task, own: null) != DebtCause.EarlierRun)
             return long.MaxValue;
 
         // With overlap = skip nothing waits, but the history has what was skipped since the run began.
@@ -80,9 +88,12 @@ internal static class DebtCauses
             return "";
         Debt[] debts = [.. ledger.Outstanding];
         Debt[] named = debts.Length > MaxNamed + 1 ? [.. debts[..MaxNamed], debts[^1]] : debts;
-        var text = Wording.Join("; ", "；", named.GroupBy(debt => causeOf(task, debt)).Select(same => new Wording(
-            "{0} ({1})", "{0}（{1}）",
-            string.Join(", ", same.Select(debt => Format(debt.ScheduledMs, zone))), InWords(same.Key))));
+        var groups = named.GroupBy(debt => causeOf(task, debt)).Select(group =>
+        {
+            var times = string.Join(", ", group.Select(debt => Format(debt.ScheduledMs, zone)));
+            return new Wording("{0} ({1})", "{0}（{1}）", times, InWords(group.Key));
+        });
+        var text = Wording.Join("; ", "；", groups);
         var more = ledger.CountOutstanding().Count - named.Length;
         return more <= 0 ? text : new("{0}; and {1} more", "{0}；另有 {1} 次", text, more);
     }
@@ -90,14 +101,25 @@ internal static class DebtCauses
     public static string Format(long unixMs, Zone zone) =>
         zone.ToLocal(unixMs).ToString("yyyy-MM-dd HH:mm:ss zzz", CultureInfo.InvariantCulture);
 
-    private static DebtCause OfWaiting(TaskRecord task, bool isPaused, OpenRun? own)
+    private static DebtCause OfOpenRun(TaskRecord task, OpenRun run) => run.State switch
     {
-        var others = task.Runs.CountUnderWay() - (own is { IsUnderWay: true } ? 1 : 0);
-        return isPaused ? DebtCause.Paused
-            : others >= (task.Definition.Overlap == Overlap.Allow ? OpenRuns.Most : 1)
-                ? DebtCause.EarlierRun
-            : task.Queue is { Limits.AreNone: false } ? DebtCause.Queue
-            : DebtCause.Late;
+        RunState.NotBegun or RunState.GivenBack => OfWaiting(task, run),
+        RunState.Claimed => run.Failures > 0 ? DebtCause.Retrying : DebtCause.Running,
+        RunState.AwaitingRetry => DebtCause.Retrying,
+        RunState.Accepted => DebtCause.Running,
+        RunState.Stopping => DebtCause.Cancelled,
+    };
+
+    /// <summary>Why a time has not started, although no pause holds it back.</summary>
+    /// <param name="task">The task that owes the time.</param>
+    /// <param name="own">The open run of the time, or null if it has none yet.</param>
+    private static DebtCause OfWaiting(TaskRecord task, OpenRun? own)
+    {
+        var othersUnderWay = task.Runs.CountUnderWay() - (own is { IsUnderWay: true } ? 1 : 0);
+        var maxUnderWay = task.Definition.Overlap == Overlap.Allow ? OpenRuns.Most : 1;
+        if (othersUnderWay >= maxUnderWay)
+            return DebtCause.EarlierRun;
+        return task.Queue is { Limits.AreNone: false } ? DebtCause.Queue : DebtCause.Late;
     }
 
     private static Wording InWords(DebtCause cause) => cause switch
@@ -115,6 +137,7 @@ internal static class DebtCauses
     };
 }
 
+/// <summary>Why a due time has not succeeded. <c>DebtCauses.InWords</c> explains each value.</summary>
 internal enum DebtCause
 {
     Paused,

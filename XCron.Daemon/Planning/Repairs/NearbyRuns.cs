@@ -9,55 +9,72 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Planning.Repairs;
 
 /// <summary>
-/// Finds other times of a task that do the same work as one time, or may do it, because the schedule has changed or
-/// a person has acted. It needs time zones, so the applier does not use it. Not thread-safe.
+/// Finds other times of a task that do the same work as a given time, or may do it. That happens after the schedule has
+/// changed, or after a person has acted. <see cref="RepairCheck"/> asks before it allows a repair, so that the work is
+/// not done twice. It needs time zones, so the applier does not use it. Not thread-safe.
 /// </summary>
 internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long nowMs)
 {
     private const long HourMs = 3_600_000;
 
-    /// <summary>A day has 23 hours when summer time begins.</summary>
-    private const long DailyMs = 23 * HourMs;
+    /// <summary>The shortest gap between daily runs. A day has 23 hours when summer time begins.</summary>
+    private const long MinDailyGapMs = 23 * HourMs;
 
-    /// <summary>With shorter gaps between its runs, a task is taken to do the work of one day in each.</summary>
-    private const long WeeklyMs = 6 * 24 * HourMs;
+    /// <summary>
+    /// If runs are at least this far apart, each run is taken to do the work of a week or a month, and not of a day.
+    /// </summary>
+    private const long MinWeeklyGapMs = 6 * 24 * HourMs;
 
-    private TaskRecord Head => field ??= tasks.Order.FirstOf(account.Task);
+    /// <summary>The first task of the chain. Its schedule and time zone hold for all steps.</summary>
+    private TaskRecord FirstStep => field ??= tasks.Order.FirstOf(account.Task);
 
-    private bool HasCron => Head is { IsFollower: false, Definition: { Type: TaskType.Periodic, DelayMs: 0 } first }
-        && !first.IsManual && !ScheduleParser.CountsFromStart(first.Format);
+    /// <summary>Whether the chain runs at fixed times of day, and not by an interval, a delay or by hand.</summary>
+    private bool HasCron =>
+        FirstStep is { IsFollower: false, Definition: { Type: TaskType.Periodic, DelayMs: 0 } definition }
+        && !definition.IsManual
+        && !ScheduleParser.CountsFromStart(definition.Format);
 
-    private Zone Zone => field ??= ZoneCatalog.TryFind(Head.Definition.Terms.Timezone, out var zone) ? zone : Zone.Utc;
+    private Zone Zone =>
+        field ??= ZoneCatalog.TryFind(FirstStep.Definition.Terms.Timezone, out var zone) ? zone : Zone.Utc;
 
-    private Lazy<bool> RunsOnceADay => field ??= new(() => BusinessDays.ZoneOf(Head) is not null);
+    private Lazy<bool> RunsOnceADay => field ??= new(() => BusinessDays.ZoneOf(FirstStep) is not null);
 
-    /// <summary>Returns the next time of today's schedule and calendar, or 0.</summary>
+    /// <summary>Returns the next time by the current schedule and calendar, or 0 if there is none.</summary>
     private Func<long, long> NextAfter => field ??=
-        new ScheduleCache().FindWithCalendar(Head, tasks.Calendars, nowMs) is { } schedule
+        new ScheduleCache().FindWithCalendar(FirstStep, tasks.Calendars, nowMs) is { } schedule
             ? schedule.NextAfter
             : static _ => 0;
 
-    private long[] Named => field ??= [.. account.Times.Append(account.Task.NextDueMs)];
+    /// <summary>The times that the account lists, and the next due time, which can be 0.</summary>
+    private long[] KnownTimes => field ??= [.. account.Times.Append(account.Task.NextDueMs)];
 
     /// <summary>When the chain last got another zone, as far as the journal knows. 0 if it never has.</summary>
-    private Lazy<long> NewZoneMs => field ??= new(() => tasks.Journal.Entries
-        .Where(entry => entry.TaskId == Head.Id.Value).Select(static entry => entry.Decode()).Where(ChangesZone)
-        .Select(static change => change.TimeMs).DefaultIfEmpty().Max());
+    private Lazy<long> ZoneChangedMs => field ??= new(() => tasks.Journal.Entries
+        .Where(entry => entry.TaskId == FirstStep.Id.Value)
+        .Select(static entry => entry.Decode())
+        .Where(ChangesZone)
+        .Select(static change => change.TimeMs)
+        .DefaultIfEmpty()
+        .Max());
 
     /// <summary>
-    /// The run at another hour that stands for the day of this time, or null. That is one that has succeeded, or else
-    /// one that xcron is still to send, or else the last one of the day.
+    /// For a task that runs once a day: the run at another hour that does the work of this time's day, or null. A run
+    /// that has succeeded comes first, then a run that xcron is still to send, then the last later run of the day.
     /// </summary>
+    /// <remarks>
+    /// Monday's run at 02:00 fails, and a person moves the task to 04:00. That run succeeds on the same Monday. It is
+    /// the result for 02:00, because a retry of 02:00 would do Monday's work again.
+    /// </remarks>
     public TimeAccount? OfSameDay(TimeAccount time)
     {
-        if (!SettledRules.AreKeptBy(account.Task) || !IsOfSomeSchedule(time) || !HasCron)
+        if (!SettledRules.AreKeptBy(account.Task) || !IsScheduledWork(time) || !HasCron)
             return null;
 
         var day = Zone.DateOf(time.ScheduledMs);
         var firstMs = Zone.StartOf(day);
         var lastMs = Zone.EndOf(day);
-        var others = Between(firstMs, lastMs).Concat(ComingFromEarlierSteps(time, lastMs))
-            .Where(other => other.ScheduledMs != time.ScheduledMs && !HasNewZoneSince(time, other));
+        var others = TimesBetween(firstMs, lastMs).Concat(ComingFromEarlierSteps(time, lastMs))
+            .Where(other => other.ScheduledMs != time.ScheduledMs && !HasZoneChangedSince(time, other));
         if (!others.Any() || !RunsOnceADay.Value)
             return null;
 
@@ -67,45 +84,57 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     }
 
     /// <summary>
-    /// The times next to this one that are of another schedule. xcron cannot know whether they are for the same week
-    /// or month, or after a new zone for the same day.
+    /// The neighbouring times that may be for the same period as this time, because the schedule has changed. xcron
+    /// cannot know whether they are for the same week or month, or after a change of the zone for the same day.
     /// </summary>
+    /// <remarks>
+    /// A weekly run fails on Monday, and a person moves the task to Tuesdays. Tuesday's run may be for the same week,
+    /// so the result for Monday is Tuesday.
+    /// </remarks>
     public IEnumerable<long> Unmatched(TimeAccount time)
     {
-        if (!IsOfSomeSchedule(time) || !HasCron || NextAfter(time.ScheduledMs) is not (not 0 and var nextMs))
+        if (!IsScheduledWork(time) || !HasCron)
             return [];
 
+        var nextMs = NextAfter(time.ScheduledMs);
+        if (nextMs == 0)
+            return [];
+
+        // The gap estimates the period of the schedule. Nothing is compared if the period is less than a day.
         var gapMs = Math.Max(nextMs - time.ScheduledMs, NextAfter(nextMs) - nextMs);
-        if (gapMs < DailyMs)
+        if (gapMs < MinDailyGapMs)
             return [];
 
+        // A run, a debt or a skip shows that the time was once in the schedule.
         var wasScheduled = time is not { Latest: null, Debt: null, Skip: null };
-        return Between(time.ScheduledMs - (2 * gapMs), nextMs, withDismissed: !wasScheduled)
-            .Where(other => AreNeighbours(time.ScheduledMs, other.ScheduledMs))
-            .Where(other => wasScheduled ? MayReplace(other, time, gapMs) : HasNoMatch(other, time))
-            .Concat(wasScheduled ? MayShareFormerDay(time) : [])
-            .Select(static other => other.ScheduledMs).Distinct().Order();
+        var neighbours = TimesBetween(time.ScheduledMs - (2 * gapMs), nextMs, withDismissed: !wasScheduled)
+            .Where(other => AreNeighbours(time.ScheduledMs, other.ScheduledMs));
+        var unmatched = wasScheduled
+            ? neighbours.Where(other => MayReplace(other, time, gapMs)).Concat(MayShareFormerDay(time))
+            : neighbours.Where(other => LacksCounterpart(other, time));
+        return unmatched.Select(static other => other.ScheduledMs).Distinct().Order();
     }
 
-    /// <summary>The time of an extra run with the task's body that has succeeded before the next scheduled time.
+    /// <summary>
+    /// The time of a run by hand that may have done this time's work, or null. Such a run sent the task's body, came
+    /// after this time and before the next scheduled time, and succeeded.
     /// </summary>
+    /// <remarks>
+    /// Monday's run at 02:00 fails. A run by hand on Monday at 09:00 counts, but not a run after Tuesday's 02:00.
+    /// </remarks>
     public long? FindSuccessByHand(TimeAccount time)
     {
-        if (time.HasOwnBody || Head.Definition is { Type: TaskType.OneShot } or { IsManual: true })
+        if (time.HasOwnBody || FirstStep.Definition is { Type: TaskType.OneShot } or { IsManual: true })
             return null;
 
-        var firstMs = account.Rows.Where(IsSuccessByHand).Select(static run => run.ScheduledMs)
+        var firstByHandMs = account.Rows.Where(IsSuccessByHand).Select(static run => run.ScheduledMs)
             .Concat(account.Task.Settled?.ExtraBetween(time.ScheduledMs, nowMs) ?? [])
-            .Where(timeMs => timeMs > time.ScheduledMs).Min(static timeMs => (long?)timeMs);
-        if (firstMs is not { } byHandMs)
+            .Where(timeMs => timeMs > time.ScheduledMs)
+            .Min(static timeMs => (long?)timeMs);
+        if (firstByHandMs is not { } byHandMs)
             return null;
 
-        var isAfterNextTime = HasCron
-            ? NextAfter(time.ScheduledMs) is not 0 and var nextMs && nextMs < byHandMs
-            : Array.Exists(Named, timeMs => time.ScheduledMs < timeMs && timeMs < byHandMs && !IsByHand(timeMs));
-        return isAfterNextTime ? null : byHandMs;
-
-        bool IsByHand(long timeMs) => account.At(timeMs).Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true;
+        return HasScheduledTimeBetween(time.ScheduledMs, byHandMs) ? null : byHandMs;
     }
 
     /// <summary>Another time of the same day that a person has dismissed, if the task runs at most daily.</summary>
@@ -117,38 +146,76 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         var day = Zone.DateOf(time.ScheduledMs);
         var firstMs = Zone.StartOf(day);
         var lastMs = Zone.EndOf(day);
-        var others = (account.Task.Settled?.Between(firstMs, lastMs) ?? []).Concat(Named)
+        var others = (account.Task.Settled?.Between(firstMs, lastMs) ?? []).Concat(KnownTimes)
             .Where(timeMs => timeMs != time.ScheduledMs && firstMs <= timeMs && timeMs <= lastMs);
-        return !others.Any() || !RunsOnceADay.Value ? null : others.Select(account.At)
+        if (!others.Any() || !RunsOnceADay.Value)
+            return null;
+
+        return others.Select(account.At)
             .FirstOrDefault(static other => other is { Standing: Standing.Dismissed, HasOwnBody: false })?.ScheduledMs;
     }
 
-    /// <summary>Only a task that stores its settled times marks such a run. No cron time has milliseconds.</summary>
+    /// <summary>
+    /// A task without a cron expression has no fixed past times, so its known times are used instead.
+    /// </summary>
+    private bool HasScheduledTimeBetween(long afterMs, long beforeMs)
+    {
+        if (!HasCron)
+            return Array.Exists(KnownTimes, timeMs => afterMs < timeMs && timeMs < beforeMs && !IsByHand(timeMs));
+
+        var nextMs = NextAfter(afterMs);
+        return nextMs != 0 && nextMs < beforeMs;
+    }
+
+    private bool IsByHand(long timeMs) => account.At(timeMs).Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true;
+
+    /// <summary>
+    /// Only a task that stores its settled times marks a run as off the schedule. For other tasks, the time shows it:
+    /// cron times are whole seconds, and the time of a run by hand has milliseconds.
+    /// </summary>
     private bool IsSuccessByHand(FinishedRun run) => run is { Status: RunStatus.Ok, HasOwnBody: false }
         && (run.Marks.HasFlag(RunMarks.OffSchedule) || (HasCron && !BusinessDays.IsOfCron(run.ScheduledMs)));
 
-    /// <summary>Today's zone and schedule do not say which runs were on the same day in a former zone.</summary>
-    private IEnumerable<TimeAccount> MayShareFormerDay(TimeAccount time) =>
-        Between(time.ScheduledMs - DailyMs + 1, time.ScheduledMs + DailyMs - 1)
-            .Where(other => other.ScheduledMs != time.ScheduledMs && HasNewZoneSince(time, other));
-
-    private static bool IsOfSomeSchedule(TimeAccount time) => !time.HasOwnBody && !BusinessDays.IsExtra(time);
-
-    private static bool ChangesZone(ChangeEntry change) => change.Action == ChangeAction.Update && (change.IsJson
-        ? change.After.Span.IndexOf("\"timezone\""u8) >= 0
-        : TaskDefinition.Parser.ParseFrom(change.After).Timezone.Length > 0);
-
-    /// <summary>The times of a span that have succeeded, or still need to. A dismissed one may be done by hand.
+    /// <summary>
+    /// The times less than a day away, if the zone has changed since. The current zone does not say whether they were
+    /// on the same day in the former zone.
     /// </summary>
-    private IEnumerable<TimeAccount> Between(long firstMs, long lastMs, bool withDismissed = false) =>
+    private IEnumerable<TimeAccount> MayShareFormerDay(TimeAccount time) =>
+        TimesBetween(time.ScheduledMs - MinDailyGapMs + 1, time.ScheduledMs + MinDailyGapMs - 1)
+            .Where(other => other.ScheduledMs != time.ScheduledMs && HasZoneChangedSince(time, other));
+
+    /// <summary>
+    /// Whether the time comes from the current or a former schedule, and is not that of an extra run.
+    /// </summary>
+    private static bool IsScheduledWork(TimeAccount time) => !time.HasOwnBody && !BusinessDays.IsExtra(time);
+
+    private static bool ChangesZone(ChangeEntry change)
+    {
+        if (change.Action != ChangeAction.Update)
+            return false;
+
+        // An entry of the journal has only the fields that have changed. It is JSON if it comes from a backup.
+        return change.IsJson
+            ? change.After.Span.IndexOf("\"timezone\""u8) >= 0
+            : TaskDefinition.Parser.ParseFrom(change.After).Timezone.Length > 0;
+    }
+
+    /// <summary>
+    /// The scheduled times in a span that have succeeded, or still need to. A caller can also ask for dismissed times,
+    /// because a person may have done their work by hand.
+    /// </summary>
+    private IEnumerable<TimeAccount> TimesBetween(long firstMs, long lastMs, bool withDismissed = false) =>
         (account.Task.Settled?.Between(firstMs, lastMs) ?? [])
-            .Concat(Named.Where(timeMs => timeMs != 0 && firstMs <= timeMs && timeMs <= lastMs)).Distinct()
+            .Concat(KnownTimes.Where(timeMs => timeMs != 0 && firstMs <= timeMs && timeMs <= lastMs)).Distinct()
             .Select(account.At)
-            .Where(IsOfSomeSchedule)
+            .Where(IsScheduledWork)
             .Where(time => time.IsUnsettled || time.Standing == Standing.Succeeded
                 || (withDismissed && time.Standing == Standing.Dismissed));
 
-    /// <summary>A follower can owe a time for which it has had no run, while a later one is on its way to it.</summary>
+    /// <summary>
+    /// For a follower's time that has had no run: the later times, up to the given end, that earlier steps of the chain
+    /// still owe or have next. These times are on their way to the follower.
+    /// </summary>
     private IEnumerable<TimeAccount> ComingFromEarlierSteps(TimeAccount time, long lastMs) =>
         from step in time.Latest is null ? tasks.Order.Up(account.Task).Skip(1) : []
         from timeMs in new RecordAccount(step).Debts.Where(static debt => debt.State != DebtState.Dismissed)
@@ -156,37 +223,42 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         where time.ScheduledMs < timeMs && timeMs <= lastMs
         select new TimeAccount(timeMs) { Standing = Standing.Coming };
 
-    private bool HasNewZoneSince(TimeAccount one, TimeAccount other) =>
-        NewZoneMs.Value > Math.Min(one.ScheduledMs, other.ScheduledMs);
+    /// <summary>Whether the zone was changed after the earlier of the two times.</summary>
+    private bool HasZoneChangedSince(TimeAccount one, TimeAccount other) =>
+        ZoneChangedMs.Value > Math.Min(one.ScheduledMs, other.ScheduledMs);
 
-    private bool IsOfSchedule(long timeMs) => NextAfter(timeMs - 1) == timeMs;
+    private bool IsInCurrentSchedule(long timeMs) => NextAfter(timeMs - 1) == timeMs;
 
-    /// <summary>Whether today's schedule has no time between the two.</summary>
+    /// <summary>Whether the times differ, and the current schedule has no time between them.</summary>
     private bool AreNeighbours(long oneMs, long otherMs) =>
         oneMs != otherMs && NextAfter(Math.Min(oneMs, otherMs)) >= Math.Max(oneMs, otherMs);
 
-    /// <summary>Whether another run may be for the period of a time that an earlier schedule has had.</summary>
+    /// <summary>Whether the other run may be for the same period as a time that only a former schedule had.</summary>
     private bool MayReplace(TimeAccount other, TimeAccount time, long gapMs)
     {
-        if (IsOfSchedule(time.ScheduledMs))
+        if (IsInCurrentSchedule(time.ScheduledMs))
             return false;
 
-        // A backfill can have given today's schedule a run before that time.
+        // A backfill can have added a run of the current schedule before the time.
         if (other.ScheduledMs < time.ScheduledMs)
-            return gapMs >= WeeklyMs && IsOfSchedule(other.ScheduledMs);
+            return gapMs >= MinWeeklyGapMs && IsInCurrentSchedule(other.ScheduledMs);
 
         var isSameDay = Zone.DateOf(other.ScheduledMs) == Zone.DateOf(time.ScheduledMs);
-        return isSameDay || gapMs >= WeeklyMs || HasNewZoneSince(time, other);
+        return isSameDay || gapMs >= MinWeeklyGapMs || HasZoneChangedSince(time, other);
     }
 
-    /// <summary>Whether today's schedule has no time that is known to stand for a stored run.</summary>
-    private bool HasNoMatch(TimeAccount stored, TimeAccount time)
+    /// <summary>
+    /// Whether a stored run is of a former schedule, and the current schedule has no time that is known to be for the
+    /// same day. A run on Monday at 02:00 has a counterpart if the task now runs on Mondays at 04:00. It has none if
+    /// the task now runs only on Tuesdays.
+    /// </summary>
+    private bool LacksCounterpart(TimeAccount stored, TimeAccount time)
     {
-        if (IsOfSchedule(stored.ScheduledMs))
+        if (IsInCurrentSchedule(stored.ScheduledMs))
             return false;
 
         var day = Zone.DateOf(stored.ScheduledMs);
-        var isOnlyOtherHour = NextAfter(Zone.StartOf(day) - 1) <= Zone.EndOf(day);
-        return !isOnlyOtherHour || HasNewZoneSince(time, stored);
+        var isStillDueThatDay = NextAfter(Zone.StartOf(day) - 1) <= Zone.EndOf(day);
+        return !isStillDueThatDay || HasZoneChangedSince(time, stored);
     }
 }

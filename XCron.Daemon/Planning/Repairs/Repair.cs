@@ -4,7 +4,10 @@ using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Planning.Repairs;
 
-/// <summary>What to do about a scheduled time. No repair gives the work another id.</summary>
+/// <summary>
+/// What to do about a scheduled time: retry its run, make up for a run that it never had, wait, or do nothing. No
+/// repair gives the work another run id, so the service can still recognise a duplicate.
+/// </summary>
 internal abstract record Repair
 {
     private Repair()
@@ -14,7 +17,10 @@ internal abstract record Repair
     /// <summary>The answer for lists, alerts and calls about many runs. It never sends a settled time.</summary>
     public static Repair For(TimeAccount time) => time.IsUnsettled ? ForNamed(time) : new Nothing(time.Standing);
 
-    /// <summary>The answer for a person who names the time. A known success or a lost body stops it.</summary>
+    /// <summary>
+    /// The answer for a person who names the time. That person can also send a dismissed time, but not a time that has
+    /// succeeded or whose body is forgotten. The first line that fits decides.
+    /// </summary>
     public static Repair ForNamed(TimeAccount time) => time switch
     {
         { Standing: Standing.Succeeded } => new Nothing(time.Standing),
@@ -26,19 +32,26 @@ internal abstract record Repair
 
     /// <summary>
     /// Whether calls about many runs leave the time out, because its work may be done. With max_attempts 1, the task
-    /// would rather have no callback than two. Otherwise the id of the run protects the service, if it is kept.
+    /// would rather have no callback than two, so unknown work is enough. For other tasks, the run id protects the
+    /// service, unless the caller gives the run a new id.
     /// </summary>
     public static bool IsInDoubt(TaskRecord task, TimeAccount time, bool keepsId)
     {
-        var work = time.Latest?.Ended is not { } run ? time.Work
-            : run.Work == Work.None && ErrorsOf03.IsInDoubt(run.Error) ? Work.InDoubt
-            : run.Work;
+        var work = WorkOf(time);
+        if (!task.Definition.IsSentAtMostOnce)
+            return work == Work.InDoubt && !keepsId;
 
-        // A follower's run does not store the work of an earlier one that was forgotten, or lost in a restore.
+        // A follower's run does not store the work of an earlier run that was forgotten, or lost in a restore.
         var mayHaveFollowed = task.IsFollower && time.Work >= Work.Unknown;
-        return task.Definition.IsSentAtMostOnce
-            ? work >= Work.Unknown || mayHaveFollowed
-            : work == Work.InDoubt && !keepsId;
+        return work >= Work.Unknown || mayHaveFollowed;
+    }
+
+    /// <summary>The work of the latest run if that run has ended. Otherwise the work of all attempts.</summary>
+    private static Work WorkOf(TimeAccount time)
+    {
+        if (time.Latest?.Ended is not { } run)
+            return time.Work;
+        return run.Work == Work.None && ErrorsOf03.IsInDoubt(run.Error) ? Work.InDoubt : run.Work;
     }
 
     /// <summary>Open this run again.</summary>
@@ -50,5 +63,6 @@ internal abstract record Repair
     /// <summary>xcron has not given up yet.</summary>
     public sealed record Wait(Standing Why) : Repair;
 
+    /// <summary>The time needs no run, or cannot be sent any more.</summary>
     public sealed record Nothing(Standing Why) : Repair;
 }

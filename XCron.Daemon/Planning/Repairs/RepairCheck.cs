@@ -13,10 +13,18 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Planning.Repairs;
 
 /// <summary>
-/// Says what may be done about a time of a task, and why not. Calls, dry runs, lists and advice all ask here. It knows
-/// days and deadlines, chooses the command, and asks <see cref="ManualRunCheck"/> what the log would do with it. It
-/// needs time zones, so the applier does not use it. Not thread-safe.
+/// Decides whether a time of a task may be retried, made up or repeated, and says why not. Calls, dry runs, lists and
+/// advice all ask here. It needs time zones, so the applier does not use it. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// <see cref="RepairCommands"/> makes the command, and <see cref="ManualRunCheck"/> says whether the log would accept
+/// it. This class then looks for objections that the log cannot see, such as a deadline that has passed, or another run
+/// on the same day. <see cref="RepairAsker"/> decides whether an objection is a warning or a refusal.
+/// <para>
+/// For example, Monday's run has failed, and a person has paused the task. A retry that names Monday's run gets a
+/// warning. xcron itself does not advise that retry.
+/// </para>
+/// </remarks>
 internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long nowMs)
 {
     private static readonly RepairVerdict Known = new(RepairOutcome.Known);
@@ -36,11 +44,14 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
 
     private TaskRecord Task => account.Task;
 
-    /// <summary>For a retry or a repetition. Its run waits for its turn.</summary>
-    /// <param name="time">One of the task's times.</param>
+    /// <summary>The verdict on a retry, a make-up or a repetition. The run will wait for its turn.</summary>
+    /// <param name="time">The time to repair.</param>
     /// <param name="ask">Who asks, and for what.</param>
     /// <param name="opening">How many runs of the task the call has opened since it read the account.</param>
-    /// <param name="isMeant">False for the latest run of the time if the caller has seen an earlier one.</param>
+    /// <param name="isMeant">
+    /// Says whether the latest run of the time is the run that the caller means. It is not if the caller has seen an
+    /// earlier run. Null accepts any run.
+    /// </param>
     public RepairVerdict Of(TimeAccount time, RepairAsk ask, int opening = 0, Predicate<RunAccount>? isMeant = null)
     {
         if (ask.UnlessSettled && time.IsForgotten)
@@ -55,16 +66,20 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
             return TooEarly;
 
         var isOtherRun = time.Latest is { } latest && isMeant?.Invoke(latest) == false;
-        if (isOtherRun || new RepairCommands(tasks, account, nowMs, ask).For(time) is not { } command)
+        if (isOtherRun)
+            return Known;
+        if (new RepairCommands(tasks, account, nowMs, ask).For(time) is not { } command)
             return Known;
 
-        var ofLog = command.Run is { } run
+        var logVerdict = command.Run is { } run
             ? tasks.ManualRuns.Of(account, run, opening)
             : tasks.ManualRuns.Of(account, command.Retry, opening);
-        if (ofLog is ManualRunVerdict.Known)
+        if (logVerdict is ManualRunVerdict.Known)
             return Known;
-        if (ofLog is ManualRunVerdict.Refused { Code: not ResultCode.TooManyRuns and var code })
-            return RefusedByLog(code);
+
+        // A lack of room is reported last, after all other reasons.
+        if (logVerdict is ManualRunVerdict.Refused refused && refused.Code != ResultCode.TooManyRuns)
+            return RefusedByLog(refused.Code);
 
         var verdict = Weigh(time, ask);
         if (verdict.Error is not null)
@@ -93,14 +108,21 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     }
 
     /// <summary>For runTask with again. A person has asked for the work a second time, so days do not count.</summary>
-    public RepairVerdict OfRepetition(RunTask command, RunAccount repeated) =>
-        IsLeftToEarlierStep(repeated.ScheduledMs) ? TooEarly : new(RepairOutcome.Opens)
+    public RepairVerdict OfRepetition(RunTask command, RunAccount repeated)
+    {
+        if (IsLeftToEarlierStep(repeated.ScheduledMs))
+            return TooEarly;
+
+        return new(RepairOutcome.Opens)
         {
             Command = new() { Run = command },
-            Warnings = FindDeadline(account.At(repeated.ScheduledMs)) is { } late ? [late.Text] : [],
+            Warnings = FindPassedDeadline(account.At(repeated.ScheduledMs)) is { } late ? [late.Text] : [],
         };
+    }
 
-    /// <summary>Whether the task can open a run for this time, after so many others.</summary>
+    /// <summary>
+    /// Whether the task has room for a run of this time, in addition to the runs that the call is opening.
+    /// </summary>
     public bool HasRoom(long timeMs, int opening) => tasks.ManualRuns.HasRoom(Task, timeMs, opening);
 
     public static RepairVerdict RefusedByLog(long code)
@@ -135,35 +157,38 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         || step.Runs.FindAt(timeMs) is { HasOwnBody: false }
         || new RecordAccount(step).Owes(timeMs));
 
-    /// <summary>For a time that the log would send: the reasons against it, and what they mean for who asks.</summary>
+    /// <summary>
+    /// For a time that the log would send: collects the objections, and turns them into warnings or a refusal.
+    /// </summary>
     private RepairVerdict Weigh(TimeAccount time, RepairAsk ask)
     {
         var opens = time.Latest is not { IsOpen: true };
         var ofSameDay = opens ? Nearby.OfSameDay(time) : null;
         if (ofSameDay is { Standing: Standing.Succeeded })
         {
-            var why = ActionRefusals.DayIsDone(Show(ofSameDay.ScheduledMs));
+            var why = ActionRefusals.DayIsDone(FormatTime(ofSameDay.ScheduledMs));
             return Refusal(RepairOutcome.DayIsDone, why, ApiReason.TimeSettled);
         }
 
-        var isChosen = ask.Asker == RepairAsker.ByName || ask.AcceptsDoubt;
-        if (opens && !isChosen && Repair.IsInDoubt(Task, time, ask.KeepsIds))
+        var acceptsRisk = ask.Asker == RepairAsker.ByName || ask.AcceptsDoubt;
+        if (opens && !acceptsRisk && Repair.IsInDoubt(Task, time, ask.KeepsIds))
             return InDoubt;
 
-        Doubt?[] found = [opens ? FindOtherRun(time, ofSameDay) : null, FindDeadline(time)];
-        var doubts = FindActs(time, ask).Concat(found.OfType<Doubt>()).ToList();
-        var stop = doubts.Find(doubt =>
-            ask.Asker == RepairAsker.Advice || (ask.Asker == RepairAsker.Bulk && doubt.StopsBulk));
+        Objection?[] ofSchedule = [opens ? FindOtherRun(time, ofSameDay) : null, FindPassedDeadline(time)];
+        var objections = FindActionsOfPeople(time, ask).Concat(ofSchedule.OfType<Objection>()).ToList();
+        var stop = objections.Find(objection => objection.Stops(ask.Asker));
         if (stop is not null)
             return new(stop.Outcome) { Error = new(ApiCode.Conflict, ActionRefusals.OnlyByName(stop.Text)) };
 
-        Wording?[] warnings = [WhyNotNeeded(time), .. doubts.Select(static doubt => doubt.Text)];
+        Wording?[] warnings = [WhyNotNeeded(time), .. objections.Select(static objection => objection.Text)];
         return new(opens ? RepairOutcome.Opens : RepairOutcome.Hastens) { Warnings = [.. warnings.OfType<Wording>()] };
     }
 
-    /// <summary>What people have done about a time that still needs a success. xcron cannot know what it was for.
+    /// <summary>
+    /// What people have done about a time that still needs a success. They may have done its work or made the work
+    /// needless, but xcron cannot know that.
     /// </summary>
-    private IEnumerable<Doubt> FindActs(TimeAccount time, RepairAsk ask)
+    private IEnumerable<Objection> FindActionsOfPeople(TimeAccount time, RepairAsk ask)
     {
         if (!time.IsUnsettled)
             yield break;
@@ -173,27 +198,40 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         if (Task.IsPausedByPerson)
             yield return new(RepairOutcome.PausedByPerson, RunWarnings.PausedByPerson, stopsBulk);
         if (Nearby.FindSuccessByHand(time) is { } byHandMs)
-            yield return new(RepairOutcome.RunByHand, RunWarnings.RunByHand(Show(byHandMs)), stopsBulk);
+            yield return new(RepairOutcome.RunByHand, RunWarnings.RunByHand(FormatTime(byHandMs)), stopsBulk);
         if (Nearby.FindDismissedOfSameDay(time) is { } dismissedMs)
-            yield return new(RepairOutcome.DayIsDismissed, RunWarnings.DayIsDismissed(Show(dismissedMs)), stopsBulk);
-        if (followsFailure && PredecessorAt(time)
-                is { Standing: Standing.Succeeded or Standing.Dismissed } or { Latest.Open.IsByHand: true })
+        {
+            var warning = RunWarnings.DayIsDismissed(FormatTime(dismissedMs));
+            yield return new(RepairOutcome.DayIsDismissed, warning, stopsBulk);
+        }
+
+        if (followsFailure && IsRepairedOrBeingRepaired(PredecessorAt(time)))
             yield return new(RepairOutcome.PredecessorRepaired, RunWarnings.PredecessorRepaired, stopsBulk);
     }
 
-    private Doubt? FindOtherRun(TimeAccount time, TimeAccount? ofSameDay)
+    private static bool IsRepairedOrBeingRepaired(TimeAccount? time) =>
+        time is { Standing: Standing.Succeeded or Standing.Dismissed } or { Latest.Open.IsByHand: true };
+
+    /// <summary>An objection if another run is for the same day, or may be for the same period.</summary>
+    private Objection? FindOtherRun(TimeAccount time, TimeAccount? ofSameDay)
     {
         if (ofSameDay is not null)
-            return new(RepairOutcome.DayHasOtherRun, RunWarnings.DayHasOtherRun(Show(ofSameDay.ScheduledMs)), true);
+        {
+            var warning = RunWarnings.DayHasOtherRun(FormatTime(ofSameDay.ScheduledMs));
+            return new(RepairOutcome.DayHasOtherRun, warning, StopsBulk: true);
+        }
 
-        return string.Join(", ", Nearby.Unmatched(time).Select(Show)) is not "" and var times
-            ? new(RepairOutcome.RunIsNearby, RunWarnings.RunsNearby(times), StopsBulk: Task.IsWatched)
-            : null;
+        var times = string.Join(", ", Nearby.Unmatched(time).Select(FormatTime));
+        if (times.Length == 0)
+            return null;
+        return new(RepairOutcome.RunIsNearby, RunWarnings.RunsNearby(times), StopsBulk: Task.IsWatched);
     }
 
-    /// <summary>Tasks in order and backfills have no deadline, and counted attempts have one only for the first.
+    /// <summary>
+    /// An objection if the time's deadline has passed. Tasks in order and backfills have no deadline. Without
+    /// retry.for, the deadline is not checked for a run that is open already.
     /// </summary>
-    private Doubt? FindDeadline(TimeAccount time)
+    private Objection? FindPassedDeadline(TimeAccount time)
     {
         var open = time.Latest?.Open;
         var isOfBackfill = time.Latest?.Marks.HasFlag(RunMarks.Backfill) == true;
@@ -204,21 +242,25 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         var deadlineMs = open is null ? DueMsOf(time) + Task.Definition.DeadlineMs : RetryWindow.DeadlineOf(Task, open);
         var stopsBulk = Task.RetriesForTime || Task.KeptUntilMs != 0;
         return nowMs > deadlineMs
-            ? new(RepairOutcome.PastDeadline, RunWarnings.PastDeadline(Show(deadlineMs)), stopsBulk)
+            ? new(RepairOutcome.PastDeadline, RunWarnings.PastDeadline(FormatTime(deadlineMs)), stopsBulk)
             : null;
     }
 
-    /// <summary>A follower is due when its predecessor ends. If that is forgotten, its own attempt stands in.</summary>
+    /// <summary>
+    /// When the deadline begins to count. A follower is due when its predecessor's run ends. If that run is forgotten,
+    /// the time of the follower's own attempt is used.
+    /// </summary>
     private long DueMsOf(TimeAccount time)
     {
         if (time.Latest?.Ended is not { AfterRun.Length: > 0 } run)
             return time.ScheduledMs;
 
         var triedMs = run.StartMs != 0 ? run.StartMs : run.EndMs;
-        return Math.Max(time.ScheduledMs, Math.Min(triedMs, PredecessorAt(time)?.Latest?.Ended?.EndMs ?? triedMs));
+        var predecessorEndMs = PredecessorAt(time)?.Latest?.Ended?.EndMs ?? triedMs;
+        return Math.Max(time.ScheduledMs, Math.Min(triedMs, predecessorEndMs));
     }
 
-    /// <summary>Null if the time is known to need a success.</summary>
+    /// <summary>A warning that the time may need no run. Null if the time is known to need a success.</summary>
     private Wording? WhyNotNeeded(TimeAccount time)
     {
         if (time.Standing == Standing.Dismissed)
@@ -242,8 +284,13 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     private TimeAccount? PredecessorAt(TimeAccount time) =>
         tasks.Find(Task.Predecessor) is { } earlier ? tasks.AccountOf(earlier).At(time.ScheduledMs) : null;
 
-    private string Show(long timeMs) => DebtCauses.Format(timeMs, tasks.ZoneOf(Task) ?? Zone.Utc);
+    private string FormatTime(long timeMs) => DebtCauses.Format(timeMs, tasks.ZoneOf(Task) ?? Zone.Utc);
 
     /// <summary>A reason against a run that a person may still want.</summary>
-    private sealed record Doubt(RepairOutcome Outcome, Wording Text, bool StopsBulk);
+    private sealed record Objection(RepairOutcome Outcome, Wording Text, bool StopsBulk)
+    {
+        /// <summary>Whether this asker gets a refusal, and not only a warning.</summary>
+        public bool Stops(RepairAsker asker) =>
+            asker == RepairAsker.Advice || (asker == RepairAsker.Bulk && StopsBulk);
+    }
 }

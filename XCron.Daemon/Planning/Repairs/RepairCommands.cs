@@ -6,11 +6,18 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Planning.Repairs;
 
-/// <summary>Makes the command that would repair a time. <see cref="RepairCheck"/> says whether it may be sent.
+/// <summary>
+/// Makes the command that would repair a time of a task. There are three kinds. A retry gives an existing run another
+/// attempt, with the same id. A make-up starts a run that has the id of the time. A repetition starts a run with a new
+/// id. <see cref="RepairCheck"/> then says whether the command may be sent.
 /// </summary>
 internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, long nowMs, RepairAsk ask)
 {
-    private bool IsGuarded => ask.UnlessSettled && tasks.Version.Has(Rule.StoredDismissals);
+    /// <summary>
+    /// Whether the log must refuse the command if the time succeeds or is dismissed in the meantime. Older cluster
+    /// versions cannot do that.
+    /// </summary>
+    private bool LogChecksSettled => ask.UnlessSettled && tasks.Version.Has(Rule.StoredDismissals);
 
     /// <summary>Null if the time has succeeded, or the schedule is still to send it.</summary>
     public TaskCommand? For(TimeAccount time) => Repair.ForNamed(time) switch
@@ -21,7 +28,10 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
         _ => null,
     };
 
-    /// <summary>Before 0.5, a forgotten run is made up for, which gives it the id of its time again.</summary>
+    /// <summary>
+    /// Before 0.5, the log cannot retry a run that only the log of failures still has. A make-up is sent instead if it
+    /// gives the run the same id.
+    /// </summary>
     private TaskCommand Retry(TimeAccount time, RunAccount run)
     {
         var hasIdOfTime = run.Sequence == run.ScheduledMs && run.Sequence <= nowMs;
@@ -36,35 +46,42 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
                 RunSequence = run.Sequence,
                 Attempt = run.Attempt,
                 NowMs = nowMs,
-                UnlessSettled = IsGuarded,
+                UnlessSettled = LogChecksSettled,
                 InBulk = ask.Asker == RepairAsker.Bulk && account.IsOneTime && tasks.Version.Has(Rule.BoundedRetries),
             },
         };
     }
 
     private TaskCommand MakeUp(TimeAccount time) =>
-        Complete(new RunTask { ScheduledMs = time.ScheduledMs, HadOwnBody = time.HasOwnBody });
+        ToCommand(new RunTask { ScheduledMs = time.ScheduledMs, HadOwnBody = time.HasOwnBody });
 
     private TaskCommand Repeat(FinishedRun run)
     {
-        // The task was read before the log of failures, which is then at least as new.
         var task = account.Task;
         var command = new RunTask { Again = RunId.Format(task.Id, run.Sequence), HadOwnBody = run.HasOwnBody };
+
+        // The task may have forgotten the run, so the command says that nobody has repeated the run yet. The task was
+        // read before the log of failures, so the answer of that log is at least as new as the task.
         if (run.ScheduledMs <= nowMs && tasks.Failures.IsUnrepeated(task.Id.Value, run.ScheduledMs, run.Sequence))
         {
+            // UnrepeatedAt is a count, not a time: the run was still unrepeated when this many runs had ended or were
+            // skipped. The applier refuses the command if so many runs have ended since then that the history could
+            // have forgotten another repetition.
+            var endedOrSkippedRuns = task.RunCount + task.MissedCount;
             command.ScheduledMs = run.ScheduledMs;
-            command.UnrepeatedAt = task.RunCount + task.MissedCount;
+            command.UnrepeatedAt = endedOrSkippedRuns;
         }
 
-        return Complete(command);
+        return ToCommand(command);
     }
 
-    private TaskCommand Complete(RunTask command)
+    /// <summary>Adds the fields that make-ups and repetitions share.</summary>
+    private TaskCommand ToCommand(RunTask command)
     {
         command.TaskId = account.Task.Id.Value;
         command.NowMs = Math.Max(nowMs, command.ScheduledMs);
         command.Waits = true;
-        command.UnlessSettled = IsGuarded;
+        command.UnlessSettled = LogChecksSettled;
         return new() { Run = command };
     }
 }

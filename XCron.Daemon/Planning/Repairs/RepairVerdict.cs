@@ -8,7 +8,7 @@ namespace XCron.Daemon.Planning.Repairs;
 /// <summary>What may be done about one time of a task. <see cref="RepairCheck"/> decides it.</summary>
 internal sealed record RepairVerdict(RepairOutcome Outcome)
 {
-    /// <summary>What does it. Null if nothing is to be done.</summary>
+    /// <summary>The command to propose. Null if nothing is to be done.</summary>
     public TaskCommand? Command { get; init; }
 
     /// <summary>How many times the command is about. Only a dismissal can have several.</summary>
@@ -17,15 +17,20 @@ internal sealed record RepairVerdict(RepairOutcome Outcome)
     /// <summary>What a person should know before the command is sent.</summary>
     public IReadOnlyList<Wording> Warnings { get; init; } = [];
 
-    /// <summary>Why the time is refused. If the log would refuse it, the API makes this from <see cref="Code"/>.
+    /// <summary>
+    /// Why the time is refused. Null if it is not refused, or if the log would refuse it. In that case, the API makes
+    /// the error from <see cref="Code"/>.
     /// </summary>
     public ApiError? Error { get; init; }
 
-    /// <summary>The <see cref="ResultCode"/> with which the log would refuse the time.</summary>
+    /// <summary>The <see cref="ResultCode"/> with which the log would refuse the time, or 0.</summary>
     public long Code { get; init; }
 }
 
-/// <summary>The first three have a command. All after <see cref="Known"/> are refusals.</summary>
+/// <summary>
+/// What a repair does to a time. <see cref="Opens"/>, <see cref="Hastens"/> and <see cref="Dismisses"/> have a command.
+/// All values after <see cref="Known"/> are refusals.
+/// </summary>
 internal enum RepairOutcome
 {
     /// <summary>The time gets an open run.</summary>
@@ -34,11 +39,13 @@ internal enum RepairOutcome
     /// <summary>Its open run gets the next attempt now.</summary>
     Hastens,
 
+    /// <summary>The time is dismissed, and needs no success any more.</summary>
     Dismisses,
 
     /// <summary>Nothing changes, because the time has succeeded or has a run that the caller has not seen.</summary>
     Known,
 
+    /// <summary>The time has succeeded, was dismissed or is not owed, or the task has forgotten which.</summary>
     Settled,
 
     /// <summary>Its day has succeeded at another hour.</summary>
@@ -50,7 +57,9 @@ internal enum RepairOutcome
     /// <summary>A run of another schedule may be for the same period.</summary>
     RunIsNearby,
 
+    /// <summary>The service may have done the work already.</summary>
     InDoubt,
+
     PastDeadline,
 
     // A person has acted, and may have done the work or made it needless.
@@ -59,13 +68,19 @@ internal enum RepairOutcome
     DayIsDismissed,
     PredecessorRepaired,
 
+    /// <summary>A backfill is in charge of the time.</summary>
     LeftToBackfill,
+
+    /// <summary>The task has too many open runs.</summary>
     NoRoom,
+
     NoMemory,
+
+    /// <summary>Any other refusal. The verdict has the error or the code.</summary>
     Refused,
 }
 
-/// <summary>How a repair is asked for.</summary>
+/// <summary>The options of a request for a repair: who asks, and which risks the caller accepts.</summary>
 internal sealed record RepairAsk(RepairAsker Asker)
 {
     public static RepairAsk Advice { get; } = new(RepairAsker.Advice) { UnlessSettled = true };
@@ -87,14 +102,17 @@ internal sealed record RepairAsk(RepairAsker Asker)
     public bool KeepsIds { get; init; } = true;
 }
 
+/// <summary>
+/// Who asks for a repair. That decides the effect of an objection, such as a deadline that has passed.
+/// </summary>
 internal enum RepairAsker
 {
-    /// <summary>A person has named the run or its time. A doubt is a warning.</summary>
+    /// <summary>A person has named the run or its time. An objection is only a warning.</summary>
     ByName,
 
-    /// <summary>A filter has found the run. Most doubts leave it out.</summary>
+    /// <summary>A filter has found the run. Most objections leave the run out.</summary>
     Bulk,
 
-    /// <summary>xcron asks what it can advise. Any doubt is a refusal.</summary>
+    /// <summary>xcron asks what it can advise. Any objection is a refusal.</summary>
     Advice,
 }
