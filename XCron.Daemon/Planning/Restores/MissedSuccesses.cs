@@ -9,46 +9,70 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Planning.Restores;
 
 /// <summary>
-/// A restored follower owes the times that its predecessor has settled since the backup. Nothing sends them by itself,
-/// because the follower may have run them before it was deleted. Pure functions.
+/// Gives a restored follower debts for the times that its predecessor has settled since the backup. xcron does not send
+/// these times by itself, because the follower may have run them before it was deleted. Pure functions.
 /// </summary>
+/// <remarks>
+/// The backup is from Monday. The predecessor succeeds on Tuesday, and the follower is restored on Wednesday. The
+/// follower then owes Tuesday, as a skipped time whose work is unknown. A person retries or dismisses it.
+/// </remarks>
 internal static class MissedSuccesses
 {
-    private static readonly string Why = RunErrors.BeforeRestore.English;
+    private static readonly string SkipError = RunErrors.BeforeRestore.English;
 
-    /// <param name="follower">A follower of successes.</param>
+    /// <summary>Returns the follower with these debts, and with one row in its history for all of them.</summary>
+    /// <param name="follower">A restored task that runs after the successes of its predecessor.</param>
     /// <param name="steps">Its predecessor in the cluster, which is watched, and the steps before that.</param>
     /// <param name="due">The due times of the chain, or null.</param>
-    /// <param name="backupMs">The follower has heard of all runs that ended until then. 0 if it is unknown.</param>
+    /// <param name="backupMs">
+    /// The follower knows of all runs that ended until this time. 0 if the time is unknown.
+    /// </param>
     /// <param name="nowMs">The time of the restore.</param>
     public static TaskRecord Owe(TaskRecord follower, List<TaskRecord> steps, DueTimes? due, long backupMs, long nowMs)
     {
         var own = TaskAccount.WithoutFailureLog(follower);
         var predecessor = TaskAccount.WithoutFailureLog(steps[0]);
-        var heardMs = Math.Max(Math.Max(follower.CreateTimeMs, backupMs), own.ForgottenUntilMs);
+        var knownUntilMs = Math.Max(Math.Max(follower.CreateTimeMs, backupMs), own.ForgottenUntilMs);
 
-        // A run by hand outside the schedule is no debt.
+        // A run by hand outside the schedule gives no debt.
         var hasExtraRuns = steps.Exists(static step => step.History is { ByHand: > 0 });
         var times = predecessor.Rows
-            .Where(row => row.EndMs > heardMs && !row.HasOwnBody && (row.Status == RunStatus.Ok
-                || (follower.Ordering.WaitsForEarlierTimes
-                    && predecessor.At(row.ScheduledMs).Standing == Standing.Dismissed)))
+            .Where(row => row.EndMs > knownUntilMs && !row.HasOwnBody && IsPassedOn(row, predecessor, follower))
             .Select(static row => row.ScheduledMs)
-            .Where(timeMs => !hasExtraRuns || due is null || due.NextAfter(timeMs - 1) == timeMs).ToList();
+            .Where(timeMs => !hasExtraRuns || due is null || due.NextAfter(timeMs - 1) == timeMs)
+            .ToList();
         var owed = new OwedTimes();
-        if (due is not null && predecessor.ForgottenUntilMs > heardMs)
+        if (due is not null && predecessor.ForgottenUntilMs > knownUntilMs)
             owed.Older = AddForgotten(times, own, steps, due, Math.Min(predecessor.ForgottenUntilMs, nowMs));
 
-        var missed = times.Where(timeMs => FollowerRules.Takes(follower, timeMs) && !follower.IsTaken(timeMs)
-            && own.At(timeMs).IsUnheard).ToHashSet();
+        var missed = times
+            .Where(timeMs => FollowerRules.Takes(follower, timeMs) && !follower.IsTaken(timeMs))
+            .Where(timeMs => own.At(timeMs).IsUnheard)
+            .ToHashSet();
         if (missed.Count == 0)
             return follower;
         owed.Times.Add(missed.Order().Select(static timeMs => new EvenTimes { FirstMs = timeMs }));
 
+        return WithSkippedDebts(follower, owed, missed, nowMs);
+    }
+
+    /// <summary>
+    /// Whether the follower gets the time of this run. A follower in order also gets dismissed times.
+    /// </summary>
+    private static bool IsPassedOn(FinishedRun run, TaskAccount predecessor, TaskRecord follower)
+    {
+        if (run.Status == RunStatus.Ok)
+            return true;
+        return follower.Ordering.WaitsForEarlierTimes && predecessor.At(run.ScheduledMs).Standing == Standing.Dismissed;
+    }
+
+    /// <summary>Adds the missed times to the ledger and to the history, as skipped and with unknown work.</summary>
+    private static TaskRecord WithSkippedDebts(TaskRecord follower, OwedTimes owed, HashSet<long> missed, long nowMs)
+    {
         var count = missed.Count + (owed.Older?.Count ?? 0);
         var skip = RunEnding.Skipped(owed.Older?.FirstMs ?? missed.Min(), default, count, nowMs, 0) with
         {
-            Error = Why,
+            Error = SkipError,
             Work = Work.Unknown,
             Missed = count,
             MissedUntilMs = count > 1 ? missed.Max() : 0,
@@ -67,17 +91,23 @@ internal static class MissedSuccesses
     }
 
     /// <summary>
-    /// Adds the due times that no earlier step owes or remembers. Returns those for which a ledger has no room.
+    /// Adds the due times that the predecessor has forgotten, and that no earlier step owes. They count as settled.
+    /// Returns a summary of the older times for which a ledger has no room, or null.
     /// </summary>
     private static SkippedTimes? AddForgotten(
         List<long> times, TaskAccount own, List<TaskRecord> steps, DueTimes due, long untilMs)
     {
-        var knownMs = own.Runs.Where(static run => run.AfterRun.Length > 0).Select(static run => run.ScheduledMs)
-            .Concat(steps.Append(own.Task).Select(static step =>
-                Math.Max(step.CreateTimeMs, step.Definition.Terms.StartAtMs - 1))).Max();
-        if (steps[^1].NextDueMs is not 0 and var nextMs)
-            untilMs = Math.Min(untilMs, nextMs - 1);
-        if (due.NextAfter(knownMs) is not (not 0 and var firstMs) || firstMs > untilMs)
+        // The search begins after the follower's last run, and after every step of the chain had begun.
+        var followedTimes = own.Runs.Where(static run => run.AfterRun.Length > 0).Select(static run => run.ScheduledMs);
+        var startTimes = steps.Append(own.Task)
+            .Select(static step => Math.Max(step.CreateTimeMs, step.Definition.Terms.StartAtMs - 1));
+        var afterMs = followedTimes.Concat(startTimes).Max();
+
+        var chainNextDueMs = steps[^1].NextDueMs;
+        if (chainNextDueMs != 0)
+            untilMs = Math.Min(untilMs, chainNextDueMs - 1);
+        var firstMs = due.NextAfter(afterMs);
+        if (firstMs == 0 || firstMs > untilMs)
             return null;
 
         var keptMs = due.OldestKept(firstMs, untilMs, Ledger.MaxDebts);

@@ -10,12 +10,20 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Planning.Restores;
 
 /// <summary>
-/// Gives a restored task what the task that it replaces has done. The times of that task leave the schedule, its runs
-/// join the history, and its unsettled times become debts. It needs time zones, so the proposer computes it.
+/// A restore can replace a task of the cluster by a task from the backup. This class gives the restored task what the
+/// replaced task has done, so that no work is done twice or lost. The times that the replaced task has used leave the
+/// schedule, and are then called <em>taken</em>. Its runs join the history, and its unsettled times become debts. It
+/// needs time zones, so the proposer computes it.
 /// </summary>
+/// <remarks>
+/// The backup is from Sunday. Since then, the task in the cluster has succeeded on Monday and failed on Tuesday. The
+/// restored task sends neither day again by itself. It shows both runs, and owes Tuesday if it is watched.
+/// </remarks>
 internal sealed class Succession
 {
-    /// <summary>Two different schedules are compared for so many forgotten times. Later ones count as run.</summary>
+    /// <summary>
+    /// The most forgotten times for which two different schedules are compared. Later times count as run.
+    /// </summary>
     private const int MaxCompared = 10_000;
 
     private readonly TaskAccount _replaced;
@@ -24,11 +32,14 @@ internal sealed class Succession
     private readonly ClusterVersion _version;
     private readonly List<TimeAccount> _times;
 
-    /// <summary>Null until the cluster has 0.7, because a command for older nodes cannot carry them.</summary>
+    /// <summary>
+    /// The settled times of the replaced task. Null until the cluster has 0.7, because a command for older nodes cannot
+    /// carry them.
+    /// </summary>
     private readonly SettledTimes? _settled;
 
-    /// <param name="replaced">It has no attempt under way.</param>
-    /// <param name="chain">That task and the steps before it.</param>
+    /// <param name="replaced">The task in the cluster. It must have no attempt under way.</param>
+    /// <param name="chain">The replaced task and the steps before it.</param>
     /// <param name="listed">The log of failures.</param>
     /// <param name="dueTimesOf">The due times of a task's chain; null if it has none.</param>
     /// <param name="nowMs">The time of the restore.</param>
@@ -37,13 +48,16 @@ internal sealed class Succession
         TaskRecord replaced, IEnumerable<TaskRecord> chain, IFailedRuns listed, Func<TaskRecord, DueTimes?> dueTimesOf,
         long nowMs, ClusterVersion version)
     {
-        // The command carries the result, so a cluster of 0.5 can keep these dismissals too.
+        // The proposer computes the result, so it can use the rule for lasting dismissals even before the cluster has
+        // it.
         _version = version.AtLeast(Rule.LastingDismissals);
 
-        // A retry would have another id, so the run ends with its last attempt.
+        // A retry by the restored task would have another run id, so each run that has begun ends with its last
+        // attempt.
         foreach (var run in replaced.Runs)
         {
-            if (!run.IsUntouched || run is { IsReopened: true, Attempt: > 0 })
+            var hasBegun = !run.IsUntouched || run is { IsReopened: true, Attempt: > 0 };
+            if (hasBegun)
                 replaced = RunEnding.Finish(replaced, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs));
         }
 
@@ -59,42 +73,65 @@ internal sealed class Succession
 
     public long RunCount => Replaced.RunCount;
 
-    /// <summary>Whether it may have made up times from before its create, and forgotten which.</summary>
+    /// <summary>
+    /// Whether the replaced task may have made up times from before its create, and has forgotten which.
+    /// </summary>
     public bool MayLackMakeUps =>
         Replaced is { History.ByHand: > 0, Settled: null } && _replaced.ForgottenUntilMs != 0;
 
     private TaskRecord Replaced => _replaced.Task;
 
+    /// <summary>
+    /// Returns the restored task with the taken times, settled times, debts and runs of the replaced task.
+    /// </summary>
     /// <param name="task">The restored task.</param>
-    /// <param name="zone">That of its chain, if that has one time of day. See <see cref="BusinessDays"/>.</param>
+    /// <param name="zone">
+    /// The time zone of its chain if the chain runs at most once a day, otherwise null. See <see cref="BusinessDays"/>.
+    /// </param>
     public TaskRecord PassTo(TaskRecord task, Zone? zone)
     {
         var due = _dueTimesOf(task with { Taken = null });
         var own = TaskAccount.WithoutFailureLog(task);
-        var (others, twins) = SettledRules.AreKeptBy(task) && due is not null && zone is not null
-            ? (OtherHours(due, zone), FindTwins(task, due, zone))
-            : ([], []);
-        task = MoveSchedule(task with { Taken = FindTaken(task, due, others) }, task.IsFollower ? null : due);
-        task = TakeSettled(task, others);
+
+        // If the task runs once a day, the two tasks may do the work of the same day at different hours.
+        List<long> otherHours = [];
+        HashSet<long> duplicateDays = [];
+        if (SettledRules.AreKeptBy(task) && due is not null && zone is not null)
+        {
+            otherHours = OtherHours(due, zone);
+            duplicateDays = FindDuplicateDays(task, due, zone);
+        }
+
+        task = task with { Taken = FindTaken(task, due, otherHours) };
+        task = SkipTakenTimes(task, task.IsFollower ? null : due);
+        task = TakeSettled(task, otherHours);
 
         // A time that the restored task has settled stays so.
         List<TimeAccount> times =
         [
-            .. _times.Where(time => !twins.Contains(time.ScheduledMs)
+            .. _times.Where(time => !duplicateDays.Contains(time.ScheduledMs)
                 && own.At(time.ScheduledMs).Standing is not (Standing.Succeeded or Standing.Dismissed)),
         ];
         task = TakeDebts(task, times.FindAll(static time => !time.HasOwnBody), due);
         foreach (var body in Replaced.OwnBodies?.All ?? [])
             task = task with { OwnBodies = OwnBodies.Add(task.OwnBodies, body, task.Runs) };
         task = TakeRuns(task, times);
+
         var maxRuns = task.Definition.Terms.MaxRuns;
-        return maxRuns == 0 || task.CountedRuns < maxRuns ? task : DebtRules.EndSchedule(
-            task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 }, lastMs: 0, _nowMs, _version);
+        if (maxRuns == 0 || task.CountedRuns < maxRuns)
+            return task;
+
+        // The runs of both tasks together have reached max_runs.
+        var withoutSchedule = task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 };
+        return DebtRules.EndSchedule(withoutSchedule, lastMs: 0, _nowMs, _version);
     }
 
     private static bool IsDue(DueTimes? due, long timeMs) => due?.NextAfter(timeMs - 1) == timeMs;
 
-    /// <summary>Whether it has had a run, or gets one that is not left to the schedule of the restored task.</summary>
+    /// <summary>
+    /// Whether the time has a run that has ended, or an open run that the schedule did not open. An open run of the
+    /// schedule is left to the schedule of the restored task.
+    /// </summary>
     private static bool HasRun(TimeAccount time) => time.Latest is { Open: null or { IsFromSchedule: false } };
 
     private static bool HaveSameSchedule(TaskRecord one, TaskRecord other)
@@ -106,7 +143,7 @@ internal sealed class Succession
             && one.Definition.Calendar == other.Definition.Calendar;
     }
 
-    private static TaskRecord MoveSchedule(TaskRecord task, DueTimes? due)
+    private static TaskRecord SkipTakenTimes(TaskRecord task, DueTimes? due)
     {
         var nextMs = task.NextDueMs;
         while (due is not null && task.Taken?.Find(nextMs) is { } range)
@@ -119,17 +156,51 @@ internal sealed class Succession
         };
     }
 
-    private static RunMarks MarksOf(TaskRecord task, TimeAccount time, FinishedRun run) =>
-        run.Status == RunStatus.Ok ? run.Marks & (RunMarks.OwnBody | RunMarks.OffSchedule)
-        : (run.Marks & (RunMarks.HadFailed | RunMarks.OwnBody | RunMarks.OffSchedule))
-            | (time.IsSettled ? RunMarks.Dismissed : RunMarks.None)
-            | (task.Ledger?.Owes(run.ScheduledMs) == false ? RunMarks.Extra : RunMarks.None);
+    /// <summary>The marks that a run of the replaced task has in the history of the restored task.</summary>
+    private static RunMarks MarksOf(TaskRecord task, TimeAccount time, FinishedRun run)
+    {
+        var marks = run.Marks & (RunMarks.OwnBody | RunMarks.OffSchedule);
+        if (run.Status == RunStatus.Ok)
+            return marks;
 
+        marks |= run.Marks & RunMarks.HadFailed;
+        if (time.IsSettled)
+            marks |= RunMarks.Dismissed;
+        if (task.Ledger is { } ledger && !ledger.Owes(run.ScheduledMs))
+            marks |= RunMarks.Extra;
+        return marks;
+    }
+
+    /// <summary>
+    /// Sorts the ranges, drops empty ranges, and joins ranges that overlap or have no due time between them.
+    /// </summary>
+    private static TakenTimes? Merge(IEnumerable<(long FirstMs, long LastMs)> ranges, DueTimes? due)
+    {
+        List<TimeRange> merged = [];
+        foreach (var (firstMs, lastMs) in ranges.Order())
+        {
+            if (firstMs > lastMs)
+                continue;
+            if (merged is [.., var last] && (firstMs <= last.LastMs || due?.NextAfter(last.LastMs) >= firstMs))
+                last.LastMs = Math.Max(last.LastMs, lastMs);
+            else
+                merged.Add(new TimeRange { FirstMs = firstMs, LastMs = lastMs });
+        }
+
+        return merged.Count == 0 ? null : new TakenTimes([.. merged]);
+    }
+
+    /// <summary>
+    /// Whether the replaced task has used the time, so that the schedule of the restored task must not send it.
+    /// </summary>
     private bool IsUsed(TimeAccount time) => HasRun(time)
         || time.Debt is { Status: RunStatus.Failed or RunStatus.Cancelled }
         || (time.Standing == Standing.Dismissed && !Replaced.IsStillDue(time.ScheduledMs));
 
-    /// <summary>The due times of the restored task on the days that the replaced one has had at another hour.</summary>
+    /// <summary>
+    /// The due times of the restored task on the days that the replaced task has used at another hour. If the replaced
+    /// task ran on Monday at 04:00, and the restored task runs at 02:00, the result has Monday at 02:00.
+    /// </summary>
     private List<long> OtherHours(DueTimes due, Zone zone)
     {
         var used = _times.Where(time => !time.HasOwnBody && IsUsed(time) && !BusinessDays.IsExtra(time))
@@ -144,28 +215,39 @@ internal sealed class Succession
     }
 
     /// <summary>
-    /// The open times of the replaced task that would be a second debt for their day. The restored task has settled
-    /// that day at another hour, or has yet to do it while the replaced one has not tried.
+    /// The unsettled times of the replaced task that would give their day a second debt, because the restored task has
+    /// that day at another hour.
     /// </summary>
-    private HashSet<long> FindTwins(TaskRecord task, DueTimes due, Zone zone)
+    private HashSet<long> FindDuplicateDays(TaskRecord task, DueTimes due, Zone zone)
     {
         var own = TaskAccount.WithoutFailureLog(task with { Settled = SettledRules.Of(task, [task]) });
         var days = new BusinessDays(own, zone);
-        return
-        [
-            .. from time in _times
-               where time is { IsUnsettled: true, HasOwnBody: false } && !BusinessDays.IsExtra(time)
-               let day = zone.DateOf(time.ScheduledMs)
-               let dueMs = due.NextAfter(zone.StartOf(day) - 1)
-               let ownMs = days.FindRun(time.ScheduledMs)
-                   ?? (dueMs <= zone.EndOf(day) && task.IsStillDue(dueMs) ? dueMs : 0)
-               where ownMs != 0 && ownMs != time.ScheduledMs
-                   && (!IsUsed(time) || own.At(ownMs).Standing is Standing.Succeeded or Standing.Dismissed)
-               select time.ScheduledMs,
-        ];
+        HashSet<long> duplicates = [];
+        foreach (var time in _times)
+        {
+            if (!time.IsUnsettled || time.HasOwnBody || BusinessDays.IsExtra(time))
+                continue;
+
+            // The restored task's time on that day is that of its run, or else a time that is still to come.
+            var day = zone.DateOf(time.ScheduledMs);
+            var dueMs = due.NextAfter(zone.StartOf(day) - 1);
+            var ownMs = days.FindRun(time.ScheduledMs)
+                ?? (dueMs <= zone.EndOf(day) && task.IsStillDue(dueMs) ? dueMs : 0);
+            if (ownMs == 0 || ownMs == time.ScheduledMs)
+                continue;
+
+            // If the replaced task has tried the day, its time stays, unless the restored task has settled the day.
+            if (!IsUsed(time) || own.At(ownMs).Standing is Standing.Succeeded or Standing.Dismissed)
+                duplicates.Add(time.ScheduledMs);
+        }
+
+        return duplicates;
     }
 
-    /// <summary>The run at the other hour stands for its day, so the task's own time needs no success.</summary>
+    /// <summary>
+    /// Adds the settled times of the replaced task. Also dismisses each time whose day the replaced task has used at
+    /// another hour, because that run does the work of the day.
+    /// </summary>
     private TaskRecord TakeSettled(TaskRecord task, List<long> otherHours)
     {
         if (_settled is not null && SettledRules.AreKeptBy(task))
@@ -187,39 +269,41 @@ internal sealed class Succession
         return task;
     }
 
+    /// <summary>
+    /// The times that the restored task must not send, including those from earlier restores. Null if there are none.
+    /// </summary>
     private TakenTimes? FindTaken(TaskRecord task, DueTimes? due, List<long> otherHours)
     {
         var times = _times.Where(time => !time.HasOwnBody && IsUsed(time)).Select(static time => time.ScheduledMs);
         var ranges = (task.Taken?.Ranges ?? []).Concat(Replaced.Taken?.Ranges ?? [])
             .Select(static range => (range.FirstMs, range.LastMs));
 
-        // A follower gets only times that its predecessor sends. Of those, it has had the ones made up by hand.
         if (task.IsFollower)
-            times = times.Where(timeMs => timeMs <= Replaced.CreateTimeMs);
-        else if (due is not null)
-            ranges = ranges.Concat(FindForgotten(task, due));
-        else
-            return task.Taken;
-        if (!task.IsFollower
-            && Replaced is { Ordering.DismissalStopsSending: true, NextDueMs: not 0, Ledger: { } ledger })
-            ranges = ranges.Append((Replaced.NextDueMs, ledger.DismissedUntilMs));
-
-        List<TimeRange> merged = [];
-        times = times.Concat(task.IsFollower ? [] : otherHours);
-        foreach (var (firstMs, lastMs) in ranges.Concat(times.Select(static timeMs => (timeMs, timeMs))).Order())
         {
-            if (firstMs > lastMs)
-                continue;
-            if (merged is [.., var last] && (firstMs <= last.LastMs || due?.NextAfter(last.LastMs) >= firstMs))
-                last.LastMs = Math.Max(last.LastMs, lastMs);
-            else
-                merged.Add(new TimeRange { FirstMs = firstMs, LastMs = lastMs });
+            // A follower gets only the times that its predecessor still sends. Of these, the replaced task can have run
+            // only times from before its create, which somebody made up by hand.
+            times = times.Where(timeMs => timeMs <= Replaced.CreateTimeMs);
+        }
+        else
+        {
+            if (due is null)
+                return task.Taken;
+
+            times = times.Concat(otherHours);
+            ranges = ranges.Concat(FindForgotten(task, due));
+
+            // A task in order would not have sent the coming times that a person has dismissed.
+            if (Replaced is { Ordering.DismissalStopsSending: true, NextDueMs: not 0, Ledger: { } ledger })
+                ranges = ranges.Append((Replaced.NextDueMs, ledger.DismissedUntilMs));
         }
 
-        return merged.Count == 0 ? null : new TakenTimes([.. merged]);
+        return Merge(ranges.Concat(times.Select(static timeMs => (timeMs, timeMs))), due);
     }
 
-    /// <summary>The schedule of the replaced task has passed these times, and its history has dropped them.</summary>
+    /// <summary>
+    /// The ranges of times that the schedule of the replaced task has passed, and that its history has dropped. If the
+    /// two schedules differ, only the times that both have count.
+    /// </summary>
     private IEnumerable<(long FirstMs, long LastMs)> FindForgotten(TaskRecord task, DueTimes due)
     {
         var unusedMs = Replaced.QueuedDueMs != 0 ? Replaced.QueuedDueMs : Replaced.NextDueMs;
@@ -229,7 +313,8 @@ internal sealed class Succession
         {
             for (var compared = 0; compared < MaxCompared; compared++)
             {
-                if (due.NextAfter(firstMs - 1) is not (not 0 and var timeMs) || timeMs > lastMs)
+                var timeMs = due.NextAfter(firstMs - 1);
+                if (timeMs == 0 || timeMs > lastMs)
                     yield break;
                 if (IsDue(other, timeMs))
                     yield return (timeMs, timeMs);
@@ -240,6 +325,7 @@ internal sealed class Succession
         yield return (firstMs, lastMs);
     }
 
+    /// <summary>Changes the ledger of the restored task by what the replaced task knows about each time.</summary>
     private TaskRecord TakeDebts(TaskRecord task, List<TimeAccount> times, DueTimes? due)
     {
         if (task.Ledger is not { } ledger)
@@ -248,21 +334,24 @@ internal sealed class Succession
         // In order, the times before a failure of the replaced task must be listed before it is.
         if (task is { Ordering.ListsOldestDebts: true, IsFollower: false })
             task = DebtRules.Name(task, DebtPlanner.Name(task, _dueTimesOf(task), _nowMs));
-        var debts = task.Ledger!.Debts.Where(debt => ledger.IsOlder(debt) || !task.IsTaken(debt.ScheduledMs)
-                || debt.State == DebtState.Dismissed || !DebtRules.IsUnused(task, debt))
+
+        var debts = task.Ledger!.Debts.Where(debt => !IsTakenAndUnused(debt))
             .ToDictionary(static debt => debt.ScheduledMs);
-        var freeMs = Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs);
-        foreach (var time in times.Where(time => time.ScheduledMs > freeMs))
+        var listedAfterMs = Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs);
+        foreach (var time in times.Where(time => time.ScheduledMs > listedAfterMs))
         {
             var timeMs = time.ScheduledMs;
             var debt = ledger.Find(timeMs) ?? new Debt(timeMs, time.Debt?.DeadlineMs ?? timeMs + ledger.Terms.WithinMs);
             var isComing = task.IsStillDue(timeMs) && IsDue(due, timeMs);
-            if (time.Standing == Standing.Dismissed && (isComing || (task.IsFollower && time.Result is null)))
+
+            // The ledger keeps a dismissal until a run reaches the time.
+            var mayStillGetRun = isComing || (task.IsFollower && time.Result is null);
+            var needsRepair = time.IsUnsettled && time.Standing != Standing.Coming && !isComing;
+            if (time.Standing == Standing.Dismissed && mayStillGetRun)
                 debts[timeMs] = debt with { State = DebtState.Dismissed };
             else if (time.IsSettled && IsUsed(time))
                 debts.Remove(timeMs);
-            else if (time.IsUnsettled && time.Standing != Standing.Coming && !isComing
-                && (time.Debt is not null || (HasRun(time) && (ledger.Owes(timeMs) || IsDue(due, timeMs)))))
+            else if (needsRepair && IsOwedByEitherTask(time))
                 debts[timeMs] = debt with { Status = time.Result?.Status ?? time.Debt?.Status, Work = time.Work };
         }
 
@@ -270,8 +359,25 @@ internal sealed class Succession
         if (ledger.Terms.OnlyLatest && times.FindLast(static time => time.Standing == Standing.Succeeded) is { } paid)
             ledger = ledger.Free(paid.ScheduledMs, _nowMs);
         return task with { Ledger = ledger };
+
+        // The restored task has not sent this time and never will, so the replaced task decides whether it is owed.
+        bool IsTakenAndUnused(Debt debt) =>
+            !ledger.IsOlder(debt)
+            && task.IsTaken(debt.ScheduledMs)
+            && debt.State != DebtState.Dismissed
+            && DebtRules.IsUnused(task, debt);
+
+        bool IsOwedByEitherTask(TimeAccount time)
+        {
+            if (time.Debt is not null)
+                return true;
+            return HasRun(time) && (ledger.Owes(time.ScheduledMs) || IsDue(due, time.ScheduledMs));
+        }
     }
 
+    /// <summary>
+    /// Adds the counts of the replaced task to the restored task, and one run for each of these times that has a run.
+    /// </summary>
     private TaskRecord TakeRuns(TaskRecord task, List<TimeAccount> times)
     {
         var before = task;
@@ -287,22 +393,26 @@ internal sealed class Succession
         var rows = new RecordAccount(task).Rows.ToLookup(static row => row.Sequence);
         foreach (var time in times.Where(HasRun).OrderBy(static time => time.Result?.EndMs))
         {
-            // An open run of the backup would send the time again. A worker that still has it can report.
+            // An open run of the backup would send the time again, so it is dropped. It stays if a worker has it and
+            // can still report, or if the replaced task's run of that time is open too.
             var open = task.Runs.FindAt(time.ScheduledMs);
             if (open is not null && (open.IsWithWorker || time.Latest!.IsOpen))
                 continue;
             if (open is not null)
                 task = task with { Runs = task.Runs.Without(open.Sequence) };
 
-            var run = _replaced.RunsAt(time.ScheduledMs).Find(
-                run => time.Standing == Standing.Succeeded && run.Ended?.Status == RunStatus.Ok) ?? time.Latest!;
+            // A success counts even if a later run exists. If the backup has the same run, its row is replaced.
+            var success = _replaced.RunsAt(time.ScheduledMs)
+                .Find(run => time.Standing == Standing.Succeeded && run.Ended?.Status == RunStatus.Ok);
+            var run = success ?? time.Latest!;
             foreach (var row in rows[run.Sequence])
                 task = task with { History = task.History!.Without(row), RunCount = Math.Max(0, task.RunCount - 1) };
 
-            // A run that waits must not be sent without its body.
+            // An open run whose own body is lost is cancelled, because it must not be sent with another body.
             var isBodyLost = run.HasOwnBody && (!task.TakesOwnBodies || task.OwnBodies?.Find(run.ScheduledMs) is null);
-            var result = run.Ended
-                ?? (isBodyLost ? run.Open!.EndedAs(RunStatus.Cancelled, _nowMs) with { Marks = run.Marks } : null);
+            var result = run.Ended;
+            if (result is null && isBodyLost)
+                result = run.Open!.EndedAs(RunStatus.Cancelled, _nowMs) with { Marks = run.Marks };
             task = result is { } ended
                 ? task.WithEnded(ended with { Secrets = ByteString.Empty, Marks = MarksOf(task, time, ended) })
                 : task.WithRun(run.Open!);
