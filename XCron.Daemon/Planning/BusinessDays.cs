@@ -9,14 +9,20 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Planning;
 
 /// <summary>
-/// Finds the run of a day, whatever hour the task had then. It needs time zones, so it is not for the applier. Not
-/// thread-safe.
+/// For a task that runs once a day: finds the run of a day, whatever hour the task had on that day. It needs time
+/// zones, so the applier does not use it. Not thread-safe.
 /// </summary>
-/// <param name="account">Of a task with its settled times.</param>
-/// <param name="zone">From <see cref="ZoneOf"/>. If it is null, each time stands for itself.</param>
+/// <remarks>
+/// A task ran on Monday at 02:00, and was moved to 04:00 on Tuesday. Asked for Monday at 04:00, this class finds the
+/// run of 02:00, so that Monday's work is not done again.
+/// </remarks>
+/// <param name="account">The account of a task that has its settled times.</param>
+/// <param name="zone">The result of <see cref="ZoneOf"/>. If it is null, times are not grouped by day.</param>
 internal sealed class BusinessDays(TaskAccount account, Zone? zone)
 {
-    /// <summary>A schedule whose next runs are on so many different days is taken to have one time of day.</summary>
+    /// <summary>
+    /// If this many runs in a row are on different days, the schedule is taken to run at most once a day.
+    /// </summary>
     private const int ComparedRuns = 400;
 
     public TaskAccount Account => account;
@@ -24,50 +30,57 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
     private SettledTimes Settled => account.Task.Settled!;
 
     /// <summary>The times that have a run or a debt, by their day.</summary>
-    private ILookup<long, TimeAccount> Known => field ??= account.Times.Select(account.At)
+    private ILookup<long, TimeAccount> KnownByDay => field ??= account.Times.Select(account.At)
         .Where(static time => time is { HasOwnBody: false } and not { Latest: null, Debt: null })
         .ToLookup(time => DayOf(time.ScheduledMs).FirstMs);
 
-    /// <summary>The zone of a chain that has one time of day. Otherwise null.</summary>
+    /// <summary>The time zone of a chain that runs at most once a day. Null for any other chain.</summary>
     /// <param name="first">The first task of the chain.</param>
     public static Zone? ZoneOf(TaskRecord first)
     {
         var terms = first.Definition.Terms;
-        if (terms.Type != TaskType.Periodic || ScheduleParser.CountsFromStart(terms.Format)
-            || ScheduleParser.Parse(terms.Format, terms.Timezone, first.CreateTimeMs)
-                is not ScheduleParse.Parsed parsed)
+        if (terms.Type != TaskType.Periodic || ScheduleParser.CountsFromStart(terms.Format))
+            return null;
+        if (ScheduleParser.Parse(terms.Format, terms.Timezone, first.CreateTimeMs) is not ScheduleParse.Parsed parsed)
             return null;
 
         var timeMs = first.CreateTimeMs;
         var days = new HashSet<DateOnly>();
-        while (days.Count < ComparedRuns
-            && (timeMs = parsed.Schedule.NextAfter(timeMs)) is not 0 and <= UnixTime.LastDueMs)
+        while (days.Count < ComparedRuns)
         {
-            if (!days.Add(parsed.Zone.DateOf(timeMs)))
+            timeMs = parsed.Schedule.NextAfter(timeMs);
+            if (timeMs is 0 or > UnixTime.LastDueMs)
+                break;
+
+            var isNewDay = days.Add(parsed.Zone.DateOf(timeMs));
+            if (!isNewDay)
                 return null;
         }
 
         return days.Count > 0 ? parsed.Zone : null;
     }
 
-    /// <summary>For any task. One that stores no settled times gets those of the runs that it remembers.</summary>
+    /// <summary>
+    /// Works for any task. If the task stores no settled times, they are computed from the runs that it remembers.
+    /// </summary>
     public static BusinessDays Of(TaskRecord task, IEnumerable<TaskRecord> chain, IFailedRuns failures, Zone? zone) =>
         new(new TaskAccount(task with { Settled = SettledRules.Of(task, chain) }, failures), zone);
 
     /// <summary>
-    /// The time of the run that this time's day has had or is owed, or null. That is the time itself if it is known.
+    /// The time of the run that this time's day has had, is owed or has next. Null if there is none. If the task knows
+    /// the given time itself, that time is the result.
     /// </summary>
     public long? FindRun(long timeMs)
     {
-        if (account.At(timeMs) is not { Latest: null, Debt: null } || Settled.IsDone(timeMs)
-            || Settled.IsDismissed(timeMs))
+        var hasRunOrDebt = account.At(timeMs) is not { Latest: null, Debt: null };
+        if (hasRunOrDebt || Settled.IsDone(timeMs) || Settled.IsDismissed(timeMs))
             return timeMs;
         if (zone is null)
             return null;
 
         var (firstMs, lastMs) = DayOf(timeMs);
         return Settled.Between(firstMs, lastMs)
-            .Concat(Known[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs))
+            .Concat(KnownByDay[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs))
             .Concat(account.Debts.Select(static debt => debt.ScheduledMs))
             .Append(account.Task.QueuedDueMs).Append(account.Task.NextDueMs)
             .Where(otherMs => firstMs <= otherMs && otherMs <= lastMs && IsOfCron(otherMs))
@@ -75,19 +88,39 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
     }
 
     /// <summary>Whether the day may have had a run that the task no longer knows.</summary>
-    public bool IsForgotten(long timeMs) =>
-        FindRun(timeMs) is null && DayOf(timeMs) is var (firstMs, lastMs) && Settled.HasForgotten(firstMs, lastMs);
+    public bool IsForgotten(long timeMs)
+    {
+        if (FindRun(timeMs) is not null)
+            return false;
+
+        var (firstMs, lastMs) = DayOf(timeMs);
+        return Settled.HasForgotten(firstMs, lastMs);
+    }
 
     /// <summary>Whether somebody has started a run on that day, for a time that was not in the schedule.</summary>
-    public bool HasExtraRun(long timeMs) => zone is not null && DayOf(timeMs) is var (firstMs, lastMs)
-        && Settled.ExtraBetween(firstMs, lastMs)
-            .Concat(Known[firstMs].Where(IsExtra).Select(static one => one.ScheduledMs))
+    public bool HasExtraRun(long timeMs)
+    {
+        if (zone is null)
+            return false;
+
+        var (firstMs, lastMs) = DayOf(timeMs);
+        return Settled.ExtraBetween(firstMs, lastMs)
+            .Concat(KnownByDay[firstMs].Where(IsExtra).Select(static time => time.ScheduledMs))
             .Any(otherMs => otherMs != timeMs);
+    }
 
-    /// <summary>Before 0.7, no run had the mark. But a run by hand for the present has milliseconds.</summary>
-    public static bool IsExtra(TimeAccount time) =>
-        time.Debt is null && (time.Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true || !IsOfCron(time.ScheduledMs));
+    /// <summary>
+    /// Whether the time is that of a run by hand outside the schedule. Before 0.7, such a run had no mark. It is then
+    /// recognised by its time, which has milliseconds.
+    /// </summary>
+    public static bool IsExtra(TimeAccount time)
+    {
+        if (time.Debt is not null)
+            return false;
+        return time.Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true || !IsOfCron(time.ScheduledMs);
+    }
 
+    /// <summary>Whether a cron expression can have given this time. Its times are whole seconds.</summary>
     public static bool IsOfCron(long timeMs) => timeMs % 1000 == 0;
 
     private (long FirstMs, long LastMs) DayOf(long timeMs) =>

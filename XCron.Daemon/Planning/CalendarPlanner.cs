@@ -8,13 +8,23 @@ namespace XCron.Daemon.Planning;
 
 /// <summary>
 /// Computes the due times and the plan of a task by one version of its calendar. It needs time zones, so only proposers
-/// use it. Pure functions; a plan is never modified, but replaced by a changed copy.
+/// use it. Its functions are pure. A stored plan is never modified, but replaced by a changed copy.
 /// </summary>
 /// <remarks>
+/// A calendar can move a run to another day. A <em>mark</em> identifies the run wherever it moves: usually the mark is
+/// the time that the run would have without the calendar. The <em>plan</em> of a task remembers the highest mark that
+/// is <em>used</em>, which means run, queued or skipped. In a plan, 0 means none.
+/// <para>
+/// For example, Tuesday is a day off, so Tuesday's run is sent on Monday. Then somebody makes Tuesday a working day
+/// again. Tuesday's mark is used, so the run is not sent a second time.
+/// </para>
+/// <para>
 /// A task is <em>current</em> if its plan has the hash of its calendar, and otherwise <em>outdated</em>. The entry that
 /// changes a calendar makes all its tasks outdated at once, and the log grants no due time of an outdated task. The
 /// owner then claims REPLAN, which makes the task current in one step. Nothing of this is kept outside the log, so a
-/// new owner continues wherever the old one died. A proposer that cannot compute a plan writes one with the hash 0.
+/// new owner continues wherever the old owner died. A proposer that cannot compute a plan writes a plan with the hash
+/// 0.
+/// </para>
 /// </remarks>
 internal sealed class CalendarPlanner
 {
@@ -22,7 +32,7 @@ internal sealed class CalendarPlanner
 
     /// <param name="parsed">The expression of the task. An interval can start at any of its due times.</param>
     /// <param name="terms">How the task follows the calendar. <see cref="WorkRule.Check"/> has accepted it.</param>
-    /// <param name="calendar">The calendar.</param>
+    /// <param name="calendar">The version of the calendar by which to plan.</param>
     public CalendarPlanner(ScheduleParse.Parsed parsed, CalendarTerms terms, StoredCalendar calendar)
     {
         _parsed = parsed.Schedule is IntervalSchedule every ? parsed with { Schedule = every.Backdate() } : parsed;
@@ -30,7 +40,7 @@ internal sealed class CalendarPlanner
         Schedule = terms.RuleBy(calendar.Days).Apply(_parsed);
     }
 
-    /// <summary>That of the calendar.</summary>
+    /// <summary>The hash of the calendar by which this planner computes.</summary>
     public long Hash { get; }
 
     public IWorkSchedule Schedule { get; }
@@ -40,12 +50,14 @@ internal sealed class CalendarPlanner
     /// <summary>Returns null if the task has no calendar, or if this node lacks its calendar or time zone.</summary>
     public static CalendarPlanner? Of(TaskRecord task, CalendarTable calendars)
     {
-        if (task.Plan is not { } plan || task.Definition.Calendar is not { } work
-            || calendars.Find(work.Name) is not { } calendar)
+        if (task.Plan is not { } plan || task.Definition.Calendar is not { } work)
+            return null;
+        if (calendars.Find(work.Name) is not { } calendar)
             return null;
 
-        // An interval has the phase of any due time, and its marks are due times. There is one exception: if a replan
-        // drops a waiting time, it sets UsedMark to just before that time. QueuedMark then has the right phase.
+        // An interval such as "every 2 hours" needs any of its due times to count from. Its marks are due times, with
+        // one exception: a replan that drops a waiting time sets UsedMark to just before that time. QueuedMark is then
+        // higher, and is a due time.
         var anchorMs = task.NextDueMs != 0
             ? task.NextDueMs
             : Math.Max(plan.FirstMark, Math.Max(plan.UsedMark, plan.QueuedMark));
@@ -60,8 +72,13 @@ internal sealed class CalendarPlanner
         calendars.IsOutdated(task) && Of(task, calendars) is { } planner ? planner.AsReplanned(task, nowMs) : task;
 
     /// <summary>The task with its due time and its plan by this calendar.</summary>
-    public TaskRecord AsReplanned(TaskRecord task, long nowMs) =>
-        HasPlanned(task) || Replan(task, nowMs) is not { } claim ? task : task with
+    public TaskRecord AsReplanned(TaskRecord task, long nowMs)
+    {
+        if (HasPlanned(task))
+            return task;
+
+        var claim = Replan(task, nowMs);
+        return task with
         {
             NextDueMs = claim.NextDueMs,
             NextDelayMs = (int)claim.NextDelayMs,
@@ -69,7 +86,9 @@ internal sealed class CalendarPlanner
             Plan = claim.Plan,
             Ledger = task.Ledger is null ? null : task.Ledger with { NextOwedMs = 0 },
         };
+    }
 
+    /// <summary>Whether the task's plan was made by this version of the calendar.</summary>
     public bool HasPlanned(TaskRecord task) => task.Plan!.CalendarHash == Hash;
 
     public bool IsDue(long timeMs) => Schedule.NextAfter(timeMs - 1) == timeMs;
@@ -78,9 +97,15 @@ internal sealed class CalendarPlanner
     /// Whether a new working day could still give a finished task a run. It must not be removed then, because somebody
     /// may be late in extending or correcting its calendar.
     /// </summary>
-    public bool MayBringBack(TaskRecord task, long nowMs) =>
-        task.Definition.Terms is var terms && !HasAllRuns(task, terms)
-        && DuePlanner.DueTimesOf(task, terms, _parsed.Schedule).NextAfter(nowMs) != 0;
+    public bool MayBringBack(TaskRecord task, long nowMs)
+    {
+        var terms = task.Definition.Terms;
+        if (HasAllRuns(task, terms))
+            return false;
+
+        var withoutCalendar = DuePlanner.DueTimesOf(task, terms, _parsed.Schedule);
+        return withoutCalendar.NextAfter(nowMs) != 0;
+    }
 
     /// <summary>The plan of a schedule that starts at the given time.</summary>
     public CalendarPlan Begin(long startMs, long firstDueMs) =>
@@ -96,7 +121,8 @@ internal sealed class CalendarPlanner
         var mark = Schedule.MarkOf(dueMs);
         return new CalendarPlan
         {
-            // While it finishes a day whose runs were merged, the times that follow may be used already.
+            // A lower mark means that the task is finishing a day whose runs were merged with those of a later day. The
+            // times that follow may be used already, so the hash 0 makes the owner plan again.
             CalendarHash = mark < plan.UsedMark ? 0 : plan.CalendarHash,
             UsedMark = Math.Max(mark, plan.UsedMark),
             UsedMs = Math.Max(dueMs, plan.UsedMs),
@@ -109,9 +135,7 @@ internal sealed class CalendarPlanner
     {
         ClaimAction.Start or ClaimAction.StartBeside => Use(plan, claim.ScheduledMs),
         ClaimAction.Queue => new(Use(plan, claim.ScheduledMs)) { QueuedMark = Schedule.MarkOf(claim.ScheduledMs) },
-        ClaimAction.SkipDue => Use(plan, Math.Max(
-            claim.ScheduledMs,
-            Schedule.LatestAtOrBefore(claim.NextDueMs != 0 ? claim.NextDueMs - 1 : nowMs, claim.ScheduledMs))),
+        ClaimAction.SkipDue => Use(plan, LastSkippedMs(claim, nowMs)),
         _ => null,
     };
 
@@ -124,6 +148,8 @@ internal sealed class CalendarPlanner
         {
             TaskId = task.Id.Value, Revision = task.Revision, Action = ClaimAction.Replan, Plan = plan,
         };
+
+        // The task has used no time by this plan yet, so the plan needs a start.
         if (plan is { StartMs: 0, UsedMark: 0 })
             plan.StartMs = task.NextDueMs != 0 ? Math.Min(AtNewHour(task) - 1, nowMs) : nowMs;
 
@@ -131,77 +157,117 @@ internal sealed class CalendarPlanner
         if (task.QueuedDueMs != 0 && !IsDue(task.QueuedDueMs))
         {
             claim.DropsQueued = true;
-            var beforeMs = task.QueuedDueMs - 1;
-            task = task with { QueuedDueMs = 0 };
-            var usedMs = Math.Max(beforeMs, new RecordAccount(task).PassedDueMs);
-            if (plan.QueuedMark != 0)
-            {
-                plan.UsedMark = plan.QueuedMark - 1;
-                plan.UsedMs = usedMs;
-            }
+            task = DropQueued(task, plan);
         }
 
         if (HasAllRuns(task, terms))
             return claim;
 
         var due = DuePlanner.DueTimesOf(task, terms, Schedule);
-        if (FirstUnused(plan) is not 0 and var firstMs)
-            claim.NextDueMs = PassKnownRuns(task, claim, due, due.NextAfter(firstMs - 1));
-
-        // If a new hour has passed today, the day keeps its run at the old hour.
-        if (task.IsInOrder && claim.NextDueMs is not 0 and var newMs && newMs <= nowMs && newMs < task.NextDueMs
-            && IsSameDay(newMs, task.NextDueMs) && !IsSameDay(Schedule.NextAfter(newMs), newMs))
+        var firstUnusedMs = FirstUnused(plan);
+        if (firstUnusedMs != 0)
+            claim.NextDueMs = SkipKnownRuns(task, claim, due, due.NextAfter(firstUnusedMs - 1));
+        if (KeepsOldHour(task, claim.NextDueMs, nowMs))
             claim.NextDueMs = task.NextDueMs;
+
         claim.NextDelayMs = claim.NextDueMs == task.NextDueMs ? task.NextDelayMs : due.DelayMs(claim.NextDueMs);
         if (plan.StartMs != 0 && claim.NextDueMs != 0)
-            plan.FirstMark = Earlier(plan.FirstMark, Schedule.MarkOf(claim.NextDueMs));
+            plan.FirstMark = EarlierNonZero(plan.FirstMark, Schedule.MarkOf(claim.NextDueMs));
         return claim;
+    }
+
+    /// <summary>
+    /// Returns the task without its waiting time, and changes the new plan so that this time is unused.
+    /// </summary>
+    private static TaskRecord DropQueued(TaskRecord task, CalendarPlan plan)
+    {
+        var withoutQueued = task with { QueuedDueMs = 0 };
+        var usedMs = Math.Max(task.QueuedDueMs - 1, new RecordAccount(withoutQueued).PassedDueMs);
+        if (plan.QueuedMark != 0)
+        {
+            plan.UsedMark = plan.QueuedMark - 1;
+            plan.UsedMs = usedMs;
+        }
+
+        return withoutQueued;
     }
 
     private static bool HasAllRuns(TaskRecord task, in ScheduleTerms terms) =>
         terms.MaxRuns != 0 && task.CountedRuns + (task.QueuedDueMs != 0 ? 1 : 0) >= terms.MaxRuns;
 
     /// <summary>The earlier of two times or marks, where 0 means none.</summary>
-    private static long Earlier(long one, long other) =>
+    private static long EarlierNonZero(long one, long other) =>
         one == 0 || other == 0 ? Math.Max(one, other) : Math.Min(one, other);
 
-    /// <summary>The next due time. If the task has moved to an earlier hour, that hour of the same day.</summary>
+    /// <summary>The last due time that a SKIP_DUE claim skips.</summary>
+    private long LastSkippedMs(ClaimRun claim, long nowMs)
+    {
+        var untilMs = claim.NextDueMs != 0 ? claim.NextDueMs - 1 : nowMs;
+        return Math.Max(claim.ScheduledMs, Schedule.LatestAtOrBefore(untilMs, claim.ScheduledMs));
+    }
+
+    /// <summary>
+    /// Whether a task in order keeps today's run at the old hour, because the new hour has passed. On Monday at 10:00,
+    /// a daily task is moved from 18:00 to 06:00. Monday still runs at 18:00, and Tuesday at 06:00.
+    /// </summary>
+    private bool KeepsOldHour(TaskRecord task, long newDueMs, long nowMs)
+    {
+        if (!task.IsInOrder || newDueMs == 0)
+            return false;
+
+        var hasMovedIntoPast = newDueMs <= nowMs && newDueMs < task.NextDueMs;
+        if (!hasMovedIntoPast || !IsSameDay(newDueMs, task.NextDueMs))
+            return false;
+
+        var hasLaterRunThatDay = IsSameDay(Schedule.NextAfter(newDueMs), newDueMs);
+        return !hasLaterRunThatDay;
+    }
+
+    /// <summary>
+    /// The task's next due time. If a task in order runs once on that day and has moved to an earlier hour, the result
+    /// is that hour of the same day.
+    /// </summary>
     private long AtNewHour(TaskRecord task)
     {
         if (!task.IsInOrder || _parsed.Schedule is not CrontabSchedule schedule)
             return task.NextDueMs;
         var firstMs = schedule.NextAfter(Zone.StartOf(Zone.DateOf(task.NextDueMs)) - 1);
-        return IsSameDay(firstMs, schedule.NextAfter(firstMs)) ? task.NextDueMs : Earlier(firstMs, task.NextDueMs);
+        var runsSeveralTimes = IsSameDay(firstMs, schedule.NextAfter(firstMs));
+        return runsSeveralTimes ? task.NextDueMs : EarlierNonZero(firstMs, task.NextDueMs);
     }
 
+    /// <summary>The time from which the plan has not used the schedule yet. 0 if no due time is left.</summary>
     private long FirstUnused(CalendarPlan plan)
     {
-        var afterUsedMs = plan.UsedMark == 0 ? 1 : FirstAfterUsed(plan);
+        const long EarliestMs = 1;
+        var afterUsedMs = plan.UsedMark == 0 ? EarliestMs : FirstAfterUsed(plan);
         if (plan.StartMs == 0 || afterUsedMs == 0)
             return afterUsedMs;
 
         // The first run that was planned is not dropped, even if it moves to before the start.
         var plannedMs = plan.FirstMark == 0 ? 0 : Schedule.FirstUnused(plan.FirstMark - 1, 0);
-        var firstMs = Earlier(Schedule.NextAfter(plan.StartMs), plannedMs);
+        var firstMs = EarlierNonZero(Schedule.NextAfter(plan.StartMs), plannedMs);
         return firstMs == 0 ? 0 : Math.Max(firstMs, afterUsedMs);
     }
 
     /// <summary>
-    /// If Saturday's runs were merged into Friday's, the mark is Saturday's from Friday's first run on. The rest of
-    /// Friday must still run if Saturday becomes a working day.
+    /// The first due time after the used times, or 0. The mark alone does not say that. If Tuesday is a day off and its
+    /// runs were merged into Monday's, the mark is Tuesday's from Monday's first run on. The rest of Monday must still
+    /// run if Tuesday becomes a working day.
     /// </summary>
     private long FirstAfterUsed(CalendarPlan plan)
     {
         var nextMs = Schedule.NextAfter(plan.UsedMs);
         var restOfDayMs = nextMs != 0 && IsSameDay(nextMs, plan.UsedMs) ? nextMs : 0;
-        return Earlier(Schedule.FirstUnused(plan.UsedMark, plan.UsedMs), restOfDayMs);
+        return EarlierNonZero(Schedule.FirstUnused(plan.UsedMark, plan.UsedMs), restOfDayMs);
     }
 
     /// <summary>
-    /// The time of a run is its id, so the schedule must not pass a time again that has had a run. A run that moves to
-    /// such a time has met that run. One that moves to an earlier day is recorded as skipped.
+    /// Returns the next due time, moved past the times that have had a run. The time of a run is its id, so the
+    /// schedule must not use such a time again. A run that the calendar moves to such a time counts as that run. A run
+    /// that it moves to before such a time, on an earlier day, is added to the claim as skipped.
     /// </summary>
-    private long PassKnownRuns(TaskRecord task, ClaimRun claim, DueTimes due, long nextMs)
+    private long SkipKnownRuns(TaskRecord task, ClaimRun claim, DueTimes due, long nextMs)
     {
         var usedMs = claim.Plan.UsedMs;
         var account = new RecordAccount(task);
@@ -213,10 +279,13 @@ internal sealed class CalendarPlanner
         foreach (var run in task.Runs)
             known.Add(run.ScheduledMs);
 
-        if (nextMs != 0 && nextMs <= usedMs
-            && (nextMs <= account.ForgottenUntilMs || known.Exists(timeMs => timeMs >= nextMs && IsDue(timeMs))))
+        var isAmongUsedTimes = nextMs != 0 && nextMs <= usedMs;
+        var mayReachKnownRun = isAmongUsedTimes
+            && (nextMs <= account.ForgottenUntilMs || known.Exists(timeMs => timeMs >= nextMs && IsDue(timeMs)));
+        if (mayReachKnownRun)
         {
-            if (!known.Contains(nextMs) && !IsSameDay(nextMs, usedMs))
+            var losesItsRun = !known.Contains(nextMs) && !IsSameDay(nextMs, usedMs);
+            if (losesItsRun)
             {
                 claim.ScheduledMs = nextMs;
                 claim.Missed = 1;

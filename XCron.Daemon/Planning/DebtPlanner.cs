@@ -9,12 +9,17 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Planning;
 
 /// <summary>
-/// Names the due times that become debts. It needs time zones, so only proposers use it. Pure functions.
+/// Computes which due times of a watched task become debts. The applier has no time zones, so a command must list these
+/// times. To <em>name</em> a time means to list it in a command. Only proposers use these pure functions.
 /// </summary>
 /// <remarks>
-/// Invariant: each due time before a task's next one is named, because every command that moves the next due time
-/// names what it passes, in the same log entry. A task that does not move, for whatever reason, is the job of
-/// <c>DebtWatch</c>. Nothing is kept outside the log, so a crash of any node loses no debt.
+/// For example, a node is down from Monday to Tuesday. Its next claim runs Tuesday and skips Monday. That claim names
+/// both days, so the task still owes Monday.
+/// <para>
+/// Invariant: each due time before a task's next due time is named, because every command that moves the next due time
+/// names what it passes, in the same log entry. If a task does not move, for whatever reason, <c>DebtWatch</c> names
+/// its times. Nothing is kept outside the log, so a crash of any node loses no debt.
+/// </para>
 /// </remarks>
 internal static class DebtPlanner
 {
@@ -34,6 +39,8 @@ internal static class DebtPlanner
             var kept = ledger with { NextOwedMs = 0, Debts = KeptByReplan(task, ledger) };
             var replanned = task with { NextDueMs = claim.NextDueMs, Ledger = kept };
             claim.Owed = Name(replanned, DuePlanner.DueTimesOf(task, terms, schedule), nowMs) ?? new OwedTimes();
+
+            // The replan skips a run that the calendar has moved into the past. The task still owes that time.
             if (claim.Missed > 0)
                 claim.Owed.Times.Insert(0, new EvenTimes { FirstMs = claim.ScheduledMs });
         }
@@ -42,8 +49,8 @@ internal static class DebtPlanner
     }
 
     /// <summary>The due times up to a given time that are not named yet, or null if there are none.</summary>
-    /// <param name="task">Any task.</param>
-    /// <param name="due">Its due times. Without them, only its next due time is known.</param>
+    /// <param name="task">The task, which need not be watched.</param>
+    /// <param name="due">The due times of the task. If this is null, only its next due time is known.</param>
     /// <param name="untilMs">The last time to name.</param>
     public static OwedTimes? Name(TaskRecord task, DueTimes? due, long untilMs)
     {
@@ -51,22 +58,17 @@ internal static class DebtPlanner
             return NameOldest(task, task.Ledger!, due, untilMs);
         if (task is not { Ledger: { } ledger, NextDueMs: not 0 } || ledger.NextOwedMs > untilMs)
             return null;
-        var afterMs = Math.Max(ledger.NextOwedMs - 1, Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs));
-        var firstMs = afterMs < task.NextDueMs ? task.NextDueMs : due?.NextAfter(afterMs) ?? 0;
+
+        var firstMs = FirstUnnamed(task, ledger, due);
         if (firstMs == 0 || firstMs > untilMs)
             return null;
 
-        var owed = new OwedTimes();
         if (due is null || firstMs == untilMs || ledger.Terms.OnlyLatest)
-        {
-            Add(owed, firstMs);
-            if (firstMs < untilMs && due?.Latest(firstMs, untilMs) is { } lastMs && lastMs > firstMs)
-                Add(owed, lastMs);
-            return owed;
-        }
+            return NameFirstAndLast(due, firstMs, untilMs);
 
+        // A ledger lists only the newest times. The older times are summed up.
         var keptMs = due.OldestKept(firstMs, untilMs, Ledger.MaxDebts);
-        owed.Older = OlderThan(keptMs, due, firstMs);
+        var owed = new OwedTimes { Older = OlderThan(keptMs, due, firstMs) };
         for (var timeMs = keptMs; timeMs != 0 && timeMs <= untilMs; timeMs = due.NextAfter(timeMs))
             Add(owed, timeMs);
         return owed;
@@ -74,10 +76,10 @@ internal static class DebtPlanner
 
     /// <summary>
     /// Like <see cref="Name"/>, but also names the dismissed times at the start of a skip. The task does not owe them,
-    /// but its followers may. The ledger does not list each time that an until has dismissed.
+    /// but its followers may. They must be computed, because a dismissal with <c>until</c> stores only its end.
     /// </summary>
-    /// <param name="task">Any task.</param>
-    /// <param name="due">Its due times.</param>
+    /// <param name="task">The task, which need not be watched.</param>
+    /// <param name="due">The due times of the task, or null if they cannot be computed.</param>
     /// <param name="untilMs">The last time to name.</param>
     /// <param name="skippedMs">The last time that the command skips, or 0.</param>
     public static OwedTimes? NamePassed(TaskRecord task, DueTimes? due, long untilMs, long skippedMs)
@@ -99,8 +101,9 @@ internal static class DebtPlanner
     }
 
     /// <summary>
-    /// The future times that an until dismisses, as far as a ledger has room for them. Null if no follower hears of
-    /// them now: in order, that happens when the schedule skips them.
+    /// The future times that a dismissal with <c>until</c> covers, as far as a ledger has room for them. They are named
+    /// for the task's followers. Null if no follower needs them now. The followers of a task in order get these times
+    /// later, when the schedule skips them.
     /// </summary>
     public static OwedTimes? NameComing(TaskRecord task, DueTimes? due, long nowMs, long untilMs)
     {
@@ -118,38 +121,71 @@ internal static class DebtPlanner
         return coming;
     }
 
-    /// <summary>Sums up the due times from the first one until the oldest that a ledger lists. Null for none.</summary>
+    /// <summary>
+    /// Sums up the due times from <paramref name="firstMs"/> to just before <paramref name="keptMs"/>, which is the
+    /// oldest time that the ledger lists. Null if there are none.
+    /// </summary>
     public static SkippedTimes? OlderThan(long keptMs, DueTimes due, long firstMs) => keptMs > firstMs
         ? new() { FirstMs = firstMs, LastMs = due.Latest(firstMs, keptMs - 1), Count = due.Count(firstMs, keptMs) }
         : null;
+
+    /// <summary>The first due time that no command has named yet, or 0 if none is known.</summary>
+    private static long FirstUnnamed(TaskRecord task, Ledger ledger, DueTimes? due)
+    {
+        var namedUntilMs = Math.Max(ledger.NextOwedMs - 1, Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs));
+        if (namedUntilMs < task.NextDueMs)
+            return task.NextDueMs;
+        return due?.NextAfter(namedUntilMs) ?? 0;
+    }
+
+    private static OwedTimes NameFirstAndLast(DueTimes? due, long firstMs, long untilMs)
+    {
+        var owed = new OwedTimes();
+        Add(owed, firstMs);
+        if (due is null || firstMs >= untilMs)
+            return owed;
+
+        var lastMs = due.Latest(firstMs, untilMs);
+        if (lastMs > firstMs)
+            Add(owed, lastMs);
+        return owed;
+    }
 
     private static ImmutableArray<Debt> KeptByReplan(TaskRecord task, Ledger ledger) =>
         ledger.Debts.RemoveAll(debt => DebtRules.IsReplanned(task, debt));
 
     /// <summary>
-    /// In order, the oldest times matter, and the others wait in the schedule. So each command lists as many more as
-    /// there is room for, and counts the rest.
+    /// For a task in order, the oldest times matter, and the others wait in the schedule. So each command lists as many
+    /// more times as the ledger has room for. Of the rest, it counts those whose done_within has passed.
     /// </summary>
     private static OwedTimes NameOldest(TaskRecord task, Ledger ledger, DueTimes due, long nowMs)
     {
-        var isListed = task.NextDueMs <= ledger.SettledUntilMs || ledger.Find(task.NextDueMs) is not null;
+        var isNextListed = task.NextDueMs <= ledger.SettledUntilMs || ledger.Find(task.NextDueMs) is not null;
         var last = ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && debt.ScheduledMs <= nowMs);
-        var timeMs = isListed
+        var timeMs = isNextListed
             ? due.NextAfter(Math.Max(task.NextDueMs, Math.Max(ledger.SettledUntilMs, last.ScheduledMs)))
             : task.NextDueMs;
         var owed = new OwedTimes();
-        var room = Math.Max(isListed ? 0 : 1, Ledger.MaxWaiting - ledger.Debts.Length);
+
+        // The next due time is listed even if the ledger is full.
+        var room = Math.Max(isNextListed ? 0 : 1, Ledger.MaxWaiting - ledger.Debts.Length);
         for (; timeMs != 0 && timeMs <= nowMs && room > 0; timeMs = due.NextAfter(timeMs))
         {
-            if (ledger.Find(timeMs) is null && room-- > 0)
-                Add(owed, timeMs);
+            if (ledger.Find(timeMs) is not null)
+                continue;
+            room--;
+            Add(owed, timeMs);
         }
 
-        var overMs = nowMs - ledger.Terms.WithinMs;
-        owed.Later = timeMs == 0 || timeMs > overMs ? 0 : 1 + due.Count(timeMs, overMs);
+        var overdueUntilMs = nowMs - ledger.Terms.WithinMs;
+        var hasMoreOverdue = timeMs != 0 && timeMs <= overdueUntilMs;
+        owed.Later = hasMoreOverdue ? 1 + due.Count(timeMs, overdueUntilMs) : 0;
         return owed;
     }
 
+    /// <summary>
+    /// Appends a time. Times with equal gaps share one entry, which has the first time, the gap and a count.
+    /// </summary>
     private static void Add(OwedTimes owed, long timeMs)
     {
         if (owed.Times is [.., { More: 0 } single])

@@ -8,19 +8,26 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Planning;
 
 /// <summary>
-/// Completes a claim for a due time. After an outage or a pause, the misfire setting decides which due time to use.
-/// Also computes the next due time, and whether it is too late to run. The cost does not depend on the number of missed
-/// times.
+/// Fills in the claim for a due time: which time to run or skip, and which due time comes next. After an outage or a
+/// pause, the task's misfire setting decides which of the missed times run. The cost does not depend on the number of
+/// missed times. A time of 0 means none.
 /// </summary>
+/// <remarks>
+/// A daily task has missed Monday and Tuesday. With fire_once, the claim runs Tuesday and counts Monday as missed. With
+/// fire_all, it runs Monday, and Tuesday is due next. With skip, it skips both days.
+/// </remarks>
 /// <param name="misfireThreshold">How late a run can start before it counts as missed.</param>
 /// <param name="expireAtMs">When to remove a task that finishes at a given time.</param>
 internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> expireAtMs)
 {
     /// <summary>The highest number of missed runs that misfire = fire_all makes up for.</summary>
-    private const int MadeUpFor = 1000;
+    private const int MaxMadeUpRuns = 1000;
 
     private readonly long _thresholdMs = (long)misfireThreshold.TotalMilliseconds;
 
+    /// <summary>
+    /// Fills in the claim for the task's next due time, or turns it into a skip. The first reason to skip decides.
+    /// </summary>
     public ClaimRun Consume(
         ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
@@ -38,29 +45,26 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         if (IsPastEnd(terms, nowMs) && !sendsEveryTime)
             return SkipUpTo(claim, record, due, latestMs, SkipReason.End, nowMs);
 
-        switch (sendsEveryTime ? Misfire.FireOnce : terms.Misfire)
+        var misfire = sendsEveryTime ? Misfire.FireOnce : terms.Misfire;
+        if (misfire == Misfire.Skip && nowMs - record.NextRunMs > _thresholdMs)
+            return SkipUpTo(claim, record, due, latestMs, SkipReason.Misfire, nowMs);
+
+        var runsOnlyLatest = !sendsEveryTime && misfire is (Misfire.FireOnce or Misfire.Skip);
+        if (runsOnlyLatest && IsLatestTaken(record, schedule!, latestMs, nowMs))
+            return SkipUpTo(claim, record, due, latestMs, SkipReason.Superseded, nowMs);
+
+        claim.ScheduledMs = misfire switch
         {
-            case Misfire.Skip when nowMs - record.NextRunMs > _thresholdMs:
-                return SkipUpTo(claim, record, due, latestMs, SkipReason.Misfire, nowMs);
-            case Misfire.FireOnce or Misfire.Skip when !sendsEveryTime && record.Taken is not null
-                && record.IsTaken(schedule!.LatestAtOrBefore(nowMs, latestMs)):
-                return SkipUpTo(claim, record, due, latestMs, SkipReason.Superseded, nowMs);
-            case Misfire.FireOnce or Misfire.Skip:
-                claim.ScheduledMs = latestMs;
-                break;
-            case Misfire.FireAll:
-                claim.ScheduledMs = due.OldestKept(record.NextDueMs, latestMs, MadeUpFor);
-                break;
-            default:
-                throw new InvalidDataException($"misfire is {(int)terms.Misfire}, which this version does not know.");
-        }
+            Misfire.FireOnce or Misfire.Skip => latestMs,
+            Misfire.FireAll => due.OldestKept(record.NextDueMs, latestMs, MaxMadeUpRuns),
+            _ => throw new InvalidDataException($"misfire is {(int)terms.Misfire}, which this version does not know."),
+        };
 
         if (record.Skips(claim.ScheduledMs))
             return SkipUpTo(claim, record, due, claim.ScheduledMs, SkipReason.Dismissed, nowMs);
 
-        // The latest missed time can be one that ran early, while the clock was ahead.
-        if (claim.ScheduledMs != record.NextDueMs && claim.ScheduledMs <= record.RunSequence
-            && new RecordAccount(record).Remembers(claim.ScheduledMs))
+        // The chosen time may have run early, while the clock was ahead. Then only the times before it are skipped.
+        if (claim.ScheduledMs != record.NextDueMs && HasRunAlready(record, claim.ScheduledMs))
         {
             var lastMs = due.LatestBegun(record.NextDueMs, claim.ScheduledMs - 1);
             return SkipUpTo(claim, record, due, lastMs, SkipReason.Misfire, nowMs);
@@ -78,7 +82,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
 
         claim.Missed = due.Count(record.NextDueMs, claim.ScheduledMs);
         claim.MissedUntilMs = claim.Missed == 0 ? 0 : due.Latest(record.NextDueMs, claim.ScheduledMs - 1);
-        MoveOn(claim, record, due, terms);
+        SetNextDue(claim, record, due, terms);
         return claim;
     }
 
@@ -95,7 +99,9 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         return SkipUpTo(claim, record, due, due.LatestBegun(record.NextDueMs, nowMs), SkipReason.Overlap, nowMs);
     }
 
-    /// <summary>The due time that waited for the previous run is next, unless it is too late.</summary>
+    /// <summary>
+    /// Fills in the claim for the due time that has waited for the previous run. It starts unless it is too late.
+    /// </summary>
     public ClaimRun ServeQueued(
         ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
@@ -110,7 +116,12 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
             return claim;
 
         claim.Action = ClaimAction.SkipQueued;
-        claim.Reason = isPastDeadline ? SkipReason.Deadline : isPastEnd ? SkipReason.End : SkipReason.Misfire;
+        claim.Reason = (isPastDeadline, isPastEnd) switch
+        {
+            (isPastDeadline: true, _) => SkipReason.Deadline,
+            (_, isPastEnd: true) => SkipReason.End,
+            _ => SkipReason.Misfire,
+        };
         claim.DelayMs = 0;
         if (record.NextDueMs == 0 && terms.Type == TaskType.Periodic && terms.MaxRuns != 0)
         {
@@ -130,18 +141,20 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     public static (long DueMs, long DelayMs) Replacement(
         TaskRecord record, OpenRun run, in ScheduleTerms terms, ISchedule? schedule)
     {
-        // Before this is recorded, the next due time can be claimed as the last one.
-        return run.IsByHand || schedule is null
-            ? (0, 0)
-            : DueTimesOf(record, terms, schedule).NextRunAfter(
-                Math.Max(new RecordAccount(record).LastDueMs, record.NextDueMs));
+        if (run.IsByHand || schedule is null)
+            return (0, 0);
+
+        // The replacement comes after the next due time too. That time can be claimed as the last of max_runs before
+        // the drop is recorded.
+        var due = DueTimesOf(record, terms, schedule);
+        return due.NextRunAfter(Math.Max(new RecordAccount(record).LastDueMs, record.NextDueMs));
     }
 
-    /// <summary>The next due time that has not run already, as it has if the clock was ahead.</summary>
+    /// <summary>The next due time that has not run yet. A future time can have run while the clock was ahead.</summary>
     public static (long DueMs, long DelayMs) NextRunAfter(TaskRecord record, DueTimes due, long afterMs)
     {
         var next = due.NextRunAfter(afterMs);
-        while (next.DueMs != 0 && next.DueMs <= record.RunSequence && new RecordAccount(record).Remembers(next.DueMs))
+        while (next.DueMs != 0 && HasRunAlready(record, next.DueMs))
             next = due.NextRunAfter(next.DueMs);
         return next;
     }
@@ -155,16 +168,31 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         return new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
     }
 
-    /// <summary>The record contains the delay of the next run. The definition may have changed since.</summary>
+    /// <summary>
+    /// The jitter of a due time. For the next due time, the stored value holds, even if the definition has changed
+    /// since.
+    /// </summary>
     private static long DelayOf(long dueMs, TaskRecord record, DueTimes due) =>
         dueMs == record.NextDueMs ? record.NextDelayMs : due.DelayMs(dueMs);
 
-    private static void MoveOn(ClaimRun claim, TaskRecord record, DueTimes due, in ScheduleTerms terms)
+    private static void SetNextDue(ClaimRun claim, TaskRecord record, DueTimes due, in ScheduleTerms terms)
     {
         // CountedRuns does not include this run yet.
         if (terms.MaxRuns == 0 || record.CountedRuns + 1 < terms.MaxRuns)
             (claim.NextDueMs, claim.NextDelayMs) = NextRunAfter(record, due, claim.ScheduledMs);
     }
+
+    /// <summary>
+    /// The first comparison only saves a search of the history, because a run's sequence is its due time.
+    /// </summary>
+    private static bool HasRunAlready(TaskRecord record, long dueMs) =>
+        dueMs <= record.RunSequence && new RecordAccount(record).Remembers(dueMs);
+
+    /// <summary>
+    /// Whether the latest time of the schedule was run by a task that this task has replaced in a restore.
+    /// </summary>
+    private static bool IsLatestTaken(TaskRecord record, ISchedule schedule, long latestUntakenMs, long nowMs) =>
+        record.Taken is not null && record.IsTaken(schedule.LatestAtOrBefore(nowMs, latestUntakenMs));
 
     private static bool IsSentHoweverLate(TaskRecord record, long dueMs) =>
         record.Ordering.SendsEveryTime || record.IsDelayedByBackfill(dueMs);
@@ -178,16 +206,19 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// </summary>
     private bool IsMissed(long runMs, TaskRecord record, in ScheduleTerms terms, long nowMs)
     {
-        var isLeft = nowMs - Math.Max(runMs, record.LastRun?.EndMs ?? 0) > _thresholdMs;
-        var isLaterOneDue = record.NextDueMs != 0 && record.NextRunMs <= nowMs;
-        return isLeft && terms.Type == TaskType.Periodic
-            && (terms.Misfire == Misfire.Skip || (terms.Misfire == Misfire.FireOnce && isLaterOneDue));
+        var couldStartMs = Math.Max(runMs, record.LastRun?.EndMs ?? 0);
+        if (nowMs - couldStartMs <= _thresholdMs || terms.Type != TaskType.Periodic)
+            return false;
+
+        var isLaterTimeDue = record.NextDueMs != 0 && record.NextRunMs <= nowMs;
+        return terms.Misfire == Misfire.Skip || (terms.Misfire == Misfire.FireOnce && isLaterTimeDue);
     }
 
     /// <summary>A run that was due before end_at can still start late, within the misfire threshold.</summary>
     private bool IsPastEnd(in ScheduleTerms terms, long nowMs) =>
         terms.EndAtMs != 0 && nowMs - terms.EndAtMs > _thresholdMs;
 
+    /// <summary>Turns the claim into a skip of all times from the next due time to <paramref name="lastMs"/>.</summary>
     private ClaimRun SkipUpTo(
         ClaimRun claim, TaskRecord record, DueTimes due, long lastMs, SkipReason reason, long nowMs)
     {

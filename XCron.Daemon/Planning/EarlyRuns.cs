@@ -1,41 +1,63 @@
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State.Accounts;
+using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Planning;
 
 /// <summary>
-/// What a clock that was ahead has left in a task. It needs time zones, so it is not for the applier.
+/// Finds tasks that have run too early because a clock was ahead, and computes when they should run next. It needs time
+/// zones, so the applier does not use it.
 /// </summary>
+/// <remarks>
+/// On Monday, the clock jumps to Tuesday, and the task sends Tuesday's run. When the clock is right again, the task
+/// waits for Wednesday, although its schedule has earlier times.
+/// </remarks>
 internal static class EarlyRuns
 {
     /// <summary>A run that is less early than this can come from clocks that merely differ.</summary>
     public const long MarginMs = 60_000;
 
-    /// <summary>The beginning of 2025, before xcron existed. If the clock shows less, it is the wrong one.</summary>
+    /// <summary>
+    /// The beginning of 2025, before xcron existed. A clock that shows an earlier time is itself wrong.
+    /// </summary>
     public const long FirstRightMs = 1_735_689_600_000;
 
     /// <summary>Whether the task has sent runs that are not due yet, and waits beyond its next time.</summary>
-    public static bool IsAhead(TaskRecord task, CalendarTable calendars, long nowMs) =>
-        nowMs >= FirstRightMs && task.NextDueMs > nowMs + MarginMs
-        && new RecordAccount(task).LastDueMs > nowMs + MarginMs
-        && NextRunAfter(task, calendars, nowMs).DueMs is not 0 and var dueMs && dueMs < task.NextDueMs;
+    public static bool IsAhead(TaskRecord task, CalendarTable calendars, long nowMs)
+    {
+        if (nowMs < FirstRightMs || task.NextDueMs <= nowMs + MarginMs)
+            return false;
+
+        var hasUsedFutureTime = new RecordAccount(task).LastDueMs > nowMs + MarginMs;
+        if (!hasUsedFutureTime)
+            return false;
+
+        var rightDueMs = NextRunAfter(task, calendars, nowMs).DueMs;
+        return rightDueMs != 0 && rightDueMs < task.NextDueMs;
+    }
 
     /// <summary>The next run as if none had been sent early. 0 if the task has no due times.</summary>
     public static (long DueMs, long DelayMs) NextRunAfter(TaskRecord task, CalendarTable calendars, long nowMs)
     {
-        if (task.Definition.DelayMs is not 0 and var delayMs)
+        var delayMs = task.Definition.DelayMs;
+        if (delayMs != 0)
             return (nowMs + delayMs, 0);
 
         var terms = task.Definition.Terms;
-        var schedule = CalendarPlanner.Of(task, calendars)?.Schedule
-            ?? new ScheduleCache().Find(terms, task.NextDueMs != 0 ? task.NextDueMs : task.CreateTimeMs) switch
-            {
-                IntervalSchedule every => every.Backdate(),
-                var other => other,
-            };
+        var schedule = CalendarPlanner.Of(task, calendars)?.Schedule ?? ScheduleWithoutCalendar(task, terms);
         return schedule is null || task.IsFollower
             ? default
             : DuePlanner.DueTimesOf(task, terms, schedule).NextRunAfter(nowMs);
+    }
+
+    /// <summary>
+    /// An interval is extended into the past, so that it also has times before the task's next due time.
+    /// </summary>
+    private static ISchedule? ScheduleWithoutCalendar(TaskRecord task, in ScheduleTerms terms)
+    {
+        var anchorMs = task.NextDueMs != 0 ? task.NextDueMs : task.CreateTimeMs;
+        var schedule = new ScheduleCache().Find(terms, anchorMs);
+        return schedule is IntervalSchedule every ? every.Backdate() : schedule;
     }
 }

@@ -5,7 +5,7 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.Planning;
 
 /// <summary>
-/// A cache of parsed schedules, because many tasks share few expressions. For one loop. Not thread-safe.
+/// A cache of parsed schedules, because many tasks share few expressions. Not thread-safe, so each loop has its own.
 /// </summary>
 internal sealed class ScheduleCache
 {
@@ -13,10 +13,10 @@ internal sealed class ScheduleCache
     private readonly Dictionary<(string Format, string Timezone), ISchedule> _schedules = [];
     private readonly Dictionary<(string, string, CalendarTerms?, long? Hash), CalendarPlanner> _planners = [];
 
-    /// <summary>Returns the schedule, or null if this node cannot parse it.</summary>
-    /// <param name="terms">The task's.</param>
-    /// <param name="nextDueMs">The next due time of the task. Intervals count from there, so that they keep their phase
-    /// after an update.</param>
+    /// <summary>
+    /// Returns the schedule, or null if this node cannot parse it. An interval counts from the task's next due time, so
+    /// that an update does not shift its times.
+    /// </summary>
     public ISchedule? Find(in ScheduleTerms terms, long nextDueMs)
     {
         // All schedules except intervals are the same for every task.
@@ -45,7 +45,7 @@ internal sealed class ScheduleCache
         if (_planners.Count >= MaxSchedules)
             _planners.Clear();
 
-        // The calendar can change between the two reads, so the planner says which version it has.
+        // The calendar can have changed since the key was made. The planner is then not cached under that key.
         planner = CalendarPlanner.Of(task, calendars);
         if (planner is not null && planner.Hash == key.Hash && !ScheduleParser.CountsFromStart(terms.Format))
             _planners.Add(key, planner);

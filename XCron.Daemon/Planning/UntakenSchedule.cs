@@ -4,7 +4,10 @@ using XCron.Daemon.Text;
 
 namespace XCron.Daemon.Planning;
 
-/// <summary>A schedule without the <see cref="TakenTimes"/> of its task.</summary>
+/// <summary>
+/// A schedule without the <see cref="TakenTimes"/> of its task. These are the times that another task had already run
+/// when a restore replaced it by this task. Like any schedule, it returns 0 if there is no such time.
+/// </summary>
 internal sealed class UntakenSchedule(ISchedule inner, TakenTimes taken) : ISchedule
 {
     public long NextAfter(long afterUnixMs)
@@ -23,9 +26,14 @@ internal sealed class UntakenSchedule(ISchedule inner, TakenTimes taken) : ISche
         return latestMs;
     }
 
-    public long Count(long afterUnixMs, long upToUnixMs) => inner.Count(afterUnixMs, upToUnixMs) - taken.Ranges
-        .Where(range => range.LastMs > afterUnixMs && range.FirstMs <= upToUnixMs)
-        .Sum(range => inner.Count(Math.Max(afterUnixMs, range.FirstMs - 1), Math.Min(upToUnixMs, range.LastMs)));
+    public long Count(long afterUnixMs, long upToUnixMs)
+    {
+        var allCount = inner.Count(afterUnixMs, upToUnixMs);
+        var takenCount = taken.Ranges
+            .Where(range => range.LastMs > afterUnixMs && range.FirstMs <= upToUnixMs)
+            .Sum(range => inner.Count(Math.Max(afterUnixMs, range.FirstMs - 1), Math.Min(upToUnixMs, range.LastMs)));
+        return allCount - takenCount;
+    }
 
     public string Describe(Language language) => inner.Describe(language);
 }

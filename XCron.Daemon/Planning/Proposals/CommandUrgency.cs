@@ -19,7 +19,7 @@ internal static class CommandUrgency
     /// <param name="command">An encoded TaskCommand.</param>
     public static ProposalUrgency Of(ReadOnlySpan<byte> command)
     {
-        // The kind of a command is the first and only field of a TaskCommand.
+        // The kind of a command is the number of its first field.
         var kind = command.IsEmpty ? 0 : new WireReader(command).ReadTag() >> 3;
         return kind switch
         {
@@ -36,7 +36,10 @@ internal static class CommandUrgency
         };
     }
 
-    /// <summary>A batch that is not atomic begins with its first step, and all its steps are of that kind.</summary>
+    /// <summary>
+    /// A batch that is not atomic has the urgency of its first step, because all its steps are of the same kind.
+    /// Protobuf leaves out a false flag, so the bytes of such a batch begin with that step.
+    /// </summary>
     private static ProposalUrgency OfBatch(ReadOnlySpan<byte> command)
     {
         var outer = new WireReader(command);
@@ -47,10 +50,14 @@ internal static class CommandUrgency
         return IsOneQueueChange(batch) ? ProposalUrgency.Elevated : ProposalUrgency.Ordinary;
     }
 
-    /// <summary>Whether it is one SetQueue with one expectation, like a pause by the role operate.</summary>
+    /// <summary>
+    /// Whether the batch is atomic, and has exactly one SetQueue and one expectation. A caller with the role operate
+    /// pauses a queue with such a batch.
+    /// </summary>
     private static bool IsOneQueueChange(WireReader batch)
     {
-        if (!batch.TryReadTag(AtomicTag) || batch.ReadVarint() == 0 || !batch.TryReadTag(StepTag))
+        var isAtomic = batch.TryReadTag(AtomicTag) && batch.ReadVarint() != 0;
+        if (!isAtomic || !batch.TryReadTag(StepTag))
             return false;
         var step = new WireReader(batch.ReadBytes());
         if (!step.TryReadTag(SetQueueTag) || !batch.TryReadTag(ExpectedTag))

@@ -18,16 +18,16 @@ internal static class TaskCommands
     public static byte[] EncodeDelete(string name) =>
         new TaskCommand { Delete = new DeleteTask { Name = name } }.ToByteArray();
 
-    /// <param name="id">The task, or the default where it is meant by name.</param>
-    /// <param name="name">Its name, or null.</param>
+    /// <summary>Pauses the task with this id. If the id is the default, pauses the task with this name.</summary>
     public static byte[] EncodePause(TaskId id, string? name) =>
         new TaskCommand { Pause = new PauseTask { TaskId = id.Value, Name = name ?? "" } }.ToByteArray();
 
     public static byte[] EncodeResume(ResumeTask resume) => new TaskCommand { Resume = resume }.ToByteArray();
 
-    /// <param name="id">The task, or the default where it is meant by name.</param>
-    /// <param name="name">Its name, or null.</param>
-    /// <param name="nowMs">When it was asked for.</param>
+    /// <summary>Starts a run by hand.</summary>
+    /// <param name="id">The id of the task, or the default to find the task by its name.</param>
+    /// <param name="name">The name of the task, or null.</param>
+    /// <param name="nowMs">When the client asked for the run.</param>
     /// <param name="scheduledMs">The past time for which to start the run, or 0 for now. There is only one run for each
     /// time.</param>
     /// <param name="again">The id of a run to repeat, or empty.</param>
@@ -61,10 +61,7 @@ internal static class TaskCommands
     public static byte[] EncodeDeleteCalendar(string name) =>
         new TaskCommand { DeleteCalendar = new DeleteCalendar { Name = name } }.ToByteArray();
 
-    /// <summary>The code of the answer is the number of granted claims.</summary>
-    /// <param name="session">The session that claims the runs.</param>
-    /// <param name="nowMs">The wall clock.</param>
-    /// <param name="claims">The claims.</param>
+    /// <summary>The code of the result is the number of granted claims.</summary>
     public static byte[] EncodeClaims(OwnerSession session, long nowMs, IEnumerable<ClaimRun> claims)
     {
         var command = new ClaimRuns { Session = SessionMessage.Of(session), NowMs = nowMs };
@@ -75,9 +72,7 @@ internal static class TaskCommands
     /// <inheritdoc cref="EncodeClaims(OwnerSession, long, IEnumerable{ClaimRun})"/>
     public static byte[] EncodeClaims(ClaimRuns command) => new TaskCommand { Claim = command }.ToByteArray();
 
-    /// <summary>The code of the answer is the number of recorded attempts. The others were outdated.</summary>
-    /// <param name="session">The session that made the attempts.</param>
-    /// <param name="attempts">The results of the attempts.</param>
+    /// <summary>The code of the result is the number of recorded attempts. The other attempts were outdated.</summary>
     public static byte[] EncodeFinish(OwnerSession session, IEnumerable<FinishAttempt> attempts)
     {
         var command = new FinishAttempts { Session = SessionMessage.Of(session) };

@@ -23,16 +23,22 @@ internal sealed class VersionGuard(
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
         replica.ReadBarrierAsync(cancellationToken);
 
-    private async ValueTask<ProposeOutcome> RaiseAndProposeAsync(ReadOnlyMemory<byte> command) =>
-        await raiseVersion(CancellationToken.None) switch
+    private async ValueTask<ProposeOutcome> RaiseAndProposeAsync(ReadOnlyMemory<byte> command)
+    {
+        var answer = await raiseVersion(CancellationToken.None);
+
+        // This node may have been behind. The attempt to raise the version brings it up to date.
+        if (tasks.Version.Knows(command.Span))
+            return await replica.ProposeAsync(command);
+
+        return answer switch
         {
-            // This node may have been behind. The attempt to raise the version brings it up to date.
-            _ when tasks.Version.Knows(command.Span) => await replica.ProposeAsync(command),
             MemberOutcome.Done => await replica.ProposeAsync(command),
             MemberOutcome.Refused refused => throw new UpgradeNeededException(refused.Why),
             MemberOutcome.NoLeader or MemberOutcome.Unknown => new ProposeOutcome.Rejected(RejectReason.NoLeader),
-            var answer => throw new UnreachableException($"No answer: {answer}."),
+            _ => throw new UnreachableException($"No answer: {answer}."),
         };
+    }
 }
 
 /// <summary>
