@@ -3,12 +3,15 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.State.Store;
 
-/// <summary>The calendars by name, and their tasks. Only the applier changes it. Any thread can read it.</summary>
+/// <summary>
+/// The calendars by name, and the ids of the tasks that use each calendar. Only the applier changes the table. Any
+/// thread can read it.
+/// </summary>
 internal sealed class CalendarTable
 {
     public const int MaxCalendars = 100;
 
-    // Guards the tasks of the calendars. Several threads add those of a snapshot.
+    // Guards _tasks. While a snapshot is loaded, several threads add tasks.
     private readonly Lock _lock = new();
     private readonly Dictionary<string, HashSet<TaskId>> _tasks = new(StringComparer.Ordinal);
 
@@ -38,18 +41,29 @@ internal sealed class CalendarTable
     public StoredCalendar? Of(TaskRecord task) =>
         task.Definition.Calendar is { } terms ? Find(terms.Name) : null;
 
-    /// <summary>Whether the due times of a task were not computed by its calendar as it is now.</summary>
+    /// <summary>
+    /// Whether the task's calendar has changed since its due times were computed. The plan of a task has the hash of
+    /// the calendar that was used.
+    /// </summary>
     public bool IsOutdated(TaskRecord task) => task.Plan is { } plan && plan.CalendarHash != Of(task)?.Hash;
 
     /// <summary>Finds the plan to store with a definition. Returns false if its calendar does not exist.</summary>
     /// <param name="definition">The encoded definition.</param>
-    /// <param name="proposed">The plan in the command. Without one, the owner of the task makes it.</param>
+    /// <param name="proposed">
+    /// The plan in the command. If it is null, an empty plan is stored. That plan is outdated, so the owner of the task
+    /// computes a new one.
+    /// </param>
     /// <param name="plan">Null if the definition names no calendar.</param>
     public bool TryPlan(EncodedDefinition definition, CalendarPlan? proposed, out CalendarPlan? plan)
     {
-        var terms = definition.Calendar;
-        plan = terms is null ? null : proposed ?? new CalendarPlan();
-        return terms is null || Find(terms.Value.Name) is not null;
+        if (definition.Calendar is not { } terms)
+        {
+            plan = null;
+            return true;
+        }
+
+        plan = proposed ?? new CalendarPlan();
+        return Find(terms.Name) is not null;
     }
 
     /// <summary>How many tasks use a calendar, including finished ones.</summary>
@@ -66,7 +80,10 @@ internal sealed class CalendarTable
             return [.. _tasks.GetValueOrDefault(name) ?? []];
     }
 
-    /// <summary>Follows a new definition. Null means that the task did not exist before, or is gone.</summary>
+    /// <summary>
+    /// Moves a task to the calendar that its new definition names. Null means that the task did not exist before, or
+    /// does not exist any more. A task has a plan exactly if it has a calendar.
+    /// </summary>
     public void TaskRedefined(TaskRecord? before, TaskRecord? after)
     {
         if (before?.Plan is null && after?.Plan is null)

@@ -4,10 +4,13 @@ using XCron.Daemon.State.Runs;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// The decoded records of some tasks of a shard whose attempts are in progress. An attempt reads its task three times
-/// within milliseconds, and in a burst each of these reads would miss the processor's cache. Not thread-safe.
+/// A small cache in each shard, with the decoded records of tasks whose attempts are in progress. An attempt reads its
+/// task three times within milliseconds, and in a burst each of these reads would miss the processor's cache. Not
+/// thread-safe.
 /// </summary>
-/// <remarks>Invariant: a record that is here is the one in the pages. All shards together hold at most 8 MiB.</remarks>
+/// <remarks>
+/// Invariant: a cached record equals the record in the shard's pages. All shards together cache at most 8 MiB.
+/// </remarks>
 internal sealed class ClaimedRecords
 {
     private const int MaxRecords = 32;
@@ -21,7 +24,10 @@ internal sealed class ClaimedRecords
 
     public TaskRecord? Find(TaskId id) => SlotOf(id) is >= 0 and var slot ? _records[slot] : null;
 
-    /// <summary>Call this for each change of a task.</summary>
+    /// <summary>
+    /// Must be called for each change of a task. It drops the old record. It caches the new record if that is small,
+    /// has exactly one claimed run, and is not watched.
+    /// </summary>
     public void Put(TaskRecord record)
     {
         Remove(record.Id);
@@ -34,6 +40,7 @@ internal sealed class ClaimedRecords
         }
     }
 
+    /// <summary>Drops the record if it is cached. The last record moves into the gap.</summary>
     public void Remove(TaskId id)
     {
         if (SlotOf(id) is not (>= 0 and var slot))
@@ -44,6 +51,7 @@ internal sealed class ClaimedRecords
         _records[_count] = null;
     }
 
+    /// <summary>The index of the task in both arrays, or -1.</summary>
     private int SlotOf(TaskId id) => _ids[.._count].IndexOf(id.Value);
 
     [InlineArray(MaxRecords)]

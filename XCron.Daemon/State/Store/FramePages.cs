@@ -8,9 +8,10 @@ using XCron.Daemon.State.Runs;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// The records of one shard. Each record is a <see cref="TaskFrame"/>, or a <see cref="PackedFrame"/> if its task is in
-/// a named queue. It is appended to a page and never modified. A place consists of the number of a page and an offset.
-/// Not thread-safe, except for the bytes of retained pages.
+/// The memory that holds the tasks of one shard. A task is stored as bytes: a <see cref="TaskFrame"/>, or a
+/// <see cref="PackedFrame"/> if it is in a named queue. A frame is appended to a page and never modified, so each
+/// change of a task leaves an outdated frame behind. A <em>location</em> says where a frame is: its high bits are the
+/// number of the page, and its low bits the offset. Not thread-safe, except for the bytes of retained pages.
 /// </summary>
 /// <remarks>
 /// A large task is kept beside the pages, as its decoded record. A run reads and changes its task a dozen times. If
@@ -19,82 +20,84 @@ namespace XCron.Daemon.State.Store;
 internal sealed class FramePages(QueueTable queues)
 {
     private const int OffsetBits = 17;
-    private const int LargestPage = 1 << OffsetBits;
-    private const int SmallestPage = 4096;
+    private const int MaxPageBytes = 1 << OffsetBits;
+    private const int MinPageBytes = 4096;
 
     /// <summary>A task with a longer frame is a large task.</summary>
-    private const int LongestFrame = SmallestPage;
+    private const int MaxFrameBytes = MinPageBytes;
 
-    /// <summary>The places from here on are the numbers of large tasks.</summary>
-    private const uint FirstLarge = 1u << 31;
+    /// <summary>The locations from here on are the numbers of large tasks.</summary>
+    private const uint FirstLargeLocation = 1u << 31;
 
     private readonly List<LargeTask?> _large = [];
     private readonly Stack<int> _freeLarge = [];
     private FramePage?[] _pages = new FramePage?[4];
-    private int _open = -1;
+
+    // The number of the page that is being written, or -1 before the first write.
+    private int _openPage = -1;
 
     // How many bytes of the pages are written, and how many of those are still in use.
-    private long _written;
-    private long _live;
+    private long _writtenBytes;
+    private long _liveBytes;
 
     /// <summary>The memory of all pages and large tasks, including free space.</summary>
     public long Bytes { get; private set; }
 
-    public StoredTask this[uint place] => place >= FirstLarge
-        ? new(default, _large[(int)(place - FirstLarge)], queues)
-        : new(BytesAt(place), null, queues);
+    public StoredTask this[uint location] => location >= FirstLargeLocation
+        ? new(stored: default, _large[(int)(location - FirstLargeLocation)], queues)
+        : new(BytesAt(location), large: null, queues);
 
-    /// <summary>Adds a task and returns its place.</summary>
+    /// <summary>Adds a task and returns its location.</summary>
     [SkipLocalsInit]
     public uint Add(TaskRecord record)
     {
-        Span<byte> room = stackalloc byte[LongestFrame];
-        var frameBytes = RecordCodec.WriteFrame(record, room);
-        return frameBytes > LongestFrame
+        Span<byte> destination = stackalloc byte[MaxFrameBytes];
+        var frameBytes = RecordCodec.WriteFrame(record, destination);
+        return frameBytes > MaxFrameBytes
             ? AddLarge(new LargeTask(record, frameBytes))
-            : Add(room[..frameBytes], record.Queue);
+            : Add(destination[..frameBytes], record.Queue);
     }
 
     /// <inheritdoc cref="Add(TaskRecord)"/>
     public uint Add(ReadOnlySpan<byte> frame, TaskQueue? queue)
     {
-        if (frame.Length > LongestFrame)
+        if (frame.Length > MaxFrameBytes)
             return Add(new TaskFrame(frame).ToRecord(queue));
         if (queue is null)
             return Append(frame);
 
         var packed = new PackedFrame(frame, queue);
-        packed.WritePacked(Reserve(packed.PackedBytes, out var place));
-        return place;
+        packed.WritePacked(Reserve(packed.PackedBytes, out var location));
+        return location;
     }
 
-    /// <summary>Moves a frame to the page that is being written. Returns its new place.</summary>
-    public uint Move(uint place, ReadOnlySpan<byte> stored)
+    /// <summary>Moves a frame to the page that is being written. Returns its new location.</summary>
+    public uint Move(uint location, ReadOnlySpan<byte> stored)
     {
         var moved = Append(stored);
-        DropFrame(place, stored.Length);
+        DropFrame(location, stored.Length);
         return moved;
     }
 
-    /// <summary>The task at this place is no longer in use.</summary>
-    public void Drop(uint place)
+    /// <summary>The task at this location is no longer in use.</summary>
+    public void Drop(uint location)
     {
-        if (place >= FirstLarge)
-            DropLarge((int)(place - FirstLarge));
+        if (location >= FirstLargeLocation)
+            DropLarge((int)(location - FirstLargeLocation));
         else
-            DropFrame(place, BytesAt(place).Length);
+            DropFrame(location, BytesAt(location).Length);
     }
 
     /// <summary>
-    /// The page to clean up, or -1. There is one if more than a fifth of all written bytes is outdated. It is the page
-    /// with the largest outdated part, so each clean-up frees at least a fifth of the page. Does not include the page
-    /// that is being written.
+    /// The number of the page to compact, or -1 if at most a fifth of all written bytes is outdated. It is the page
+    /// with the largest outdated share, so each compaction frees at least a fifth of a page. The page that is being
+    /// written is left out.
     /// </summary>
-    public int FindPageToClear()
+    public int FindPageToCompact()
     {
-        var open = _open < 0 ? null : _pages[_open];
-        var written = _written - (open?.Written ?? 0);
-        var live = _live - (open?.Live ?? 0);
+        var open = _openPage < 0 ? null : _pages[_openPage];
+        var written = _writtenBytes - (open?.Written ?? 0);
+        var live = _liveBytes - (open?.Live ?? 0);
         if (written - live <= written / 5)
             return -1;
 
@@ -102,7 +105,7 @@ internal sealed class FramePages(QueueTable queues)
         var share = 0.0;
         for (var number = 0; number < _pages.Length; number++)
         {
-            if (number == _open || _pages[number] is not { } page || page.DeadShare <= share)
+            if (number == _openPage || _pages[number] is not { } page || page.DeadShare <= share)
                 continue;
             worst = number;
             share = page.DeadShare;
@@ -112,9 +115,9 @@ internal sealed class FramePages(QueueTable queues)
     }
 
     /// <summary>Enumerates the frames of a page, including outdated ones. Start with an offset of 0.</summary>
-    public bool Next(int number, ref int offset, out uint place, out ReadOnlySpan<byte> stored)
+    public bool Next(int number, ref int offset, out uint location, out ReadOnlySpan<byte> stored)
     {
-        place = ((uint)number << OffsetBits) | (uint)offset;
+        location = ((uint)number << OffsetBits) | (uint)offset;
         stored = default;
         if (_pages[number] is not { } page || offset == page.Written)
             return false;
@@ -140,13 +143,13 @@ internal sealed class FramePages(QueueTable queues)
             page?.Release();
     }
 
-    private ReadOnlySpan<byte> BytesAt(uint place) =>
-        _pages[place >> OffsetBits]!.FrameAt((int)(place & (LargestPage - 1)));
+    private ReadOnlySpan<byte> BytesAt(uint location) =>
+        _pages[location >> OffsetBits]!.FrameAt((int)(location & (MaxPageBytes - 1)));
 
     private uint Append(ReadOnlySpan<byte> stored)
     {
-        stored.CopyTo(Reserve(stored.Length, out var place));
-        return place;
+        stored.CopyTo(Reserve(stored.Length, out var location));
+        return location;
     }
 
     private uint AddLarge(LargeTask task)
@@ -159,16 +162,16 @@ internal sealed class FramePages(QueueTable queues)
 
         _large[number] = task;
         Bytes += task.MemoryBytes;
-        return FirstLarge + (uint)number;
+        return FirstLargeLocation + (uint)number;
     }
 
-    private void DropFrame(uint place, int bytes)
+    private void DropFrame(uint location, int bytes)
     {
-        var number = (int)(place >> OffsetBits);
+        var number = (int)(location >> OffsetBits);
         var page = _pages[number]!;
         page.Live -= bytes;
-        _live -= bytes;
-        if (page.Live == 0 && number != _open)
+        _liveBytes -= bytes;
+        if (page.Live == 0 && number != _openPage)
             Free(number);
     }
 
@@ -179,29 +182,29 @@ internal sealed class FramePages(QueueTable queues)
         _freeLarge.Push(number);
     }
 
-    private Span<byte> Reserve(int bytes, out uint place)
+    private Span<byte> Reserve(int bytes, out uint location)
     {
-        if (_open < 0 || _pages[_open]!.Room < bytes)
-            OpenNext();
+        if (_openPage < 0 || _pages[_openPage]!.Room < bytes)
+            OpenNextPage();
 
-        var page = _pages[_open]!;
-        place = ((uint)_open << OffsetBits) | (uint)page.Written;
-        var room = page.Bytes.AsSpan(page.Written, bytes);
+        var page = _pages[_openPage]!;
+        location = ((uint)_openPage << OffsetBits) | (uint)page.Written;
+        var destination = page.Bytes.AsSpan(page.Written, bytes);
         page.Written += bytes;
         page.Live += bytes;
-        _written += bytes;
-        _live += bytes;
-        return room;
+        _writtenBytes += bytes;
+        _liveBytes += bytes;
+        return destination;
     }
 
-    /// <summary>A quarter of the current size, so that a shard with few tasks needs little memory.</summary>
-    private int SizeOfNext() =>
-        (int)BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(_live / 4, SmallestPage, LargestPage));
+    /// <summary>About a quarter of the bytes in use, so that a shard with few tasks needs little memory.</summary>
+    private int NextPageBytes() =>
+        (int)BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(_liveBytes / 4, MinPageBytes, MaxPageBytes));
 
-    private void OpenNext()
+    private void OpenNextPage()
     {
-        var before = _open;
-        _open = AddPage(new FramePage(SizeOfNext()));
+        var before = _openPage;
+        _openPage = AddPage(new FramePage(NextPageBytes()));
         if (before >= 0 && _pages[before]!.Live == 0)
             Free(before);
     }
@@ -212,7 +215,7 @@ internal sealed class FramePages(QueueTable queues)
         if (free < 0)
         {
             free = _pages.Length;
-            if (free == FirstLarge >> OffsetBits)
+            if (free == FirstLargeLocation >> OffsetBits)
                 throw new InvalidOperationException("A shard has no more room for tasks.");
             Array.Resize(ref _pages, free * 2);
         }
@@ -226,14 +229,15 @@ internal sealed class FramePages(QueueTable queues)
     {
         var page = _pages[number]!;
         _pages[number] = null;
-        _written -= page.Written;
+        _writtenBytes -= page.Written;
         Bytes -= page.Bytes.Length;
         page.Release();
     }
 }
 
 /// <summary>
-/// A frame, a packed frame or a large task. Valid only while the shard is locked or the page is retained.
+/// A view of one stored task in any of its three forms: a frame, a packed frame or a large task. It is valid only while
+/// the shard is locked or the page is retained.
 /// </summary>
 internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? large, QueueTable queues)
 {
@@ -241,8 +245,15 @@ internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? la
 
     public bool IsNew => large?.Record.IsNew ?? (IsPacked ? Packed.IsNew() : new TaskFrame(_stored).IsNew);
 
-    public EncodedDefinition Definition =>
-        large is not null ? large.Definition : IsPacked ? Packed.ToDefinition() : new TaskFrame(_stored).Definition;
+    public EncodedDefinition Definition
+    {
+        get
+        {
+            if (large is not null)
+                return large.Definition;
+            return IsPacked ? Packed.ToDefinition() : new TaskFrame(_stored).Definition;
+        }
+    }
 
     public int FrameBytes => large?.FrameBytes ?? (IsPacked ? Packed.FrameBytes : _stored.Length);
 
@@ -254,25 +265,25 @@ internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? la
         large?.Record ?? (IsPacked ? Packed.ToRecord() : RecordCodec.Read(TaskFrame.MessageOf(_stored), queue: null));
 
     /// <summary>Writes the frame if it fits. Returns its length in any case.</summary>
-    public int CopyTo(Span<byte> room)
+    public int CopyTo(Span<byte> destination)
     {
         if (IsPacked)
         {
             var packed = Packed;
-            if (packed.FrameBytes <= room.Length)
-                packed.WriteFrame(room);
+            if (packed.FrameBytes <= destination.Length)
+                packed.WriteFrame(destination);
             return packed.FrameBytes;
         }
 
         if (large is null)
-            _stored.TryCopyTo(room);
-        else if (large.FrameBytes <= room.Length)
-            RecordCodec.WriteFrame(large.Record, room);
+            _stored.TryCopyTo(destination);
+        else if (large.FrameBytes <= destination.Length)
+            RecordCodec.WriteFrame(large.Record, destination);
         return large?.FrameBytes ?? _stored.Length;
     }
 }
 
-/// <summary>A task that is in no page, and the length that its frame would have.</summary>
+/// <summary>A task that is too large for a page, and is kept as its decoded record.</summary>
 internal sealed class LargeTask
 {
     /// <summary>About what a record or an open run takes as objects, in addition to its content.</summary>
@@ -299,6 +310,7 @@ internal sealed class LargeTask
 
     public byte[] Definition => _record.DefinitionBytes;
 
+    /// <summary>The length that its frame would have.</summary>
     public int FrameBytes { get; }
 
     public int MemoryBytes { get; }
@@ -321,6 +333,7 @@ internal sealed class FramePage(int bytes)
 
     public int Room => Bytes.Length - Written;
 
+    /// <summary>The part of the written bytes that is outdated, from 0 to 1.</summary>
     public double DeadShare => (double)(Written - Live) / Written;
 
     public ReadOnlySpan<byte> FrameAt(int offset) => Bytes.AsSpan(offset, TaskFrame.LengthOf(Bytes.AsSpan(offset)));

@@ -3,16 +3,17 @@ using System.Runtime.CompilerServices;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// The place of each task's record in a shard, sorted by id. Ids usually rise, so a create appends to the last block,
-/// and each task needs 16 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
+/// Finds a task in its shard: it maps the task's id to the location of its frame in <see cref="FramePages"/>. It is a
+/// list sorted by id, cut into blocks so that an insert moves few entries. Ids usually rise, so a create appends to the
+/// last block, and each task needs 16 bytes. Blocks with inserted entries are at least half full. Not thread-safe.
 /// </summary>
 /// <remarks>
 /// Each entry also has the second before which its task has no run. So the tasks that are due soon are found without
-/// reading the others.
+/// reading the other tasks.
 /// </remarks>
 internal sealed class LocationIndex
 {
-    /// <summary>A value that is not a valid place.</summary>
+    /// <summary>A value that is not a valid location.</summary>
     public const uint None = uint.MaxValue;
 
     private const int BlockEntries = 512;
@@ -20,9 +21,10 @@ internal sealed class LocationIndex
     // Invariant: no block is empty, and the last id of each block is less than the first one of the next.
     private readonly List<Block> _blocks = [];
 
-    // The entries of a block from the one that was found last, or none after an entry was added or removed. A change
-    // finds its task twice, and a burst takes the tasks in the order of their ids. Both then need no search.
-    private ArraySegment<Entry> _near;
+    // The entry that was found last, and the rest of its block. It is empty after an entry was added or removed. A
+    // change looks up its task twice, and a burst takes the tasks in the order of their ids. So the wanted entry is
+    // often the first or the second here, and needs no search.
+    private ArraySegment<Entry> _cursor;
 
     public int Count { get; private set; }
 
@@ -32,84 +34,86 @@ internal sealed class LocationIndex
     /// <summary>The id of the last task, or 0.</summary>
     public TaskId Last => _blocks is [.., var last] ? last.Entries[last.Count - 1].Task : default;
 
-    /// <summary>The task's place, or <see cref="None"/>.</summary>
+    /// <summary>The task's location, or <see cref="None"/>.</summary>
     public uint Find(TaskId id)
     {
         ref var entry = ref EntryOf(id);
-        return Unsafe.IsNullRef(ref entry) ? None : entry.Place;
+        return Unsafe.IsNullRef(ref entry) ? None : entry.Location;
     }
 
-    /// <summary>Sets the place of a task. Returns the previous place, or <see cref="None"/> for a new task.</summary>
-    public uint Set(TaskId id, uint place, long earliestRunMs)
+    /// <summary>
+    /// Sets the location of a task. Returns the previous location, or <see cref="None"/> for a new task.
+    /// </summary>
+    public uint Set(TaskId id, uint location, long earliestRunMs)
     {
-        var changed = new Entry(id, place, (uint)Math.Clamp(earliestRunMs / 1000, 0, uint.MaxValue));
+        var changed = new Entry(id, location, (uint)Math.Clamp(earliestRunMs / 1000, 0, uint.MaxValue));
         ref var entry = ref EntryOf(id);
         if (!Unsafe.IsNullRef(ref entry))
         {
-            var before = entry.Place;
+            var before = entry.Location;
             entry = changed;
             return before;
         }
 
-        _near = default;
-        var number = Math.Max(0, BlockOf(id));
+        _cursor = default;
+        var blockIndex = Math.Max(0, BlockOf(id));
         if (_blocks.Count == 0)
             _blocks.Add(new Block());
-        var position = ~_blocks[number].Find(id);
-        if (_blocks[number].Count == BlockEntries)
-            (number, position) = MakeRoom(number, position);
-        Bytes += _blocks[number].Insert(position, changed);
+        var position = ~_blocks[blockIndex].Find(id);
+        if (_blocks[blockIndex].Count == BlockEntries)
+            (blockIndex, position) = MakeRoom(blockIndex, position);
+        Bytes += _blocks[blockIndex].Insert(position, changed);
         Count++;
         return None;
     }
 
-    /// <summary>Changes the place of a task that is in the index.</summary>
-    public void Move(TaskId id, uint place)
+    /// <summary>Changes the location of a task that is in the index.</summary>
+    public void Move(TaskId id, uint location)
     {
         ref var entry = ref EntryOf(id);
-        entry = entry with { Place = place };
+        entry = entry with { Location = location };
     }
 
-    /// <summary>Removes a task. Returns its place, or <see cref="None"/>.</summary>
+    /// <summary>Removes a task. Returns its location, or <see cref="None"/>.</summary>
     public uint Remove(TaskId id)
     {
-        var number = BlockOf(id);
-        var position = number < 0 ? -1 : _blocks[number].Find(id);
+        var blockIndex = BlockOf(id);
+        var position = blockIndex < 0 ? -1 : _blocks[blockIndex].Find(id);
         if (position < 0)
             return None;
 
-        _near = default;
-        var place = _blocks[number].Entries[position].Place;
-        _blocks[number].RemoveAt(position);
+        _cursor = default;
+        var location = _blocks[blockIndex].Entries[position].Location;
+        _blocks[blockIndex].RemoveAt(position);
         Count--;
-        if (_blocks[number].Count == 0)
-            RemoveBlock(number);
-        else if (!TryMerge(number))
-            TryMerge(number - 1);
-        return place;
+        if (_blocks[blockIndex].Count == 0)
+            RemoveBlock(blockIndex);
+        else if (!TryMerge(blockIndex))
+            TryMerge(blockIndex - 1);
+        return location;
     }
 
     /// <summary>
-    /// Copies the places of the next tasks after an id that may be due by a time, as many as fit. Advances the id to
-    /// the last of them.
+    /// Copies the locations of the next tasks after an id that may be due by a time, as many as fit. Advances the id to
+    /// the last copied task, and returns how many were copied.
     /// </summary>
-    public int CopyAfter(ref TaskId after, Span<uint> places, long dueByMs)
+    public int CopyAfter(ref TaskId after, Span<uint> locations, long dueByMs)
     {
         var dueBySecond = dueByMs / 1000;
-        var number = Math.Max(0, BlockOf(after));
-        var position = _blocks.Count == 0 ? 0 : _blocks[number].Find(after);
+        var blockIndex = Math.Max(0, BlockOf(after));
+        var position = _blocks.Count == 0 ? 0 : _blocks[blockIndex].Find(after);
         position = position < 0 ? ~position : position + 1;
         var copied = 0;
-        for (; number < _blocks.Count; number++, position = 0)
+        for (; blockIndex < _blocks.Count; blockIndex++, position = 0)
         {
-            var rest = _blocks[number].Entries.AsSpan(position, _blocks[number].Count - position);
+            var rest = _blocks[blockIndex].Entries.AsSpan(position, _blocks[blockIndex].Count - position);
             foreach (ref readonly var entry in rest)
             {
                 if (entry.DueSecond > dueBySecond)
                     continue;
-                places[copied++] = entry.Place;
+                locations[copied++] = entry.Location;
                 after = entry.Task;
-                if (copied == places.Length)
+                if (copied == locations.Length)
                     return copied;
             }
         }
@@ -117,18 +121,18 @@ internal sealed class LocationIndex
         return copied;
     }
 
-    /// <summary>Returns all places, sorted by task id.</summary>
+    /// <summary>Returns all locations, sorted by task id.</summary>
     public uint[] ToArray()
     {
-        var places = new uint[Count];
+        var locations = new uint[Count];
         var copied = 0;
         foreach (var block in _blocks)
         {
             foreach (ref readonly var entry in block.Entries.AsSpan(0, block.Count))
-                places[copied++] = entry.Place;
+                locations[copied++] = entry.Location;
         }
 
-        return places;
+        return locations;
     }
 
     /// <summary>Whether the invariant of the blocks holds.</summary>
@@ -148,80 +152,82 @@ internal sealed class LocationIndex
     /// <summary>The entry of a task, or a null reference.</summary>
     private ref Entry EntryOf(TaskId id)
     {
-        if (_near is [var last, ..] && last.Task == id)
-            return ref _near.AsSpan()[0];
-        if (_near is [_, var next, ..] && next.Task == id)
-            return ref (_near = _near.Slice(1)).AsSpan()[0];
+        if (_cursor is [var last, ..] && last.Task == id)
+            return ref _cursor.AsSpan()[0];
+        if (_cursor is [_, var next, ..] && next.Task == id)
+            return ref (_cursor = _cursor.Slice(1)).AsSpan()[0];
         if (id.Value > Last.Value)
             return ref Unsafe.NullRef<Entry>();
 
-        var number = BlockOf(id);
-        var position = number < 0 ? -1 : _blocks[number].Find(id);
+        var blockIndex = BlockOf(id);
+        var position = blockIndex < 0 ? -1 : _blocks[blockIndex].Find(id);
         if (position < 0)
             return ref Unsafe.NullRef<Entry>();
-        _near = new ArraySegment<Entry>(_blocks[number].Entries, position, _blocks[number].Count - position);
-        return ref _near.AsSpan()[0];
+        _cursor = new ArraySegment<Entry>(_blocks[blockIndex].Entries, position, _blocks[blockIndex].Count - position);
+        return ref _cursor.AsSpan()[0];
     }
 
     /// <summary>The last block that starts at or before the id, or -1.</summary>
     private int BlockOf(TaskId id)
     {
-        var least = 0;
+        var low = 0;
         var end = _blocks.Count;
 
         // Most creates and many lookups concern the newest tasks.
         if (end > 0 && _blocks[^1].Entries[0].Id <= id.Value)
             return end - 1;
-        while (least < end)
+        while (low < end)
         {
-            var middle = (least + end) / 2;
+            var middle = (low + end) / 2;
             if (_blocks[middle].Entries[0].Id <= id.Value)
-                least = middle + 1;
+                low = middle + 1;
             else
                 end = middle;
         }
 
-        return least - 1;
+        return low - 1;
     }
 
-    /// <summary>Makes room for an entry in a full block.</summary>
-    private (int Number, int Position) MakeRoom(int number, int position)
+    /// <summary>Makes room for an entry that belongs in a full block. Returns where to insert the entry.</summary>
+    private (int BlockIndex, int Position) MakeRoom(int blockIndex, int position)
     {
         if (position == BlockEntries)
         {
             // Start a new block after a full one and leave that one full, because ids usually rise.
-            if (number + 1 == _blocks.Count || _blocks[number + 1].Count == BlockEntries)
-                _blocks.Insert(number + 1, new Block());
-            return (number + 1, 0);
+            if (blockIndex + 1 == _blocks.Count || _blocks[blockIndex + 1].Count == BlockEntries)
+                _blocks.Insert(blockIndex + 1, new Block());
+            return (blockIndex + 1, 0);
         }
 
         var upper = new Block();
-        Bytes += _blocks[number].MoveTo(upper, BlockEntries / 2);
-        _blocks.Insert(number + 1, upper);
-        return position <= BlockEntries / 2 ? (number, position) : (number + 1, position - (BlockEntries / 2));
+        Bytes += _blocks[blockIndex].MoveTo(upper, BlockEntries / 2);
+        _blocks.Insert(blockIndex + 1, upper);
+        return position <= BlockEntries / 2
+            ? (blockIndex, position)
+            : (blockIndex + 1, position - (BlockEntries / 2));
     }
 
     /// <summary>Merges a block with the next one if both fit into one block.</summary>
-    private bool TryMerge(int number)
+    private bool TryMerge(int blockIndex)
     {
-        if (number < 0 || number + 1 >= _blocks.Count
-            || _blocks[number].Count + _blocks[number + 1].Count > BlockEntries)
+        if (blockIndex < 0 || blockIndex + 1 >= _blocks.Count
+            || _blocks[blockIndex].Count + _blocks[blockIndex + 1].Count > BlockEntries)
         {
             return false;
         }
 
-        Bytes += _blocks[number + 1].MoveTo(_blocks[number], 0);
-        RemoveBlock(number + 1);
+        Bytes += _blocks[blockIndex + 1].MoveTo(_blocks[blockIndex], 0);
+        RemoveBlock(blockIndex + 1);
         return true;
     }
 
-    private void RemoveBlock(int number)
+    private void RemoveBlock(int blockIndex)
     {
-        Bytes -= _blocks[number].Bytes;
-        _blocks.RemoveAt(number);
+        Bytes -= _blocks[blockIndex].Bytes;
+        _blocks.RemoveAt(blockIndex);
     }
 
-    private readonly record struct Entry(TaskId Task, uint Place, uint DueSecond)
+    private readonly record struct Entry(TaskId Task, uint Location, uint DueSecond)
     {
         public long Id => Task.Value;
     }
@@ -242,20 +248,20 @@ internal sealed class LocationIndex
         /// <summary>The position of the task, or the complement of the position where it belongs.</summary>
         public int Find(TaskId id)
         {
-            var least = 0;
+            var low = 0;
             var end = Count;
             if (end > 0 && _entries[end - 1].Id < id.Value)
                 return ~end;
-            while (least < end)
+            while (low < end)
             {
-                var middle = (least + end) / 2;
+                var middle = (low + end) / 2;
                 if (_entries[middle].Id < id.Value)
-                    least = middle + 1;
+                    low = middle + 1;
                 else
                     end = middle;
             }
 
-            return least < Count && _entries[least].Id == id.Value ? least : ~least;
+            return low < Count && _entries[low].Id == id.Value ? low : ~low;
         }
 
         /// <summary>Returns how many bytes of memory were added, like <see cref="MoveTo"/>.</summary>

@@ -4,10 +4,10 @@ using System.Runtime.InteropServices;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// Finds tasks by name. Contains a hash of each name and the id of the task. The name itself is only in the record.
-/// Only the applier and the loading of a snapshot change the index. Any thread can read it. It has several parts, so
-/// that the growth of a large table does not delay the applier. Hashes are different in each process, so the order here
-/// has no meaning.
+/// Finds tasks by name. To save memory, it holds only a hash of each name and the id of the task. A lookup compares the
+/// name with that in the task's record. The index is split into parts by hash, so that the growth of one large table
+/// does not delay the applier. Only the applier and the loading of a snapshot change the index. Any thread can read it.
+/// Hashes differ in each process, so the order of the entries has no meaning.
 /// </summary>
 /// <remarks>Always take the lock of a part before the lock of a shard.</remarks>
 internal sealed class NameIndex
@@ -48,9 +48,9 @@ internal sealed class NameIndex
         {
             if (Find(part, hash, name) is { } holder)
                 return holder;
-            var ofOthers = _bytes - part.Ids.Bytes;
+            var otherPartsBytes = _bytes - part.Ids.Bytes;
             part.Ids.Add(hash, id);
-            Volatile.Write(ref _bytes, ofOthers + part.Ids.Bytes);
+            Volatile.Write(ref _bytes, otherPartsBytes + part.Ids.Bytes);
             return null;
         }
     }
@@ -105,11 +105,13 @@ internal sealed class NameIndex
 /// </summary>
 internal sealed class HashIndex
 {
+    // The hash of an empty slot. A real hash of 0 is stored as 1.
     private const uint Empty = 0;
-    private const int LeastSlots = 8;
+    private const int MinSlots = 8;
     private const int SlotBytes = 12;
 
-    // Invariant: at least one slot is empty, and there is no empty slot between the home of a hash and its position.
+    // The home of a hash is the slot where its search begins. Invariant: at least one slot is empty, and there is no
+    // empty slot between the home of a hash and its position.
     private Slot[] _slots = [];
 
     public int Count { get; private set; }
@@ -140,7 +142,7 @@ internal sealed class HashIndex
     {
         // Grows by a quarter when four fifths are used, so that never more than a third of the slots is free.
         if ((Count + 1L) * 5 > _slots.Length * 4L)
-            Resize(Math.Max(LeastSlots, _slots.Length + (_slots.Length / 4)));
+            Resize(Math.Max(MinSlots, _slots.Length + (_slots.Length / 4)));
         Insert(new Slot { Hash = Math.Max(hash, 1), Id = id });
         Count++;
         Debug.Assert(Count < _slots.Length, "a slot is empty");
@@ -153,7 +155,7 @@ internal sealed class HashIndex
         {
             if (found != id)
                 continue;
-            Close(position);
+            FillGap(position);
             Count--;
             return true;
         }
@@ -161,12 +163,13 @@ internal sealed class HashIndex
         return false;
     }
 
-    /// <summary>Moves later entries to the free position if this brings them closer to their home.</summary>
-    private void Close(int position)
+    /// <summary>Empties a slot. Later entries move into the gap if that brings them closer to their home.</summary>
+    private void FillGap(int position)
     {
         for (var next = Following(position); _slots[next].Hash != Empty; next = Following(next))
         {
-            // The entry stays if its home is after the hole, in the ring of slots.
+            // The entry stays if its home is between the gap and the entry. The table is a ring, so the second case is
+            // for a range that wraps around its end.
             var home = HomeOf(_slots[next].Hash);
             var stays = position <= next ? position < home && home <= next : position < home || home <= next;
             if (stays)

@@ -3,12 +3,13 @@ using XCron.Daemon.State.Runs;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// Everything that in_order decides for a task, each under its own name. <c>Order</c> says what a time waits for, and
-/// <c>OrderRules</c> how the record changes. Ask <see cref="TaskRecord.IsInOrder"/> only about the option itself.
+/// The effects that the option in_order has on a task. Most members return the same flag, but each has its own name, so
+/// that a caller shows which effect it depends on. Use <see cref="TaskRecord.IsInOrder"/> only to ask about the option
+/// itself. <c>Order</c> says what a time waits for, and <c>OrderRules</c> how the record changes.
 /// </summary>
 internal readonly struct Ordering(TaskRecord task)
 {
-    /// <summary>A time starts only when those before it are settled. So being late is no sign of an outage.</summary>
+    /// <summary>Tuesday starts only when Monday is settled. So a late time is no sign of an outage.</summary>
     public bool WaitsForEarlierTimes => task.IsInOrder;
 
     /// <summary>
@@ -17,18 +18,20 @@ internal readonly struct Ordering(TaskRecord task)
     /// </summary>
     public bool SendsEveryTime => task.IsInOrder;
 
-    /// <summary>The retries of a run go on when the next time comes. Otherwise, that time ends them.</summary>
+    /// <summary>
+    /// Monday's retries go on when Tuesday becomes due. Without in_order, the next due time ends them.
+    /// </summary>
     public bool RetriesPastNextTime => task.IsInOrder;
 
     /// <summary>
     /// A run is retried after max_attempts, until it succeeds or is dismissed. <see cref="RetriesUntilDone"/> says
-    /// which runs. Since they never end by themselves, a pause holds them.
+    /// which runs. Such retries never end by themselves, so a pause holds them back.
     /// </summary>
     public bool HasEndlessRetries => task.IsInOrder;
 
     /// <summary>
-    /// A dismissed time is not sent: its open run ends, and a time that is still to come gets none. Otherwise, a
-    /// dismissal only ends the debt.
+    /// A dismissed time is not sent: its open run ends, and a time that is still to come gets no run. Without in_order,
+    /// a dismissal only ends the debt.
     /// </summary>
     public bool DismissalStopsSending => task.IsInOrder;
 
@@ -36,7 +39,8 @@ internal readonly struct Ordering(TaskRecord task)
     public bool ListsOldestDebts => task.IsInOrder;
 
     /// <summary>
-    /// True if the run is for a time that the task owes, and is not of a backfill or a body of its own.
+    /// Whether this run has endless retries. Its time must be a debt. Runs of a backfill, and runs with a body of their
+    /// own, never have them.
     /// </summary>
     public bool RetriesUntilDone(OpenRun run) =>
         HasEndlessRetries && run is { HasOwnBody: false, IsOfBackfill: false } && task.Ledger!.Owes(run.ScheduledMs);

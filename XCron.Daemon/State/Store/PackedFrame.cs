@@ -4,9 +4,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// The frame of a task in a named queue, as a page keeps it: with the number of the queue instead of its name. It is
-/// never longer than the frame of the same task without a queue. With the name, a million tasks in a hundred queues
-/// took 5 % more memory in "bench scale". A packed frame never leaves the store, so snapshots have the names.
+/// The shorter form of a <see cref="TaskFrame"/> that the store uses for a task in a named queue. It has the number of
+/// the queue instead of its name, and is never longer than the frame of the same task without a queue. With the name, a
+/// million tasks in a hundred queues took 5 % more memory in "bench scale". A packed frame never leaves the store, so
+/// snapshots have the names.
 /// </summary>
 /// <remarks>
 /// <code>
@@ -18,8 +19,11 @@ namespace XCron.Daemon.State.Store;
 /// </remarks>
 internal readonly ref struct PackedFrame
 {
-    /// <summary>Added to the number, so that its first byte cannot be the tag with which a frame begins.</summary>
-    private const int Mark = 0x80;
+    /// <summary>
+    /// Added to the queue's number, so that its first byte differs from the tag with which a frame begins.
+    /// <see cref="IsPacked"/> relies on that.
+    /// </summary>
+    private const int QueueNumberOffset = 0x80;
 
     private readonly TaskQueue _queue;
 
@@ -29,7 +33,7 @@ internal readonly ref struct PackedFrame
 
     private readonly ReadOnlySpan<byte> _front;
     private readonly ReadOnlySpan<byte> _back;
-    private readonly ReadOnlySpan<byte> _others;
+    private readonly ReadOnlySpan<byte> _otherFields;
 
     /// <summary>Takes a frame apart. Its definition must name the queue.</summary>
     /// <exception cref="InvalidDataException">The frame is not encoded as this version does it.</exception>
@@ -40,9 +44,9 @@ internal readonly ref struct PackedFrame
         _id = fields.TryReadTag(TaskFrame.IdTag) ? fields.ReadEncodedVarint() : Zero;
         _createTimeMs = fields.TryReadTag(TaskFrame.CreateTimeTag) ? fields.ReadEncodedVarint() : Zero;
         var definition = fields.TryReadTag(TaskFrame.DefinitionTag) ? fields.ReadBytes() : [];
-        _others = fields.Rest;
+        _otherFields = fields.Rest;
 
-        // Any occurrence will do, even one in the body, because the same bytes are put back in the same place.
+        // Any occurrence will do, even in the body, because the same bytes are put back at the same position.
         var start = definition.LastIndexOf(queue.EncodedField);
         if (start < 0)
             throw new InvalidDataException($"The frame of task {Decode(_id)} does not name its queue {queue.Name}.");
@@ -54,12 +58,12 @@ internal readonly ref struct PackedFrame
     public PackedFrame(ReadOnlySpan<byte> packed, QueueTable queues)
     {
         var parts = new WireReader(TaskFrame.MessageOf(packed));
-        _queue = queues[(int)parts.ReadVarint() - Mark];
+        _queue = queues[(int)parts.ReadVarint() - QueueNumberOffset];
         _id = parts.ReadEncodedVarint();
         _createTimeMs = parts.ReadEncodedVarint();
         _front = parts.ReadBytes();
         _back = parts.ReadBytes();
-        _others = parts.Rest;
+        _otherFields = parts.Rest;
     }
 
     public int PackedBytes => WithLength(PackedMessageBytes);
@@ -69,16 +73,16 @@ internal readonly ref struct PackedFrame
     private static ReadOnlySpan<byte> Zero => [0];
 
     private int PackedMessageBytes =>
-        WireWriter.SizeOfVarint((ulong)(Mark + _queue.Number)) + _id.Length + _createTimeMs.Length
-        + WithLength(_front.Length) + WithLength(_back.Length) + _others.Length;
+        WireWriter.SizeOfVarint((ulong)(QueueNumberOffset + _queue.Number)) + _id.Length + _createTimeMs.Length
+        + WithLength(_front.Length) + WithLength(_back.Length) + _otherFields.Length;
 
     private int MessageBytes =>
-        SizeOfField(_id) + SizeOfField(_createTimeMs) + WireWriter.SizeOfBytes(DefinitionBytes) + _others.Length;
+        SizeOfField(_id) + SizeOfField(_createTimeMs) + WireWriter.SizeOfBytes(DefinitionBytes) + _otherFields.Length;
 
     private int DefinitionBytes => _front.Length + _queue.EncodedField.Length + _back.Length;
 
     /// <summary>Whether these bytes of a page are a packed frame. Otherwise, they are a frame.</summary>
-    public static bool IsPacked(ReadOnlySpan<byte> stored) => TaskFrame.MessageOf(stored) is [>= Mark, ..];
+    public static bool IsPacked(ReadOnlySpan<byte> stored) => TaskFrame.MessageOf(stored) is [>= QueueNumberOffset, ..];
 
     /// <summary>Reads only the id. This also works for outdated frames, whose queue may have been deleted.</summary>
     public static TaskId IdOf(ReadOnlySpan<byte> packed)
@@ -98,28 +102,30 @@ internal readonly ref struct PackedFrame
 
     public byte[] ToDefinition() => [.. _front, .. _queue.EncodedField, .. _back];
 
-    /// <summary>Does not write the frame first. That made each run in "bench scale" 2 % more expensive.</summary>
+    /// <summary>
+    /// Decodes the parts directly. Writing the frame first made each run in "bench scale" 2 % more expensive.
+    /// </summary>
     public TaskRecord ToRecord() => RecordCodec.Read(
-        new TaskId(Decode(_id)), Decode(_createTimeMs), ToDefinition(), _queue, new FieldReader(_others));
+        new TaskId(Decode(_id)), Decode(_createTimeMs), ToDefinition(), _queue, new FieldReader(_otherFields));
 
-    public void WritePacked(Span<byte> room)
+    public void WritePacked(Span<byte> destination)
     {
-        var writer = new WireWriter(room);
+        var writer = new WireWriter(destination);
         writer.WriteVarint((ulong)PackedMessageBytes);
-        writer.WriteVarint((ulong)(Mark + _queue.Number));
+        writer.WriteVarint((ulong)(QueueNumberOffset + _queue.Number));
         writer.Write(_id);
         writer.Write(_createTimeMs);
         writer.WriteVarint((ulong)_front.Length);
         writer.Write(_front);
         writer.WriteVarint((ulong)_back.Length);
         writer.Write(_back);
-        writer.Write(_others);
+        writer.Write(_otherFields);
     }
 
     /// <summary>Writes the original frame.</summary>
-    public void WriteFrame(Span<byte> room)
+    public void WriteFrame(Span<byte> destination)
     {
-        var writer = new WireWriter(room);
+        var writer = new WireWriter(destination);
         writer.WriteVarint((ulong)MessageBytes);
         WriteField(ref writer, TaskFrame.IdTag, _id);
         WriteField(ref writer, TaskFrame.CreateTimeTag, _createTimeMs);
@@ -127,7 +133,7 @@ internal readonly ref struct PackedFrame
         writer.Write(_front);
         writer.Write(_queue.EncodedField);
         writer.Write(_back);
-        writer.Write(_others);
+        writer.Write(_otherFields);
     }
 
     private static long Decode(ReadOnlySpan<byte> number) => (long)new WireReader(number).ReadVarint();

@@ -12,7 +12,7 @@ internal sealed class QueueTable
     /// </summary>
     public const int Most = 1000;
 
-    private const int MostNameBytes = 128;
+    private const int MaxNameBytes = 128;
 
     // Volatile: both are replaced as a whole if a queue is created or deleted.
     private volatile Dictionary<string, TaskQueue> _queues = new(StringComparer.Ordinal);
@@ -31,7 +31,9 @@ internal sealed class QueueTable
     /// <summary>The queue that a definition names. Null for the default queue, or if it does not exist.</summary>
     public TaskQueue? Of(EncodedDefinition definition) => TryFind(definition, out var queue) ? queue : null;
 
-    /// <summary>Whether the queue that a definition names exists. The default queue does, and is null.</summary>
+    /// <summary>
+    /// Whether the queue that a definition names exists. For the default queue, this returns true and null.
+    /// </summary>
     public bool TryFind(EncodedDefinition definition, out TaskQueue? queue)
     {
         queue = null;
@@ -39,7 +41,7 @@ internal sealed class QueueTable
         if (name.IsEmpty)
             return true;
 
-        Span<char> text = stackalloc char[MostNameBytes];
+        Span<char> text = stackalloc char[MaxNameBytes];
         return Encoding.UTF8.TryGetChars(name, text, out var length)
             && _queues.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(text[..length], out queue);
     }
@@ -52,12 +54,19 @@ internal sealed class QueueTable
     public bool CountChanged(TaskRecord? before, TaskRecord? after)
     {
         // First add and then subtract, so that no reader sees a slot as free that is not.
-        var added = CountElsewhere(after, 1);
-        var isSameQueue = before?.Queue == after?.Queue;
-        after?.Queue?.Count(isSameQueue ? before : null, after);
-        if (!isSameQueue)
-            before?.Queue?.Count(before, null);
-        return CountElsewhere(before, -1) > added;
+        var jobsAfter = CountJobsInFormerQueues(after, sign: 1);
+        if (before?.Queue == after?.Queue)
+        {
+            after?.Queue?.Count(before, after);
+        }
+        else
+        {
+            after?.Queue?.Count(before: null, after);
+            before?.Queue?.Count(before, after: null);
+        }
+
+        var jobsBefore = CountJobsInFormerQueues(before, sign: -1);
+        return jobsBefore > jobsAfter;
     }
 
     /// <summary>Adds a queue with the lowest number that is free.</summary>
@@ -75,15 +84,22 @@ internal sealed class QueueTable
     /// <summary>Returns a table that keeps the present queues under their numbers, even if they are deleted.</summary>
     public QueueTable Copy() => new() { _queues = _queues, _numbered = _numbered };
 
-    /// <summary>Counts the long jobs of a task in the queues that it has left since. Returns their number.</summary>
-    private int CountElsewhere(TaskRecord? task, int sign)
+    /// <summary>
+    /// A long job keeps its slot in the queue where it started, even if an update moves its task to another queue. This
+    /// adds such slots to their queues (sign 1) or subtracts them (sign -1). Returns the number of these jobs.
+    /// </summary>
+    private int CountJobsInFormerQueues(TaskRecord? task, int sign)
     {
         var count = 0;
         foreach (var run in task?.Runs ?? default)
         {
-            if (run is not { IsWithWorker: true, Job.Queue: var name } || name == (task!.Queue?.Name ?? ""))
+            if (run is not { IsWithWorker: true, Job: { } job })
                 continue;
-            Find(name)?.CountWorkers(sign);
+
+            var currentQueue = task!.Queue?.Name ?? "";
+            if (job.Queue == currentQueue)
+                continue;
+            Find(job.Queue)?.CountWorkers(sign);
             count++;
         }
 

@@ -16,9 +16,9 @@ namespace XCron.Daemon.State.Store;
 internal static class RecordCodec
 {
     /// <summary>Writes the <see cref="TaskFrame"/> of a record if it fits. Returns its length in any case.</summary>
-    public static int WriteFrame(TaskRecord record, Span<byte> room)
+    public static int WriteFrame(TaskRecord record, Span<byte> destination)
     {
-        var fields = new FieldWriter(room);
+        var fields = new FieldWriter(destination);
         var start = fields.Begin();
         fields.Number(TaskRecordMessage.TaskIdFieldNumber, record.Id.Value);
         fields.Number(TaskRecordMessage.CreateTimeMsFieldNumber, record.CreateTimeMs);
@@ -86,7 +86,10 @@ internal static class RecordCodec
         return Read(id, createTimeMs, definition, queue, fields);
     }
 
-    /// <summary>Reads the fields after the definition. A <see cref="PackedFrame"/> has the others apart.</summary>
+    /// <summary>
+    /// Reads the fields after the definition. The caller passes the first three fields, because a
+    /// <see cref="PackedFrame"/> stores them in its own way.
+    /// </summary>
     public static TaskRecord Read(TaskId id, long createTimeMs, byte[] definition, TaskQueue? queue, FieldReader fields)
     {
         var revision = fields.Number(TaskRecordMessage.RevisionFieldNumber);
@@ -98,7 +101,7 @@ internal static class RecordCodec
         var runCount = fields.Number(TaskRecordMessage.RunCountFieldNumber);
         var failCount = fields.Number(TaskRecordMessage.FailCountFieldNumber);
         var missedCount = fields.Number(TaskRecordMessage.MissedCountFieldNumber);
-        var firstRun = ReadOpen(ref fields, TaskRecordMessage.OpenRunFieldNumber);
+        var firstRun = ReadOpenRun(ref fields, TaskRecordMessage.OpenRunFieldNumber);
         var lastRun = FinishedRunCodec.Read(ref fields, TaskRecordMessage.LastRunFieldNumber);
         var record = new TaskRecord
         {
@@ -186,7 +189,7 @@ internal static class RecordCodec
         fields.End(start);
     }
 
-    private static OpenRun? ReadOpen(ref FieldReader outer, int field)
+    private static OpenRun? ReadOpenRun(ref FieldReader outer, int field)
     {
         if (!outer.Has(field))
             return null;
@@ -294,7 +297,7 @@ internal static class RecordCodec
             return first is null ? default : OpenRuns.Of([first]);
 
         List<OpenRun> runs = [first ?? throw new InvalidDataException($"Task {id} has more runs than none.")];
-        while (ReadOpen(ref fields, TaskRecordMessage.MoreRunsFieldNumber) is { } run)
+        while (ReadOpenRun(ref fields, TaskRecordMessage.MoreRunsFieldNumber) is { } run)
             runs.Add(run);
         return OpenRuns.Of([.. runs]);
     }

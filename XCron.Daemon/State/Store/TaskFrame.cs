@@ -5,8 +5,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// A task in the format of snapshots and scans: a length and a TaskRecordMessage. It is read without decoding the whole
-/// message, because most readers skip most tasks. <see cref="RecordCodec"/> writes and decodes whole tasks.
+/// A view of a <em>frame</em>, which is one task as bytes: a length and a TaskRecordMessage. The store, snapshots and
+/// scans all use this format. The view reads only the fields by which readers choose tasks, because most readers skip
+/// most tasks. Its properties mean the same as those of <see cref="TaskRecord"/>. <see cref="RecordCodec"/> writes and
+/// decodes whole tasks.
 /// </summary>
 internal readonly ref struct TaskFrame
 {
@@ -104,7 +106,6 @@ internal readonly ref struct TaskFrame
 
     public TaskPhase Phase { get; }
 
-    /// <summary>These are as in a <see cref="TaskRecord"/>.</summary>
     public long NextDueMs { get; }
 
     public long NextDelayMs { get; }
@@ -117,7 +118,10 @@ internal readonly ref struct TaskFrame
 
     public long FailCount { get; }
 
-    /// <summary>A failed run is not counted while it is open again.</summary>
+    /// <summary>
+    /// False if the task surely has no failed run. FailCount alone is not enough, because it leaves out a failed run
+    /// while that run is open again.
+    /// </summary>
     public bool MayHaveFailed => FailCount > 0 || IsRunning;
 
     /// <summary>Whether the task is new: it has no runs and no skipped due times, and is not finished.</summary>
@@ -140,8 +144,8 @@ internal readonly ref struct TaskFrame
         == _message.Length;
 
     /// <summary>
-    /// No run of the task is due before this time, paused or not. 0 if a run is open or waits; the maximum if none
-    /// comes.
+    /// No run of the task is due before this time, paused or not. It is 0 if a run is open or waits, and
+    /// <see cref="long.MaxValue"/> if the task has no next due time.
     /// </summary>
     public long EarliestRunMs => EarliestRunOf(IsRunning || QueuedDueMs != 0, NextDueMs);
 
@@ -189,6 +193,7 @@ internal readonly ref struct TaskFrame
     private static long EarliestRunOf(bool hasRun, long nextDueMs) =>
         hasRun ? 0 : nextDueMs == 0 ? long.MaxValue : nextDueMs;
 
+    /// <summary>The length of the message that this version writes for a new task with these fields.</summary>
     private static int SizeOfNew(
         TaskId id, long createTimeMs, int definition, long revision, TaskPhase phase, long nextDueMs,
         long nextDelayMs) =>

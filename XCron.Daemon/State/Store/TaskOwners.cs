@@ -2,7 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 
 namespace XCron.Daemon.State.Store;
 
-/// <summary>Whom a task belongs to: which session sends it, and which team sees it.</summary>
+/// <summary>Says whom a task belongs to: which session sends its callbacks, and which team may see it.</summary>
 internal static class TaskOwners
 {
     /// <summary>
@@ -20,6 +20,7 @@ internal static class TaskOwners
     public static bool MayClaim(this Ownership owners, OwnerSession session, TaskRecord task) =>
         !session.IsNone && owners.Of(task) == session;
 
+    /// <summary>Whether the task exists, and a caller that is limited to this prefix of names may see it.</summary>
     public static bool Covers(this NamePrefix prefix, [NotNullWhen(true)] TaskRecord? task) =>
         task is not null && prefix.Covers(task.Definition.Utf8Name);
 }

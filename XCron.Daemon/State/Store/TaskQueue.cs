@@ -5,8 +5,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// A named queue. Limits how many callbacks of its tasks run at the same time and start per second, in the whole
-/// cluster. Only the applier changes it. Any thread can read it.
+/// A named queue, with its limits and the counts of its tasks. The limits say how many callbacks run at the same time
+/// and start per second, in the whole cluster. A <em>slot</em> is the right to run one callback. Only the applier
+/// changes a queue. Any thread can read it.
 /// </summary>
 internal sealed class TaskQueue(string name, int number)
 {
@@ -44,16 +45,16 @@ internal sealed class TaskQueue(string name, int number)
     /// <summary>The number of its tasks, including finished ones.</summary>
     public long Tasks => Volatile.Read(ref _tasks);
 
-    /// <summary>The number of its tasks that <c>StateCounters.Running</c> counts.</summary>
+    /// <summary>The number of its tasks with an open run, except tasks whose pause holds all their runs back.</summary>
     public long Open => Volatile.Read(ref _open);
 
     /// <summary>The number of slots in use: claimed attempts, and long jobs that workers have.</summary>
     public long Running => Volatile.Read(ref _running);
 
-    /// <summary>How many of these slots are held by retries with retry.for.</summary>
+    /// <summary>How many of the slots in use belong to retries of tasks that have retry.for.</summary>
     public long RunningRetries => Volatile.Read(ref _runningRetries);
 
-    /// <summary>Tasks whose last run failed.</summary>
+    /// <summary>The number of its tasks that have an open failure.</summary>
     public long Failed => Volatile.Read(ref _failed);
 
     /// <summary>
@@ -66,30 +67,42 @@ internal sealed class TaskQueue(string name, int number)
     }
 
     /// <summary>Whether another attempt can be claimed. The rate is not in the log: QueueLimiter keeps it.</summary>
-    public bool HasPlace => Limits is var limits && !limits.IsPaused
-        && (limits.MaxConcurrent == 0 || Running < limits.MaxConcurrent);
+    public bool HasPlace
+    {
+        get
+        {
+            var limits = Limits;
+            if (limits.IsPaused)
+                return false;
+            return limits.MaxConcurrent == 0 || Running < limits.MaxConcurrent;
+        }
+    }
 
-    /// <summary>Adds a task that was never run.</summary>
+    /// <summary>Counts a new task, which has no runs yet.</summary>
     public void CountNew() => Interlocked.Increment(ref _tasks);
 
     /// <summary>Counts the slots that workers of long jobs have taken, or given up if negative.</summary>
     public void CountWorkers(int slots) => Interlocked.Add(ref _running, slots);
 
-    /// <summary>Writes each number once, so that readers never see half of a change. Null: not in this queue.</summary>
+    /// <summary>
+    /// Updates the counts after a change of a task. Null means that the task was not in this queue before the change,
+    /// or is not afterwards. Each count is written once, so that readers never see half of a change.
+    /// </summary>
     public void Count(TaskRecord? before, TaskRecord? after)
     {
         Add(ref _tasks, static task => 1);
         Add(ref _open, static task => task.Runs.IsEmpty || task.HasOnlyHeldRuns ? 0 : 1);
         Add(ref _running, task => task.Runs.CountSlots(name));
-        Add(
-            ref _runningRetries,
-            static task => task is { Run: { RetrySinceMs: not 0 } run, RetriesForTime: true, Queue: { } queue }
-                && run.HoldsSlot(queue.Name) ? 1 : 0);
+        Add(ref _runningRetries, static task => HasSlotForRetry(task) ? 1 : 0);
         Add(ref _failed, static task => task.HasFailed ? 1 : 0);
 
         void Add(ref long sum, Func<TaskRecord, int> count) =>
             Interlocked.Add(ref sum, (after is null ? 0 : count(after)) - (before is null ? 0 : count(before)));
     }
+
+    private static bool HasSlotForRetry(TaskRecord task) =>
+        task is { Run: { RetrySinceMs: not 0 } run, RetriesForTime: true, Queue: { } queue }
+        && run.HoldsSlot(queue.Name);
 }
 
 /// <summary>The limits of a queue.</summary>
@@ -99,10 +112,10 @@ internal sealed record QueueLimits
     public const double LeastPerSecond = 0.01;
     public const double MostPerSecond = 1_000_000;
 
-    /// <summary>The limit of concurrent callbacks, or 0.</summary>
+    /// <summary>The limit of concurrent callbacks. 0 means no limit.</summary>
     public int MaxConcurrent { get; init; }
 
-    /// <summary>The limit of callbacks that start per second, or 0.</summary>
+    /// <summary>The limit of callbacks that start per second. 0 means no limit.</summary>
     public double MaxPerSecond { get; init; }
 
     /// <summary>Whether no callbacks start and due runs wait.</summary>

@@ -8,19 +8,24 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// A task with its definition and its state. Decoded from the bytes in the store when it is needed. Immutable: each
-/// change creates a new record with the next revision.
+/// One task, with its definition and all of its state: schedule, open runs, history and debts. The store decodes it
+/// from its bytes when somebody needs it. It is immutable: a rule returns a new record with the next revision. Times
+/// are Unix milliseconds, and 0 means none.
 /// </summary>
 internal sealed record TaskRecord
 {
-    // Every record pays for each field, and few have any of these.
+    // Two results of WakeAtMs. The time 1 has always passed.
+    private const long Never = 0;
+    private const long AtOnce = 1;
+
+    // Few tasks have any of these fields. They are in a separate object, so that the other records stay small.
     private readonly RareFields? _rare;
 
     public required TaskId Id { get; init; }
 
     public required long CreateTimeMs { get; init; }
 
-    /// <summary>The encoded TaskDefinition; the array never changes, an update brings another.</summary>
+    /// <summary>The encoded TaskDefinition. The array is never modified. An update replaces it.</summary>
     public required byte[] DefinitionBytes { get; init; }
 
     public EncodedDefinition Definition => DefinitionBytes;
@@ -48,7 +53,10 @@ internal sealed record TaskRecord
     /// <summary>When to remove the finished task. 0 if it is not finished.</summary>
     public long ExpireAtMs { get; init; }
 
-    /// <summary>The highest sequence of its runs, or 0. See <c>RunSequences</c>.</summary>
+    /// <summary>
+    /// The highest sequence of its runs, or 0. A sequence is the part of a run id that differs between the runs of a
+    /// task, and is usually the run's due time. See <c>RunSequences</c>.
+    /// </summary>
     public long RunSequence { get; init; }
 
     /// <summary>The number of opened runs that count towards max_runs.</summary>
@@ -74,8 +82,9 @@ internal sealed record TaskRecord
     public CalendarPlan? Plan { get; init; }
 
     /// <summary>
-    /// The <see cref="ScheduledFailure"/> if the history does not show it, because that run is forgotten or open again,
-    /// an earlier time has a newer result, or its row has lost its log. Otherwise null.
+    /// A copy of the <see cref="ScheduledFailure"/>, if the history does not show that failure. That happens if the run
+    /// is forgotten or open again, if an earlier time has a newer result, or if the run's row has lost its log.
+    /// Otherwise null.
     /// </summary>
     public FinishedRun? KeptFailure { get; init; }
 
@@ -85,7 +94,10 @@ internal sealed record TaskRecord
     /// <summary>The latest scheduled time or end of a run that the history has dropped since 0.5, or 0.</summary>
     public long ForgottenMs { get; init; }
 
-    /// <summary>Null unless a restore has replaced another task by this one.</summary>
+    /// <summary>
+    /// The times that this task must not send, because a task that it replaced in a restore has run them. Null for most
+    /// tasks.
+    /// </summary>
     public TakenTimes? Taken
     {
         get => _rare?.Taken;
@@ -107,7 +119,8 @@ internal sealed record TaskRecord
     }
 
     /// <summary>
-    /// When a failed one-time task is removed that has outlasted completed_retention. 0 for any other task.
+    /// A failed one-time task can be kept longer than completed_retention. This is when it is removed. 0 for any other
+    /// task.
     /// </summary>
     public long KeptUntilMs
     {
@@ -115,7 +128,10 @@ internal sealed record TaskRecord
         init => _rare = value == KeptUntilMs ? _rare : (Rare with { KeptUntilMs = value }).OrNull;
     }
 
-    /// <summary>Null unless the task has been watched, or a step of a backfill, with 0.7.</summary>
+    /// <summary>
+    /// The exact times that are done or dismissed. Null unless the task has been watched, or a step of a backfill, in a
+    /// cluster of 0.7 or later.
+    /// </summary>
     public SettledTimes? Settled
     {
         get => _rare?.Settled;
@@ -129,10 +145,14 @@ internal sealed record TaskRecord
         init => _rare = value == FormerName ? _rare : (Rare with { FormerName = value }).OrNull;
     }
 
-    /// <summary>Null unless the task is watched.</summary>
+    /// <summary>
+    /// The debts of the task. Null unless the task is watched, which means that done_within holds for it.
+    /// </summary>
     public Ledger? Ledger { get; init; }
 
-    /// <summary>Null unless the task is paused, and it is known by whom. Do not modify it.</summary>
+    /// <summary>
+    /// Who has paused the task. Null if the task is not paused, or if that is unknown. Do not modify it.
+    /// </summary>
     public PauseMessage? Pause
     {
         get => _rare?.Pause;
@@ -145,10 +165,14 @@ internal sealed record TaskRecord
     /// </summary>
     public ImmutableArray<FinishedRun> JustEnded { get; init; } = [];
 
-    /// <summary>Like <see cref="JustEnded"/>: the former end of a run that has succeeded after all, or null.</summary>
+    /// <summary>
+    /// The former result of a run that a rule has just turned into a success, or null. It is not stored.
+    /// </summary>
     public FinishedRun? JustCorrected { get; init; }
 
-    /// <summary>Like <see cref="JustEnded"/>: the <see cref="ForgottenMs"/> of the runs that made room.</summary>
+    /// <summary>
+    /// The <see cref="ForgottenMs"/> of the runs that the history has just dropped, or 0. It is not stored.
+    /// </summary>
     public long JustForgottenMs { get; init; }
 
     public bool IsWatched => Ledger is not null;
@@ -160,20 +184,30 @@ internal sealed record TaskRecord
     /// <summary>Whether it has retry.for. See <c>RetryWindow</c>.</summary>
     public bool RetriesForTime => Definition.RetryForMs != 0;
 
-    /// <summary>Null unless it has retry.for, and a run that <see cref="OpenRun.IsHeldAfterDismissal"/>.</summary>
+    /// <summary>
+    /// The first run that <see cref="OpenRun.IsHeldAfterDismissal"/>, or null. Always null for a task without
+    /// retry.for.
+    /// </summary>
     public OpenRun? HeldAfterDismissal =>
         RetriesForTime ? Runs.FirstOrDefault(static run => run.IsHeldAfterDismissal) : null;
 
     /// <summary>Whether it is a finished one-time task that has failed, and that nobody has dismissed.</summary>
     public bool IsUnrepairedOneTime => IsFinished && HasFailed && Definition.Type == TaskType.OneShot;
 
-    /// <summary>Whether it is removed as soon as something needs its name, its queue or its memory.</summary>
+    /// <summary>
+    /// Whether the task is a kept failure that is removed as soon as something needs its name, its queue or its memory.
+    /// </summary>
     public bool GivesWay => KeptUntilMs != 0 && !IsNeverSwept;
 
     /// <summary>Whether a due time gets no run, because it was dismissed while the task was in order.</summary>
-    public bool Skips(long timeMs) =>
-        timeMs != 0 && Ledger?.Dismisses(timeMs) == true
-        && (timeMs <= Ledger.SkipUntilMs || Ordering.DismissalStopsSending);
+    public bool Skips(long timeMs)
+    {
+        if (timeMs == 0 || Ledger is null || !Ledger.Dismisses(timeMs))
+            return false;
+
+        // SkipUntilMs covers the times that were dismissed before an update turned in_order off.
+        return timeMs <= Ledger.SkipUntilMs || Ordering.DismissalStopsSending;
+    }
 
     /// <summary>Whether the owner has yet to record the skip of this time. The skip waits for no other run.</summary>
     public bool IsAboutToSkip(long timeMs) => timeMs == NextDueMs && Skips(timeMs);
@@ -221,12 +255,20 @@ internal sealed record TaskRecord
     public override int GetHashCode() => HashCode.Combine(Id, Revision);
 
     /// <summary>The body that an open run sends in place of the task's, or null.</summary>
-    public ReadOnlyMemory<byte>? BodyOf(OpenRun run) =>
-        run.HasOwnBody ? OwnBodies!.Find(run.ScheduledMs)!.Body.Memory
-        : run.Body is { } kept ? kept
-        : default(ReadOnlyMemory<byte>?);
+    public ReadOnlyMemory<byte>? BodyOf(OpenRun run)
+    {
+        if (run.HasOwnBody)
+            return OwnBodies!.Find(run.ScheduledMs)!.Body.Memory;
 
-    /// <summary>Since when a claimed attempt could have gone. The record does not show when a pause ended.</summary>
+        // A run can keep the body that the task had before an update.
+        return run.Body is { } kept ? kept : default(ReadOnlyMemory<byte>?);
+    }
+
+    /// <summary>
+    /// The earliest time at which a claimed attempt could have been sent. For the first attempt of a due time, that is
+    /// when the run was due, or when the previous run ended if it had to wait for that run. A pause is not considered,
+    /// because the record does not show when a pause ended.
+    /// </summary>
     public long FreeSinceMs(OpenRun run)
     {
         if (run is not { Attempt: 1, IsFromSchedule: true })
@@ -238,7 +280,9 @@ internal sealed record TaskRecord
         return Math.Max(sinceMs, Math.Min(previous.EndMs, run.ClaimedMs));
     }
 
-    /// <summary>Its own watch or that of its chain. The default if it is not watched.</summary>
+    /// <summary>
+    /// The done_within and only_latest of the task or of its chain. The default if the task is not watched.
+    /// </summary>
     public WatchTerms Watch => Ledger?.Terms ?? default;
 
     public bool HasFollower(TaskId task) => Followers.BinarySearch(task) >= 0;
@@ -267,32 +311,59 @@ internal sealed record TaskRecord
     }
 
     /// <summary>Whether more runs can come: from a due time, from the ends of other runs, or with @manual.</summary>
-    public bool HasFuture => NextDueMs != 0 || QueuedDueMs != 0 || (!IsFinished
-        && (IsFollower || Definition.DelayMs != 0 || Definition.IsManual));
+    public bool HasFuture
+    {
+        get
+        {
+            if (NextDueMs != 0 || QueuedDueMs != 0)
+                return true;
+            return !IsFinished && (IsFollower || Definition.DelayMs != 0 || Definition.IsManual);
+        }
+    }
 
-    /// <summary>Whether the task is paused, and not just by a restore, whose pause anybody can take over.</summary>
+    /// <summary>
+    /// Whether the task is paused, but not by a restore. Any other pause can replace the pause of a restore.
+    /// </summary>
     public bool IsPausedOnPurpose => Phase == TaskPhase.Paused && Pause?.By != TaskWords.PausedByRestore;
 
+    /// <summary>
+    /// Whether the task is paused, but neither by a restore nor because its service has answered HTTP 410.
+    /// </summary>
     public bool IsPausedByPerson => IsPausedOnPurpose && Pause?.By != TaskWords.PausedBy410;
 
     /// <summary>Whether it stays paused until a person resumes it, so that another pause changes nothing.</summary>
     public bool IsPausedWithoutEnd => IsPausedOnPurpose && Pause is not { UntilMs: not 0 };
 
     /// <summary>Whether a pause would hold back a run.</summary>
-    public bool CanPause => HasFuture || Phase == TaskPhase.Paused || Runs.FindNotBegun() is { IsByHand: false }
-        || (!Runs.IsEmpty && (Ordering.HasEndlessRetries || RetriesForTime));
+    public bool CanPause
+    {
+        get
+        {
+            if (HasFuture || Phase == TaskPhase.Paused)
+                return true;
+
+            var hasWaitingRun = Runs.FindNotBegun() is { IsByHand: false };
+            if (hasWaitingRun)
+                return true;
+
+            // A pause also holds back retries that max_attempts does not limit.
+            return !Runs.IsEmpty && (Ordering.HasEndlessRetries || RetriesForTime);
+        }
+    }
 
     /// <summary>Whether it has open runs, and its pause holds all of them back.</summary>
     public bool HasOnlyHeldRuns => Phase == TaskPhase.Paused && Runs.AreHeldByPause;
 
     /// <summary>
-    /// Whether it stays after it has finished. Followers need their predecessor, the next apply would start a task of a
-    /// set again, debts must be settled first, a follower in order can still get times from before its end_at, and a
-    /// backfill needs its steps.
+    /// Whether the task stays after it has finished. Otherwise, its owner removes (sweeps) it at
+    /// <see cref="ExpireAtMs"/>.
     /// </summary>
     public bool IsNeverSwept =>
-        !Followers.IsEmpty || !Definition.Set.IsEmpty || Ledger is { HasDebts: true }
-        || (IsFollower && Ordering.SendsEveryTime) || Backfill is { FirstTask.Value: not 0 };
+        !Followers.IsEmpty // Followers need their predecessor.
+        || !Definition.Set.IsEmpty // The next apply of the set would start the task again.
+        || Ledger is { HasDebts: true } // Debts must be settled first.
+        || (IsFollower && Ordering.SendsEveryTime) // The follower can still get times from before its end_at.
+        || Backfill is { FirstTask.Value: not 0 }; // A backfill needs its steps.
 
     /// <summary>The failed run that makes the task a failing one, or null. See <c>FailureRules</c>.</summary>
     public FinishedRun? OpenFailure => ScheduledFailure ?? OwnBodies?.LatestFailure;
@@ -300,11 +371,14 @@ internal sealed record TaskRecord
     /// <summary>The open failure among the runs that send the task's body, or null.</summary>
     public FinishedRun? ScheduledFailure => HasAnyFailure ? KeptFailure ?? History?.FailureAtEnd() : null;
 
-    /// <summary>Whether runTask can give a run a body. All runs of a one-time task do the same work.</summary>
+    /// <summary>
+    /// Whether runTask can give a run a body of its own. A GET has no body, and all runs of a one-time task do the same
+    /// work.
+    /// </summary>
     public bool TakesOwnBodies =>
         EncodedDefinition.Decode(DefinitionBytes) is { Type: TaskType.Periodic, Method: not "GET" };
 
-    /// <summary>False spares most tasks a look at their history.</summary>
+    /// <summary>A quick check. If it is false, the task has no failure, and its history need not be searched.</summary>
     public bool HasAnyFailure =>
         FailCount != 0 || Runs.HasFailure || OwnBodies?.LatestFailure is not null;
 
@@ -315,20 +389,22 @@ internal sealed record TaskRecord
     /// <summary>Whether a time is sent however late it is, because it has waited for the run of a backfill.</summary>
     public bool IsDelayedByBackfill(long timeMs) => timeMs <= Backfill?.DelayedUntilMs;
 
+    /// <summary>Whether this time is among the <see cref="Taken"/> times.</summary>
     public bool IsTaken(long timeMs) => Taken?.Find(timeMs) is not null;
 
     public bool HasFailed => OpenFailure is not null;
 
     /// <summary>A run that keeps the task from being deleted, because a worker has it or may have it.</summary>
     public OpenRun? FindJobAtWork(ClusterVersion version) =>
-        !version.Has(Rule.JobsInDoubt) ? Runs.FindFirstToExpire(outageEndMs: 0) : Runs.FindAtWork();
+        version.Has(Rule.JobsInDoubt) ? Runs.FindAtWork() : Runs.FindFirstToExpire(outageEndMs: 0);
 
     /// <summary>The answer to a change, with the state of the task before the change.</summary>
     public ChangeResult ToChangeResult()
     {
         // The last run does not have the highest sequence if it makes up for a past time, or follows a repetition.
-        var last = (Runs.Find(RunSequence) ?? Run)?.Sequence ?? LastRun?.Sequence ?? 0;
-        return new(Id, last != 0 ? last : RunSequence) { Running = !Runs.IsEmpty };
+        var openRun = Runs.Find(RunSequence) ?? Run;
+        var lastSequence = openRun?.Sequence ?? LastRun?.Sequence ?? 0;
+        return new(Id, lastSequence != 0 ? lastSequence : RunSequence) { Running = !Runs.IsEmpty };
     }
 
     /// <summary>
@@ -338,27 +414,32 @@ internal sealed record TaskRecord
     /// <param name="owner">The current owner. A run of another session has to be claimed again.</param>
     public long WakeAtMs(OwnerSession owner)
     {
-        const long AtOnce = 1;
         var isPaused = Phase == TaskPhase.Paused;
         if (Runs.IsEmpty)
-            return isPaused ? 0 : QueuedDueMs != 0 ? AtOnce : NextDueMs != 0 ? NextRunMs : EndOrSweepMs();
-        if (Runs.HasForeign(owner) || (QueuedDueMs != 0 && !isPaused && Runs.IdleBackfill is not null))
+            return isPaused ? Never : WakeWithoutRunsAtMs();
+        if (Runs.HasForeign(owner))
             return AtOnce;
 
-        // During a run, one due time can wait for its end. Later ones are skipped.
-        var nextRunMs = isPaused ? 0 : NextRunMs;
+        // A queued time does not wait for the run of a backfill while that run has no attempt under way.
+        if (QueuedDueMs != 0 && !isPaused && Runs.IdleBackfill is not null)
+            return AtOnce;
+
+        // The next due time wakes the task also during a run, because that time must be queued or skipped.
+        var nextRunMs = isPaused ? Never : NextRunMs;
         var retryAtMs = Runs.FirstRetryMs(isPaused);
         return (nextRunMs, retryAtMs) switch
         {
-            (0, _) => retryAtMs,
-            (_, 0) => nextRunMs,
+            (Never, _) => retryAtMs,
+            (_, Never) => nextRunMs,
             _ => Math.Min(nextRunMs, retryAtMs),
         };
     }
 
-    /// <summary>When a follower is finished: 1 if it has had its max_runs, otherwise its end_at, or 0.</summary>
+    /// <summary>
+    /// When a follower finishes: 1 (now) if it has had its max_runs, otherwise its end_at. 0 means never.
+    /// </summary>
     public long FollowerEndMs(in ScheduleTerms terms) =>
-        terms.MaxRuns != 0 && CountedRuns >= terms.MaxRuns ? 1 : terms.EndAtMs;
+        terms.MaxRuns != 0 && CountedRuns >= terms.MaxRuns ? AtOnce : terms.EndAtMs;
 
     private RareFields Rare => _rare ?? RareFields.None;
 
@@ -366,19 +447,30 @@ internal sealed record TaskRecord
     public int EstimateBytes()
     {
         const int ObjectBytes = 128;
-        var bytes = ObjectBytes + DefinitionBytes.Length + (History?.Earlier.Length ?? 0) + BytesOf(LastRun)
-            + BytesOf(KeptFailure) + (sizeof(long) * Followers.Length) + (Plan is null ? 0 : ObjectBytes)
-            + (Ledger is null ? 0 : ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>()))
-            + (Taken is null ? 0 : ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2))
-            + (Backfill is null ? 0 : ObjectBytes + (2 * Backfill.ToMessage().CalculateSize()))
-            + (Settled is null ? 0 : ObjectBytes + Settled.Bytes.Length) + (sizeof(char) * FormerName.Length)
-            + (Pause is null ? 0 : ObjectBytes + (sizeof(char) * Pause.CalculateSize()));
+        var bytes = ObjectBytes + DefinitionBytes.Length;
+        bytes += (History?.Earlier.Length ?? 0) + BytesOf(LastRun) + BytesOf(KeptFailure);
+        bytes += (sizeof(long) * Followers.Length) + (sizeof(char) * FormerName.Length);
+        if (Plan is not null)
+            bytes += ObjectBytes;
+        if (Ledger is not null)
+            bytes += ObjectBytes + (Ledger.Debts.Length * Unsafe.SizeOf<Debt>());
+        if (Taken is not null)
+            bytes += ObjectBytes + (Taken.Ranges.Count * ObjectBytes / 2);
+        if (Backfill is not null)
+            bytes += ObjectBytes + (2 * Backfill.ToMessage().CalculateSize());
+        if (Settled is not null)
+            bytes += ObjectBytes + Settled.Bytes.Length;
+        if (Pause is not null)
+            bytes += ObjectBytes + (sizeof(char) * Pause.CalculateSize());
+
         foreach (var run in Runs)
         {
-            bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt)
-                + (run.Job is { } job ? ObjectBytes + job.Secrets.Length + (sizeof(char) * job.Message.Length) : 0)
-                + (sizeof(char) * (run.Job is { } named ? named.Address.Length + named.Worker.Length : 0))
-                + (sizeof(char) * (run.Job?.Log.Length ?? 0));
+            bytes += ObjectBytes + (run.Body?.Length ?? 0) + BytesOf(run.LastAttempt) + BytesOf(run.DecidingAttempt);
+            if (run.Job is { } job)
+            {
+                var characters = job.Message.Length + job.Address.Length + job.Worker.Length + job.Log.Length;
+                bytes += ObjectBytes + job.Secrets.Length + (sizeof(char) * characters);
+            }
         }
 
         foreach (var own in OwnBodies is null ? [] : OwnBodies.All.AsSpan())
@@ -394,12 +486,19 @@ internal sealed record TaskRecord
                     + BytesOf(run.DecidingAttempt);
     }
 
-    private long EndOrSweepMs() =>
-        IsFollower && !IsFinished ? FollowerEndMs(Definition.Terms)
-        : IsNeverSwept ? 0
-        : Math.Max(ExpireAtMs, KeptUntilMs);
+    /// <summary><see cref="WakeAtMs"/> for a task that is not paused and has no open run.</summary>
+    private long WakeWithoutRunsAtMs()
+    {
+        if (QueuedDueMs != 0)
+            return AtOnce;
+        if (NextDueMs != 0)
+            return NextRunMs;
+        if (IsFollower && !IsFinished)
+            return FollowerEndMs(Definition.Terms);
+        return IsNeverSwept ? Never : Math.Max(ExpireAtMs, KeptUntilMs);
+    }
 
-    /// <summary>Most tasks have none of these, and then no such object.</summary>
+    /// <summary>The fields that most tasks do not have. A record without any of them has no such object.</summary>
     private sealed record RareFields(
         PauseMessage? Pause, TakenTimes? Taken, OwnBodies? OwnBodies, BackfillState? Backfill, long KeptUntilMs,
         SettledTimes? Settled, string FormerName)

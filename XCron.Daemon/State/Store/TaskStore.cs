@@ -3,14 +3,18 @@ using System.Text;
 namespace XCron.Daemon.State.Store;
 
 /// <summary>
-/// All tasks as bytes in 256 shards, each with its own lock. Only large tasks are objects. Only the applier changes
-/// the store. Any thread can read it. A freeze copies nothing at first. The index of a shard is copied only before its
-/// next change, if the frozen state is still needed.
+/// Holds all tasks in memory, in 256 shards that each have their own lock. A task is kept as encoded bytes, its
+/// <em>frame</em>, and is decoded to a <see cref="TaskRecord"/> when somebody reads it. Only large tasks are kept as
+/// objects. Only the applier changes the store. Any thread can read it.
 /// </summary>
+/// <remarks>
+/// A <em>freeze</em> is a view of all tasks at one moment (<see cref="FrozenTasks"/>). It copies nothing at first. The
+/// index of a shard is copied only before the shard's next change, if the freeze still needs that shard.
+/// </remarks>
 internal sealed class TaskStore
 {
     private readonly TaskShard[] _shards = new TaskShard[ShardId.Count];
-    private readonly Lock _freezing = new();
+    private readonly Lock _freezesLock = new();
 
     // Volatile: read by the applier for each change, and replaced when a freeze ends. Almost always empty.
     private volatile FrozenTasks[] _freezes = [];
@@ -60,10 +64,13 @@ internal sealed class TaskStore
     /// <summary>Whether the task exists and has this name.</summary>
     public bool HasName(TaskId id, ReadOnlySpan<byte> name) => ShardOf(id).HasName(id, name);
 
-    /// <summary>Whether the invariants of the shard hold where it has, or had, this task.</summary>
+    /// <summary>Whether the invariants hold for the shard's index, and for the cached record of this task.</summary>
     public bool IsSoundAt(TaskId id) => ShardOf(id).IsSoundAt(id);
 
-    /// <summary>See <c>ITaskReader.CopyFrames</c>.</summary>
+    /// <summary>
+    /// Copies the frames of the next tasks after an id that may be due by a time, as many as fit. Returns the number of
+    /// copied bytes. If not even the first frame fits, returns the bitwise complement of its length.
+    /// </summary>
     public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs) =>
         _shards[shard.Value].CopyFrames(after, frames, dueByMs);
 
@@ -82,36 +89,39 @@ internal sealed class TaskStore
     public FrozenTasks Freeze()
     {
         var freeze = new FrozenTasks(this, _shards, Count);
-        lock (_freezing)
+        lock (_freezesLock)
             _freezes = [.. _freezes, freeze];
         return freeze;
     }
 
-    /// <summary>For <see cref="FrozenTasks.Dispose"/>.</summary>
+    /// <summary>Stops keeping data for a freeze. Only <see cref="FrozenTasks.Dispose"/> calls this.</summary>
     public void End(FrozenTasks freeze)
     {
-        lock (_freezing)
+        lock (_freezesLock)
             _freezes = [.. _freezes.Where(other => other != freeze)];
     }
 
-    /// <summary>For a shard whose memory has changed.</summary>
+    /// <summary>Adds to the memory of all shards. A shard calls this when it has grown or shrunk.</summary>
     public void CountBytes(long more) => Volatile.Write(ref _shardBytes, _shardBytes + more);
 
     private TaskShard ShardOf(TaskId id) => _shards[ShardId.Of(id).Value];
 }
 
-/// <summary>One of the 256 shards with its lock. Creates records when they are needed.</summary>
+/// <summary>
+/// One of the 256 shards of a <see cref="TaskStore"/>, with its lock. The pages hold the frames of its tasks, and the
+/// index says at which location in the pages each task is.
+/// </summary>
 internal sealed class TaskShard(ShardId shard, TaskStore store)
 {
     private readonly Lock _lock = new();
-    private readonly LocationIndex _places = new();
+    private readonly LocationIndex _locations = new();
     private readonly FramePages _pages = new(store.Queues);
     private readonly ClaimedRecords _claimed = new();
 
     // Written under the lock, read without it.
     private int _count;
 
-    // What the store has counted for this shard.
+    // The memory of this shard that is included in the store's sum.
     private long _bytes;
 
     public int Count => Volatile.Read(ref _count);
@@ -123,8 +133,8 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
         {
             if (_claimed.Find(id) is { } record)
                 return record;
-            var place = _places.Find(id);
-            return place == LocationIndex.None ? null : _pages[place].ToRecord();
+            var location = _locations.Find(id);
+            return location == LocationIndex.None ? null : _pages[location].ToRecord();
         }
     }
 
@@ -132,9 +142,9 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     {
         lock (_lock)
         {
-            var place = _places.Find(id);
-            return place != LocationIndex.None
-                && _pages[place].Definition.Utf8Name.SequenceEqual(name);
+            var location = _locations.Find(id);
+            return location != LocationIndex.None
+                && _pages[location].Definition.Utf8Name.SequenceEqual(name);
         }
     }
 
@@ -142,29 +152,34 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     {
         lock (_lock)
         {
-            return _places.IsSound() && (_claimed.Find(id) is not { } cached
-                || (_places.Find(id) is not LocationIndex.None and var place && cached == _pages[place].ToRecord()));
+            if (!_locations.IsSound())
+                return false;
+            if (_claimed.Find(id) is not { } cached)
+                return true;
+
+            var location = _locations.Find(id);
+            return location != LocationIndex.None && cached == _pages[location].ToRecord();
         }
     }
 
     public int CopyFrames(TaskId after, Span<byte> frames, long dueByMs)
     {
-        Span<uint> places = stackalloc uint[64];
+        Span<uint> locations = stackalloc uint[64];
         var copied = 0;
         lock (_lock)
         {
             while (true)
             {
-                var count = _places.CopyAfter(ref after, places, dueByMs);
-                foreach (var place in places[..count])
+                var count = _locations.CopyAfter(ref after, locations, dueByMs);
+                foreach (var location in locations[..count])
                 {
-                    var frameBytes = _pages[place].CopyTo(frames[copied..]);
+                    var frameBytes = _pages[location].CopyTo(frames[copied..]);
                     if (frameBytes > frames.Length - copied)
                         return copied == 0 ? ~frameBytes : copied;
                     copied += frameBytes;
                 }
 
-                if (count < places.Length)
+                if (count < locations.Length)
                     return copied;
             }
         }
@@ -174,12 +189,12 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     {
         lock (_lock)
         {
-            Keep(freezes);
+            CopyForFreezes(freezes);
             _claimed.Put(record);
-            var before = _places.Set(record.Id, _pages.Add(record), TaskFrame.EarliestRunOf(record));
+            var before = _locations.Set(record.Id, _pages.Add(record), TaskFrame.EarliestRunOf(record));
             if (before != LocationIndex.None)
                 Drop(before);
-            ShowFigures();
+            PublishCountAndBytes();
         }
     }
 
@@ -187,12 +202,12 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     {
         lock (_lock)
         {
-            Keep(freezes);
+            CopyForFreezes(freezes);
             _claimed.Remove(id);
-            var place = _places.Remove(id);
-            if (place != LocationIndex.None)
-                Drop(place);
-            ShowFigures();
+            var location = _locations.Remove(id);
+            if (location != LocationIndex.None)
+                Drop(location);
+            PublishCountAndBytes();
         }
     }
 
@@ -201,10 +216,10 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
     {
         lock (_lock)
         {
-            if (id.CompareTo(_places.Last) <= 0)
+            if (id.CompareTo(_locations.Last) <= 0)
                 return false;
-            _places.Set(id, _pages.Add(frame, queue), earliestRunMs);
-            ShowFigures();
+            _locations.Set(id, _pages.Add(frame, queue), earliestRunMs);
+            PublishCountAndBytes();
             return true;
         }
     }
@@ -223,7 +238,10 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
             freeze.Forget(shard);
     }
 
-    private void Keep(ReadOnlySpan<FrozenTasks> freezes)
+    /// <summary>
+    /// Before a change: gives a copy of the shard to each freeze that still needs the shard as it is.
+    /// </summary>
+    private void CopyForFreezes(ReadOnlySpan<FrozenTasks> freezes)
     {
         foreach (var freeze in freezes)
         {
@@ -232,32 +250,33 @@ internal sealed class TaskShard(ShardId shard, TaskStore store)
         }
     }
 
-    private FrozenShard Copy() => new(_places.ToArray(), _pages.Hold());
+    private FrozenShard Copy() => new(_locations.ToArray(), _pages.Hold());
 
-    private void Drop(uint place)
+    /// <summary>Marks a frame as outdated. If too much of the pages is outdated, the worst page is compacted.</summary>
+    private void Drop(uint location)
     {
-        _pages.Drop(place);
-        var page = _pages.FindPageToClear();
+        _pages.Drop(location);
+        var page = _pages.FindPageToCompact();
         if (page >= 0)
-            Clear(page);
+            Compact(page);
     }
 
     /// <summary>Moves all frames that are in use out of a page, so that the page can be freed.</summary>
-    private void Clear(int page)
+    private void Compact(int page)
     {
-        for (var offset = 0; _pages.Next(page, ref offset, out var place, out var stored);)
+        for (var offset = 0; _pages.Next(page, ref offset, out var location, out var stored);)
         {
             // Only frames in the index are in use. Others are old versions of a task, or belong to a deleted one.
             var id = PackedFrame.IsPacked(stored) ? PackedFrame.IdOf(stored) : TaskFrame.IdOf(stored);
-            if (_places.Find(id) == place)
-                _places.Move(id, _pages.Move(place, stored));
+            if (_locations.Find(id) == location)
+                _locations.Move(id, _pages.Move(location, stored));
         }
     }
 
-    private void ShowFigures()
+    private void PublishCountAndBytes()
     {
-        Volatile.Write(ref _count, _places.Count);
-        var bytes = _places.Bytes + _pages.Bytes;
+        Volatile.Write(ref _count, _locations.Count);
+        var bytes = _locations.Bytes + _pages.Bytes;
         store.CountBytes(bytes - _bytes);
         _bytes = bytes;
     }
