@@ -5,12 +5,15 @@ namespace XCron.Daemon.State.Encodings;
 /// <summary>The parts of a task's definition that say how it follows a calendar.</summary>
 /// <param name="Name">The name of the calendar.</param>
 /// <param name="DayOff">What happens to a due time on a day off.</param>
-/// <param name="WorkingDays">One bit for each position, see <see cref="BitOf"/>. 0 for all working days.</param>
+/// <param name="WorkingDays">
+/// On which working days of a month the task runs, or 0 for all working days. Position 1 is the first working day, and
+/// -1 the last. Each position is one bit, see <see cref="BitOf"/>.
+/// </param>
 internal readonly record struct CalendarTerms(string Name, DayOff DayOff, long WorkingDays)
 {
     private const int MaxPosition = WorkRule.MaxPosition;
 
-    /// <summary>Stands in where the days do not matter, or are not known yet.</summary>
+    /// <summary>A calendar without days off. It is used where the days do not matter, or are not known yet.</summary>
     public static WorkCalendar EveryDay { get; } = new(0b111_1111, [], [], null);
 
     /// <summary>Whether a change of the calendar can give a run another time.</summary>

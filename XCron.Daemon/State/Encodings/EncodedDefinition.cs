@@ -9,9 +9,10 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Encodings;
 
 /// <summary>
-/// A view of an encoded TaskDefinition. Each property finds its field in the bytes, and copies no other. It may throw
-/// <see cref="InvalidDataException"/> if the bytes are invalid. The definitions in the state have passed <see
-/// cref="TryRead"/>.
+/// Reads single fields of a task's definition from its protobuf bytes, without decoding the whole TaskDefinition. Each
+/// property searches the bytes for its field. A missing field is 0 or empty. A property may throw
+/// <see cref="InvalidDataException"/> if the bytes are invalid, but the definitions in the state have passed
+/// <see cref="TryRead"/>.
 /// </summary>
 internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 {
@@ -23,7 +24,9 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>Whether there is no definition, as before a create and after a delete.</summary>
     public bool IsEmpty => Bytes.IsEmpty;
 
-    /// <remarks>A create asks a dozen times, and this is the first field.</remarks>
+    /// <summary>
+    /// A create reads the type a dozen times. It is the first field, so the first two bytes usually have it.
+    /// </summary>
     public TaskType Type
     {
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
@@ -45,12 +48,14 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     /// <summary>Empty if the task has none.</summary>
     public string Title => Encoding.UTF8.GetString(BytesAt(DefinitionTag.Title));
 
-    /// <summary>In UTF-8; empty if the task belongs to no set, as every one-time task.</summary>
+    /// <summary>
+    /// The name of the task's set in UTF-8. Empty if the task belongs to no set. A one-time task never does.
+    /// </summary>
     public ReadOnlySpan<byte> Set => Type == TaskType.OneShot ? [] : BytesAt(DefinitionTag.Set);
 
     public Overlap Overlap => (Overlap)NumberAt(DefinitionTag.Overlap);
 
-    /// <summary>In UTF-8; empty for the default queue.</summary>
+    /// <summary>The name of the queue in UTF-8. Empty for the default queue.</summary>
     public ReadOnlySpan<byte> Queue => BytesAt(DefinitionTag.Queue);
 
     /// <summary>Empty if there is none.</summary>
@@ -65,10 +70,10 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     public long MinBackoffMs => LongAt(DefinitionTag.MinBackoffMs);
 
-    /// <summary>0 for a task that counts its attempts.</summary>
+    /// <summary>The option retry.for. 0 for a task whose retries end after max_attempts.</summary>
     public long RetryForMs => LongAt(DefinitionTag.RetryForMs);
 
-    /// <summary>0 for none.</summary>
+    /// <summary>How late a run may start. 0 means no limit.</summary>
     public long DeadlineMs => LongAt(DefinitionTag.DeadlineMs);
 
     /// <summary>Whether to send no alerts when the task fails.</summary>
@@ -177,7 +182,10 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     public ReadOnlySpan<byte> Utf8Url => BytesAt(DefinitionTag.Url);
 
-    /// <summary>For a one-time task. See <see cref="Family"/>.</summary>
+    /// <summary>
+    /// Writes the <see cref="Family"/> of a one-time task into the buffer. It comes from the task's name, or from its
+    /// URL if it has no name.
+    /// </summary>
     public ReadOnlySpan<byte> WriteFamily(Span<byte> buffer) =>
         Utf8Name is [_, ..] name ? Family.Of(name, [], buffer) : Family.Of([], Utf8Url, buffer);
 
@@ -194,7 +202,9 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
 
     public static implicit operator EncodedDefinition(ByteString bytes) => new(bytes.Span);
 
-    /// <summary>The body is not copied, so the array must not change afterwards.</summary>
+    /// <summary>
+    /// Decodes the whole definition. The body is not copied, so the array must not change afterwards.
+    /// </summary>
     public static TaskDefinition Decode(byte[] definition)
     {
         try
@@ -203,6 +213,7 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
             if (!definition.AsSpan().Overlaps(body, out var start))
                 return TaskDefinition.Parser.ParseFrom(definition);
 
+            // Parse the fields before and after the body, and let the body refer to the array.
             var end = start + body.Length;
             var before = definition.AsSpan(..(end - WireWriter.SizeOfBytes(body.Length)));
             var decoded = TaskDefinition.Parser.ParseFrom(before);
@@ -284,10 +295,13 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     }
 
     /// <summary>
-    /// Most questions are about options that the task does not have. Their tags have two bytes, and a search for these
-    /// is faster than reading all fields, unless it has to pass a large body.
-    /// Most definitions do not even have the first byte, so this searches for that one first.
+    /// A quick check that the definition does not have a field. False means that it may have the field.
     /// </summary>
+    /// <remarks>
+    /// Most questions are about options that the task does not have. The tags of these options have two bytes. A search
+    /// for these bytes is faster than reading all fields, unless it has to pass a large body. Most definitions do not
+    /// even contain the first byte, so the search begins with that byte alone.
+    /// </remarks>
     private bool SurelyLacks(uint tag)
     {
         const int MaxSearchedBytes = 1024;
@@ -298,7 +312,7 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     }
 }
 
-/// <summary>For the definitions in commands and other messages.</summary>
+/// <summary>Lets a caller read the encoded definition in a command or another message, as <c>bytes.View</c>.</summary>
 internal static class DefinitionViews
 {
     extension(ByteString definition)

@@ -1,6 +1,9 @@
 namespace XCron.Daemon.State.Encodings;
 
-/// <summary>How callback.ok_status is stored: one byte for each status, less 300, in rising order.</summary>
+/// <summary>
+/// How callback.ok_status is stored. Each HTTP status is one byte, which holds the status minus 300. The bytes are in
+/// rising order. So 404 and 409 are stored as 104 and 109.
+/// </summary>
 internal static class OkStatuses
 {
     public const int First = 300;

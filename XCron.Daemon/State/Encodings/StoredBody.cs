@@ -13,7 +13,8 @@ internal static class StoredBody
     public static bool IsText(ReadOnlySpan<byte> stored) => stored is [(byte)'"', ..];
 
     /// <summary>
-    /// Escapes only what JSON requires. So equal texts are stored alike, and none is longer than in its request.
+    /// Stores a text as a JSON string. It escapes only what JSON requires. So equal texts are stored alike, and no text
+    /// is longer than it was in its request.
     /// </summary>
     public static ReadOnlyMemory<byte> OfText(ReadOnlySpan<byte> utf8)
     {
@@ -21,8 +22,9 @@ internal static class StoredBody
         stored.Write("\""u8);
         foreach (var octet in utf8)
         {
-            if ("\"\\\b\f\n\r\t"u8.IndexOf(octet) is >= 0 and var index)
-                stored.Write([(byte)'\\', "\"\\bfnrt"u8[index]]);
+            var escapeIndex = "\"\\\b\f\n\r\t"u8.IndexOf(octet);
+            if (escapeIndex >= 0)
+                stored.Write([(byte)'\\', "\"\\bfnrt"u8[escapeIndex]]);
             else if (octet < ' ')
                 stored.Write(Encoding.ASCII.GetBytes($"\\u{octet:x4}"));
             else

@@ -29,12 +29,16 @@ internal sealed class StoredCalendar
     /// <summary>Identifies the content. A task whose plan has another hash must be planned again.</summary>
     public long Hash { get; }
 
+    /// <summary>The last date that the lists off and on cover, or null. After it, only weekdays count.</summary>
     public DateOnly? Through => ThroughOf(Message);
 
-    /// <summary>Until when its dates reach, or null. Without weekdays, it ends with its last working day.</summary>
+    /// <summary>
+    /// The last date that the calendar covers, or null if it has no end. A calendar without weekdays ends with its last
+    /// listed working day, unless it has <see cref="Through"/>.
+    /// </summary>
     public DateOnly? LastDate => Through ?? (Message.Weekdays == 0 ? DateOnly.FromDayNumber(Message.On.Max()) : null);
 
-    /// <summary>Never 0, and small enough for the numbers of JSON.</summary>
+    /// <summary>A hash of 52 bits plus 1. So it is never 0, and a JSON number can hold it exactly.</summary>
     public static long HashOf(ReadOnlySpan<byte> bytes) =>
         1 + (long)(BinaryPrimitives.ReadUInt64LittleEndian(ManagedSha256.Of(bytes)) >> 12);
 

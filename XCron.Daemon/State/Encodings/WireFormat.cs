@@ -80,17 +80,18 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
     private static (ulong Value, int Length) DecodeVarint(ReadOnlySpan<byte> bytes)
     {
         // Each byte has 7 bits of the number. The first byte below 0x80 is the last one. Times and ids are long, so
-        // the first eight bytes are read at once if there are that many.
+        // the first eight bytes are read at once if there are that many. endMarkers then has a bit for each byte below
+        // 0x80, and varintMask covers all bytes up to the first such byte.
         var value = 0UL;
         var i = 0;
         if (BinaryPrimitives.TryReadUInt64LittleEndian(bytes, out var word))
         {
-            var lastBytes = ~word & 0x8080_8080_8080_8080;
-            var untilFirstLast = lastBytes ^ (lastBytes - 1);
-            value = JoinSevens(word & untilFirstLast);
+            var endMarkers = ~word & 0x8080_8080_8080_8080;
+            var varintMask = endMarkers ^ (endMarkers - 1);
+            value = JoinSevenBitGroups(word & varintMask);
             i = sizeof(ulong);
-            if (lastBytes != 0)
-                return (value, (int)((uint)BitOperations.TrailingZeroCount(lastBytes) / 8) + 1);
+            if (endMarkers != 0)
+                return (value, (int)((uint)BitOperations.TrailingZeroCount(endMarkers) / 8) + 1);
         }
 
         for (; i < bytes.Length && i < MaxVarintBytes; i++)
@@ -105,7 +106,7 @@ internal ref struct WireReader(ReadOnlySpan<byte> bytes)
 
     /// <summary>Drops the highest bit of each byte, and closes the gaps: in pairs, in fours, then all.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private static ulong JoinSevens(ulong word)
+    private static ulong JoinSevenBitGroups(ulong word)
     {
         word = (word & 0x007f_007f_007f_007f) | ((word & 0x7f00_7f00_7f00_7f00) >> 1);
         word = (word & 0x0000_3fff_0000_3fff) | ((word & 0x3fff_0000_3fff_0000) >> 2);
