@@ -1,4 +1,4 @@
-using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State.Store;
 using static XCron.Daemon.Tests.Simulation.ModelService;
 using static XCron.Daemon.Tests.Simulation.ShopFiring;

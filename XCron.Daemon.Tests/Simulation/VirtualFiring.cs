@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Firing;
 using XCron.Daemon.Node.Firing.Pipeline;
-using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 using XCron.Daemon.Tests.Node.Firing;
 using XCron.Raft;

@@ -27,8 +27,9 @@ internal sealed class TaskGrowthTests
     {
         var log = new SchedulerState();
         using var inbox = new TimingInbox(Self);
+        var attempts = Sample.Inbox(TimeProvider.System);
         var loop = new TimingLoop(
-            log, Self, new FiringOptions(), inbox, new DueQueue(), Sample.Inbox(TimeProvider.System),
+            log, Self, new FiringOptions(), inbox, new DueQueue(), attempts.Load, attempts,
             new ManualClock(StartMs), NullLogger.Instance);
         Apply(log, Sessions.Renew(Self));
         var withoutTasks = ReachableBytes.From(log) - log.TaskBytes;

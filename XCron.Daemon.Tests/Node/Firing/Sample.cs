@@ -1,4 +1,5 @@
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Tests.Node.Firing;
@@ -27,7 +28,8 @@ internal static class Sample
         return definition;
     }
 
-    public static AttemptInbox Inbox(TimeProvider time) => new(new Endpoints(maxPerHost: 64, time), time);
+    public static AttemptInbox Inbox(TimeProvider time) =>
+        new(new FiringLoad(new Endpoints(maxPerHost: 64, time), time));
 
     public static Lane Lane() => new CallbackEndpoint(default, isShared: false, maxAtOnce: 64).Plain;
 }

@@ -33,9 +33,9 @@ internal sealed class ZoneUpdatesTests
             var replica = new InMemoryReplica(state.Apply) { Ending = new ProposeOutcome.Unknown() };
             var updates = new ZoneUpdates(state.State, replica, new FixedTime(), NullLogger.Instance);
 
-            await updates.LookAsync([zone], CancellationToken.None);
+            await updates.CheckAsync([zone], CancellationToken.None);
             replica.Ending = null;
-            await updates.LookAsync([zone], CancellationToken.None);
+            await updates.CheckAsync([zone], CancellationToken.None);
 
             Assert.That(Crontab.Show(StateFixture.AllOf(state.State).Single().NextDueMs), Is.EqualTo(expected));
         }

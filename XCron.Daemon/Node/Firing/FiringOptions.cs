@@ -40,12 +40,12 @@ internal sealed class FiringOptions
     /// <summary>Is told some seconds before a callback over https. Must return at once.</summary>
     public Action ExpectsHttps { get; init; } = static () => { };
 
-    /// <summary>The memory for concurrent attempts. One that needs more than its share takes more places.</summary>
+    /// <summary>The memory for concurrent attempts. One that needs more than its share takes more slots.</summary>
     public long MaxConcurrentBytes { get; init; } = long.MaxValue;
 
     /// <summary>
     /// How many due runs can be between their turn and their recorded result, given the bytes that the tasks use.
-    /// Each needs memory there. Further ones wait in their lines.
+    /// Each needs memory there. Further ones wait in their ready queues.
     /// </summary>
     public Func<long, long> MaxDue { get; init; } = static _ => long.MaxValue;
 

@@ -13,21 +13,21 @@ internal readonly record struct SlotLimits(int MaxConcurrent, int MaxPerHost, in
     public const int DefaultPerHost = 64;
     public const int MaxForQueues = 1000;
 
-    /// <summary>The further places that all queues with a max_concurrent share.</summary>
+    /// <summary>The further slots that all queues with a max_concurrent share.</summary>
     public int ForQueues => MaxConcurrent == DefaultConcurrent ? Math.Min(Spare, MaxForQueues) : 0;
 
     public int All => MaxConcurrent + ForQueues;
 
-    /// <summary>The places that are kept for hosts without any.</summary>
+    /// <summary>The slots that are kept for hosts without any.</summary>
     public int Kept => MaxConcurrent / 4;
 
-    /// <summary>What one host gets of the node's own places: no more than it leaves free beside the kept ones.
+    /// <summary>What one host gets of the node's own slots: no more than it leaves free beside the kept ones.
     /// </summary>
     public int ShareOfOneHost => (MaxConcurrent - Kept + 1) / 2;
 
     public bool QueuesRaiseHosts => MaxPerHost == DefaultPerHost;
 
-    /// <summary>A max_concurrent with which one host gets so many places.</summary>
+    /// <summary>A max_concurrent with which one host gets so many slots.</summary>
     public static int ConcurrentFor(int ofOneHost) => ((8 * ofOneHost) + 2) / 3;
 
     /// <summary>The limit of a host whose largest queue has this max_concurrent. 0 stands for none.</summary>

@@ -10,26 +10,26 @@ internal static class SlotWarnings
     public const int MaxSetting = 65_536;
 
     /// <summary>Null if one host can get its max_per_host.</summary>
-    public static string? OfSettings(SlotLimits places) => places.ShareOfOneHost >= places.MaxPerHost
+    public static string? OfSettings(SlotLimits limits) => limits.ShareOfOneHost >= limits.MaxPerHost
         ? null
-        : $"[callback] max_per_host is {places.MaxPerHost}, but with max_concurrent {places.MaxConcurrent}, one host "
-            + $"gets only {places.ShareOfOneHost} callbacks at once. {RemedyFor(places, places.MaxPerHost).English}";
+        : $"[callback] max_per_host is {limits.MaxPerHost}, but with max_concurrent {limits.MaxConcurrent}, one host "
+            + $"gets only {limits.ShareOfOneHost} callbacks at once. {RemedyFor(limits, limits.MaxPerHost).English}";
 
     /// <summary>Empty if a queue with this max_concurrent can have as many requests open at one host.</summary>
-    public static Wording[] OfQueue(SlotLimits places, int slots) => places.Reach(slots) >= slots
+    public static Wording[] OfQueue(SlotLimits limits, int slots) => limits.Reach(slots) >= slots
         ? []
-        : [ChangeWarnings.QueueOutOfReach(slots, places.Reach(slots), RemedyFor(places, slots, places.ForQueues))];
+        : [ChangeWarnings.QueueOutOfReach(slots, limits.Reach(slots), RemedyFor(limits, slots, limits.ForQueues))];
 
-    private static Wording RemedyFor(SlotLimits places, int wanted, int further = 0)
+    private static Wording RemedyFor(SlotLimits limits, int wanted, int further = 0)
     {
         var concurrent = SlotLimits.ConcurrentFor(wanted);
         if (concurrent > MaxSetting)
             return ChangeWarnings.NoSettingAllows;
 
         List<string> settings = [];
-        if (places.ShareOfOneHost + further < wanted || places.MaxConcurrent < wanted)
+        if (limits.ShareOfOneHost + further < wanted || limits.MaxConcurrent < wanted)
             settings.Add($"max_concurrent = {concurrent}");
-        if (!places.QueuesRaiseHosts && places.MaxPerHost < wanted)
+        if (!limits.QueuesRaiseHosts && limits.MaxPerHost < wanted)
             settings.Add($"max_per_host = {wanted}");
         return ChangeWarnings.NeedsSettings(string.Join(", ", settings));
     }

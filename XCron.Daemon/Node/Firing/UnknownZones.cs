@@ -23,7 +23,7 @@ internal sealed class UnknownZones(ITaskReader tasks)
     private byte[] _known = [];
 
     /// <summary>The timing loop calls this for each task that this node has to run.</summary>
-    public void Look(TaskId task, EncodedDefinition definition, bool isFinished)
+    public void Check(TaskId task, EncodedDefinition definition, bool isFinished)
     {
         try
         {

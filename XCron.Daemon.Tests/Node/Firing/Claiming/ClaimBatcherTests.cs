@@ -26,7 +26,7 @@ internal sealed class ClaimBatcherTests : IDisposable
         _log.AssignAll(Self);
         _claims = new ClaimBatcher(
             _log.Tasks, _proposer, static () => true, Self,
-            new FiringOptions(), _due, _timing, _clock,
+            new FiringOptions(), _due, _timing, Sample.Inbox(_clock).Load, _clock,
             new Random(1), new CountingMetrics(), NullLogger.Instance);
     }
 

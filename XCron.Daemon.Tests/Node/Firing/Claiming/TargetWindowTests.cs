@@ -9,7 +9,7 @@ internal sealed class TargetWindowTests
     [TestCase(false, 500, 128 + 4000)]
     public void For_a_fast_target_it_grows_if_it_is_alone_or_if_writes_are_slow(bool isAlone, int writeMs, int size)
     {
-        var (window, taken) = (new TargetWindow(places: 64), 0);
+        var (window, taken) = (new TargetWindow(slots: 64), 0);
 
         for (var round = 0; round < 10; round++)
         {
@@ -24,7 +24,7 @@ internal sealed class TargetWindowTests
     [Test]
     public void It_grows_when_the_disk_becomes_slow()
     {
-        var (window, taken) = (new TargetWindow(places: 64), 0);
+        var (window, taken) = (new TargetWindow(slots: 64), 0);
         window.Returned(turnMs: 0, nowMs: 1);
 
         for (var nowMs = 500; nowMs < 10_000; nowMs += 500)

@@ -309,7 +309,7 @@ internal sealed class TimingLoopTests
     }
 
     [Test]
-    public void A_line_hands_out_twice_the_places_of_its_target_by_time_and_id()
+    public void A_ready_queue_hands_out_twice_the_slots_of_its_target_by_time_and_id()
     {
         CreateBurst(10_000);
 
@@ -457,9 +457,9 @@ internal sealed class TimingLoopTests
     }
 
     private TimingLoop LoopOf(FiringOptions options) =>
-        new(_log.Tasks, Self, options, _inbox, _due, _attempts, _clock, NullLogger.Instance);
+        new(_log.Tasks, Self, options, _inbox, _due, _attempts.Load, _attempts, _clock, NullLogger.Instance);
 
-    /// <summary>A task that was in its line when the clock was set back comes early. The claims return it.</summary>
+    /// <summary>A task that was in its ready queue when the clock was set back comes early. The claims return it.</summary>
     private List<long> Due(bool mayBeEarly = false)
     {
         var due = new List<long>();

@@ -1,4 +1,4 @@
-using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 
 namespace XCron.Daemon.Tests.Node.Firing.Queues;
 
@@ -8,10 +8,10 @@ internal sealed class QueueLimiterTests
     private const int Many = 1_000_000;
 
     private readonly ManualClock _clock = new(1_700_000_000_000);
-    private readonly QueueLimiter _pace;
+    private readonly QueueLimiter _limiter;
     private readonly long _since;
 
-    public QueueLimiterTests() => (_pace, _since) = (new QueueLimiter(_clock), _clock.GetTimestamp());
+    public QueueLimiterTests() => (_limiter, _since) = (new QueueLimiter(_clock), _clock.GetTimestamp());
 
     [TestCase(0, 0, ExpectedResult = int.MaxValue)]
     [TestCase(100, 0, ExpectedResult = 0)]
@@ -34,7 +34,7 @@ internal sealed class QueueLimiterTests
     [TestCase(1000, 5, ExpectedResult = 5)]
     public int An_empty_bucket_waits_for_the_tokens_of_one_turn(double perSecond, int waiting)
     {
-        _pace.Ready(perSecond, _since, turns: 0, waiting, out var waitMs);
+        _limiter.Ready(perSecond, _since, turns: 0, waiting, out var waitMs);
 
         return waitMs;
     }
@@ -55,7 +55,7 @@ internal sealed class QueueLimiterTests
     {
         Fill(100);
 
-        Assert.That(_pace.Ready(100, _clock.GetTimestamp(), turns: 0, Many, out _), Is.Zero);
+        Assert.That(_limiter.Ready(100, _clock.GetTimestamp(), turns: 0, Many, out _), Is.Zero);
     }
 
     [TestCase(50, 50, ExpectedResult = 26)]
@@ -66,8 +66,8 @@ internal sealed class QueueLimiterTests
     public int Runs_are_claimed_ahead_after_two_slow_claims(int firstMs, int secondMs)
     {
         Fill(100);
-        _pace.ClaimTook(TimeSpan.FromMilliseconds(firstMs));
-        _pace.ClaimTook(TimeSpan.FromMilliseconds(secondMs));
+        _limiter.ClaimTook(TimeSpan.FromMilliseconds(firstMs));
+        _limiter.ClaimTook(TimeSpan.FromMilliseconds(secondMs));
 
         return Ready(100);
     }
@@ -82,9 +82,9 @@ internal sealed class QueueLimiterTests
         Fill(4);
         Claim(takenBefore + 1);
         for (var i = 0; i < takenBefore; i++)
-            _pace.TakeToken();
+            _limiter.TakeToken();
 
-        return _pace.TakeToken()?.TotalSeconds;
+        return _limiter.TakeToken()?.TotalSeconds;
     }
 
     [TestCase(true, ExpectedResult = 25)]
@@ -93,13 +93,13 @@ internal sealed class QueueLimiterTests
     {
         Fill(100);
         Claim(1);
-        _pace.TakeToken();
+        _limiter.TakeToken();
         if (!isSpent)
-            _pace.ReturnToken();
-        var open = _pace.Open;
-        _pace.Ended(hasToken: isSpent);
+            _limiter.ReturnToken();
+        var open = _limiter.Open;
+        _limiter.Ended(hasToken: isSpent);
 
-        Assert.That((open, _pace.Open), Is.EqualTo((1, 0)));
+        Assert.That((open, _limiter.Open), Is.EqualTo((1, 0)));
         return Ready(100);
     }
 
@@ -112,7 +112,7 @@ internal sealed class QueueLimiterTests
         Fill(100);
         Claim(claimed);
 
-        return _pace.IsOverbooked(perSecond);
+        return _limiter.IsOverbooked(perSecond);
     }
 
     [TestCase(0, ExpectedResult = 0)]
@@ -134,10 +134,10 @@ internal sealed class QueueLimiterTests
     {
         Fill(perSecond);
 
-        return Enumerable.Range(0, 100).Count(_ => _pace.TryWrite());
+        return Enumerable.Range(0, 100).Count(_ => _limiter.TryWrite());
     }
 
-    private int Ready(double perSecond, int turns = 0) => _pace.Ready(perSecond, _since, turns, Many, out _);
+    private int Ready(double perSecond, int turns = 0) => _limiter.Ready(perSecond, _since, turns, Many, out _);
 
     private void Fill(double perSecond)
     {
@@ -148,6 +148,6 @@ internal sealed class QueueLimiterTests
     private void Claim(int runs)
     {
         for (var i = 0; i < runs; i++)
-            _pace.Claimed();
+            _limiter.Claimed();
     }
 }

@@ -38,10 +38,10 @@ internal sealed class SendCheckTests
     [Test]
     public void What_it_has_claimed_it_sends_as_long_as_it_has_the_right()
     {
-        var before = _check.Look(_ticket, out _);
+        var before = _check.Check(_ticket, out _);
         _maySend = false;
 
-        Assert.That((before, _check.Look(_ticket, out _)), Is.EqualTo((SendVerdict.Clear, SendVerdict.Unsure)));
+        Assert.That((before, _check.Check(_ticket, out _)), Is.EqualTo((SendVerdict.Clear, SendVerdict.Unsure)));
     }
 
     [Test]
@@ -55,7 +55,7 @@ internal sealed class SendCheckTests
             _log.AssignAll(Self);
         };
 
-        Assert.That(_check.Look(_ticket, out _), Is.EqualTo(SendVerdict.Gone));
+        Assert.That(_check.Check(_ticket, out _), Is.EqualTo(SendVerdict.Gone));
     }
 
     [Test]
@@ -64,7 +64,7 @@ internal sealed class SendCheckTests
         _log.AssignAll(Other);
         Claim(Other, ClaimAction.Reclaim);
 
-        Assert.That(_check.Look(_ticket, out _), Is.EqualTo(SendVerdict.Gone));
+        Assert.That(_check.Check(_ticket, out _), Is.EqualTo(SendVerdict.Gone));
     }
 
     [Test]
@@ -85,7 +85,7 @@ internal sealed class SendCheckTests
     {
         _log.Delete(new TaskId(7));
 
-        Assert.That(_check.Look(_ticket, out _), Is.EqualTo(SendVerdict.Gone));
+        Assert.That(_check.Check(_ticket, out _), Is.EqualTo(SendVerdict.Gone));
     }
 
     [Test]
@@ -93,7 +93,7 @@ internal sealed class SendCheckTests
     {
         _log.AssignAll(Other);
 
-        Assert.That(_check.Look(_ticket, out _), Is.EqualTo(SendVerdict.Unsure));
+        Assert.That(_check.Check(_ticket, out _), Is.EqualTo(SendVerdict.Unsure));
     }
 
     [Test]
@@ -101,14 +101,14 @@ internal sealed class SendCheckTests
     {
         _log.GiveAllTo(Other);
 
-        Assert.That(_check.Look(_ticket, out _), Is.EqualTo(SendVerdict.Clear));
+        Assert.That(_check.Check(_ticket, out _), Is.EqualTo(SendVerdict.Clear));
     }
 
     [Test]
     public void A_state_that_does_not_yet_show_the_grant_is_unsure()
     {
         Assert.That(
-            _check.Look(_ticket with { Revision = _ticket.Revision + 1 }, out _), Is.EqualTo(SendVerdict.Unsure));
+            _check.Check(_ticket with { Revision = _ticket.Revision + 1 }, out _), Is.EqualTo(SendVerdict.Unsure));
     }
 
     private void Claim(OwnerSession session, ClaimAction action)

@@ -1,5 +1,6 @@
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Proto.Tasks;
@@ -22,7 +23,7 @@ internal sealed class SendPermitTests
 
     private readonly ManualClock _clock = new(StartMs);
     private readonly MemoryLog _log = new();
-    private readonly QueueLimiter _pace;
+    private readonly QueueLimiter _limiter;
     private readonly SendPermit _permit;
     private readonly TaskId _task;
     private bool _maySend = true;
@@ -37,11 +38,11 @@ internal sealed class SendPermitTests
         var claim = new ClaimRun { TaskId = 7, Revision = 1, Action = ClaimAction.Start, ScheduledMs = StartMs };
         _log.Apply(TaskCommands.EncodeClaims(Self, StartMs, [claim]));
 
-        _pace = new QueueLimiter(_clock);
+        _limiter = new QueueLimiter(_clock);
         FreeTokens();
-        _pace.Claimed();
+        _limiter.Claimed();
         var check = new SendCheck(_log.Tasks, new MemoryProposer(_log), () => _maySend, Self, _clock);
-        var ticket = new AttemptTicket(_task, 1, 1, Revision: 2) { Pace = _pace, Lane = Sample.Lane() };
+        var ticket = new AttemptTicket(_task, 1, 1, Revision: 2) { Limiter = _limiter, Lane = Sample.Lane() };
         _permit = new SendPermit(ticket, check, _clock);
     }
 
@@ -67,7 +68,7 @@ internal sealed class SendPermitTests
         var refusal = await _permit.AcquireAsync(CancellationToken.None);
         _permit.Close(outcome);
 
-        Assert.That((refusal, _pace.Open, FreeTokens()), Is.EqualTo(((SendOutcome?)null, open, tokens)));
+        Assert.That((refusal, _limiter.Open, FreeTokens()), Is.EqualTo(((SendOutcome?)null, open, tokens)));
     }
 
     [TestCaseSource(nameof(Obstacles))]
@@ -78,7 +79,7 @@ internal sealed class SendPermitTests
         var outcome = await _permit.AcquireAsync(CancellationToken.None);
         _permit.Close(outcome!);
 
-        Assert.That((outcome, _pace.Open, FreeTokens()), Is.EqualTo((expected, open, 2 - open)));
+        Assert.That((outcome, _limiter.Open, FreeTokens()), Is.EqualTo((expected, open, 2 - open)));
     }
 
     [TestCase("nothing", ExpectedResult = true)]
@@ -99,14 +100,14 @@ internal sealed class SendPermitTests
     public async Task A_request_that_would_exceed_the_rate_is_given_back_and_its_token_is_spent()
     {
         await _permit.AcquireAsync(CancellationToken.None);
-        _pace.TryWrite();
-        _pace.TryWrite();
+        _limiter.TryWrite();
+        _limiter.TryWrite();
 
         var mayWrite = _permit.MayWrite();
         _permit.Close(_permit.Withheld);
 
         Assert.That(_permit.Withheld, Is.TypeOf<SendOutcome.GivenBack>());
-        Assert.That((mayWrite, _pace.Open, FreeTokens()), Is.EqualTo((false, 0, 1)));
+        Assert.That((mayWrite, _limiter.Open, FreeTokens()), Is.EqualTo((false, 0, 1)));
     }
 
     [TestCase("nothing", null)]
@@ -116,8 +117,8 @@ internal sealed class SendPermitTests
     {
         for (var other = 0; other < 2; other++)
         {
-            _pace.Claimed();
-            _pace.TakeToken();
+            _limiter.Claimed();
+            _limiter.TakeToken();
         }
 
         var acquiring = _permit.AcquireAsync(CancellationToken.None);
@@ -136,7 +137,7 @@ internal sealed class SendPermitTests
         Assert.That(() => _permit.Close(new SendOutcome.Gone()), Throws.InvalidOperationException);
     }
 
-    private int FreeTokens() => _pace.Ready(PerSecond, since: 1, turns: 0, waiting: 1, out _);
+    private int FreeTokens() => _limiter.Ready(PerSecond, since: 1, turns: 0, waiting: 1, out _);
 
     private void Cause(string obstacle)
     {

@@ -1,5 +1,6 @@
 using Google.Protobuf;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 using XCron.Proto.Tasks;
 
@@ -15,59 +16,59 @@ internal sealed class TargetSlotsTests
     [Test]
     public void One_target_is_served_in_order()
     {
-        var places = new TargetSlots(new(MaxConcurrent: 16, MaxPerHost: 8, Spare: 0), _endpoints);
+        var slots = new TargetSlots(new(MaxConcurrent: 16, MaxPerHost: 8, Spare: 0), _endpoints);
         for (var id = 1; id <= 4; id++)
-            places.Add(Ticket(id, "a"));
+            slots.Add(Ticket(id, "a"));
 
-        Assert.That(TakeAll(places).Select(taken => taken.Id), Is.EqualTo(Enumerable.Range(1, 4)));
+        Assert.That(TakeAll(slots).Select(taken => taken.Id), Is.EqualTo(Enumerable.Range(1, 4)));
     }
 
     [Test]
     public void Targets_take_turns()
     {
-        var places = new TargetSlots(new(MaxConcurrent: 16, MaxPerHost: 8, Spare: 0), _endpoints);
+        var slots = new TargetSlots(new(MaxConcurrent: 16, MaxPerHost: 8, Spare: 0), _endpoints);
         for (var id = 1; id <= 3; id++)
-            places.Add(Ticket(id, "a"));
+            slots.Add(Ticket(id, "a"));
         for (var id = 11; id <= 13; id++)
-            places.Add(Ticket(id, "b"));
+            slots.Add(Ticket(id, "b"));
 
-        Assert.That(TakeAll(places).Select(taken => taken.Id), Is.EqualTo(TurnByTurn));
+        Assert.That(TakeAll(slots).Select(taken => taken.Id), Is.EqualTo(TurnByTurn));
     }
 
     [Test]
     public void One_target_has_no_more_than_its_share_in_flight()
     {
-        var places = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
+        var slots = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
         for (var id = 1; id <= 1000; id++)
-            places.Add(Ticket(id, "a"));
+            slots.Add(Ticket(id, "a"));
 
-        Assert.That(TakeAll(places), Has.Count.EqualTo(64));
+        Assert.That(TakeAll(slots), Has.Count.EqualTo(64));
     }
 
     [Test]
     public void However_many_targets_are_stuck_there_is_a_place_for_another()
     {
-        var places = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
+        var slots = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
         for (var host = 0; host < 60; host++)
         {
             for (var id = 1; id <= 100; id++)
-                places.Add(Ticket(id, $"stuck{host}"));
-            TakeAll(places);
+                slots.Add(Ticket(id, $"stuck{host}"));
+            TakeAll(slots);
         }
 
-        places.Add(Ticket(9999, "alive"));
+        slots.Add(Ticket(9999, "alive"));
 
-        Assert.That(TakeAll(places).Select(taken => taken.Id), Does.Contain(9999L));
+        Assert.That(TakeAll(slots).Select(taken => taken.Id), Does.Contain(9999L));
     }
 
     [Test]
     public void Names_of_targets_differ_by_more_than_case()
     {
-        var places = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
-        places.Add(Ticket(1, "Target.test:80"));
-        places.Add(Ticket(2, "target.TEST:80"));
+        var slots = new TargetSlots(new(MaxConcurrent: 256, MaxPerHost: 64, Spare: 0), _endpoints);
+        slots.Add(Ticket(1, "Target.test:80"));
+        slots.Add(Ticket(2, "target.TEST:80"));
 
-        Assert.That(places.Targets, Is.EqualTo(1));
+        Assert.That(slots.Targets, Is.EqualTo(1));
     }
 
     [Test]
@@ -75,35 +76,35 @@ internal sealed class TargetSlotsTests
     public void Nothing_is_lost_or_kept_under_random_use([Range(1, 5)] int seed)
     {
         var random = new Random(seed);
-        var places = new TargetSlots(new(MaxConcurrent: 20, MaxPerHost: 6, Spare: 0), _endpoints);
+        var slots = new TargetSlots(new(MaxConcurrent: 20, MaxPerHost: 6, Spare: 0), _endpoints);
         var inFlight = new List<(long Id, CallbackTarget Target, AttemptTicket Ticket)>();
         var taken = new List<long>();
         for (var id = 1; id <= 1500; id++)
         {
-            places.Add(Ticket(id, $"host{random.Next(12)}"));
+            slots.Add(Ticket(id, $"host{random.Next(12)}"));
             if (random.Next(3) == 0)
                 Serve();
         }
 
-        while (places.Waiting + places.InFlight > 0)
+        while (slots.Waiting + slots.InFlight > 0)
             Serve();
 
         using (Assert.EnterMultipleScope())
         {
             Assert.That(taken, Is.EquivalentTo(Enumerable.Range(1, 1500)), $"seed {seed}");
-            Assert.That(places.Targets, Is.Zero, $"seed {seed}");
+            Assert.That(slots.Targets, Is.Zero, $"seed {seed}");
         }
 
         void Serve()
         {
-            var more = TakeAll(places);
+            var more = TakeAll(slots);
             inFlight.AddRange(more);
             taken.AddRange(more.Select(one => one.Id));
-            Assert.That(places.InFlight, Is.EqualTo(inFlight.Count).And.AtMost(20), $"seed {seed}");
+            Assert.That(slots.InFlight, Is.EqualTo(inFlight.Count).And.AtMost(20), $"seed {seed}");
             Assert.That(inFlight.GroupBy(one => one.Target).All(of => of.Count() <= 6), $"seed {seed}");
             var done = inFlight[random.Next(inFlight.Count)];
             inFlight.Remove(done);
-            places.Done(done.Target, done.Ticket);
+            slots.Done(done.Target, done.Ticket);
         }
     }
 
@@ -113,10 +114,10 @@ internal sealed class TargetSlotsTests
         return new(new TaskId(id), 1, 1, 1) { Lane = _endpoints.Open(id, definition, LaneKind.Plain, queue: "") };
     }
 
-    private static List<(long Id, CallbackTarget Target, AttemptTicket Ticket)> TakeAll(TargetSlots places)
+    private static List<(long Id, CallbackTarget Target, AttemptTicket Ticket)> TakeAll(TargetSlots slots)
     {
         var all = new List<(long Id, CallbackTarget Target, AttemptTicket Ticket)>();
-        while (places.TryTake(out var ticket, out var target))
+        while (slots.TryTake(out var ticket, out var target))
             all.Add((ticket.Task.Value, target, ticket));
         return all;
     }

@@ -5,21 +5,21 @@ namespace XCron.Daemon.Tests.Node.Firing.Throttling;
 [FixtureLifeCycle(LifeCycle.InstancePerTestCase)]
 internal sealed class BrakeTests
 {
-    private const int Places = 64;
+    private const int Slots = 64;
     private const int TimeoutMs = 1000;
 
-    private readonly Brake _brake = new(Places);
+    private readonly Brake _brake = new(Slots);
     private readonly BegunRequest[] _requests;
 
     public BrakeTests() =>
-        _requests = [.. Enumerable.Range(1, Places).Select(atOnce => _brake.Begin(Places, atOnce, 0))];
+        _requests = [.. Enumerable.Range(1, Slots).Select(atOnce => _brake.Begin(Slots, atOnce, 0))];
 
     [Test]
     public void Timeouts_alone_never_apply_it()
     {
-        TimeOut(0, Places);
+        TimeOut(0, Slots);
 
-        Assert.That(_brake.Limit, Is.EqualTo(Places));
+        Assert.That(_brake.Limit, Is.EqualTo(Slots));
     }
 
     [Test]
@@ -31,30 +31,30 @@ internal sealed class BrakeTests
     }
 
     [Test]
-    public void A_service_that_is_always_slow_keeps_its_places()
+    public void A_service_that_is_always_slow_keeps_its_slots()
     {
-        Succeed(0, Places, static number => 850 + number);
+        Succeed(0, Slots, static number => 850 + number);
 
-        Assert.That(_brake.Limit, Is.EqualTo(Places));
+        Assert.That(_brake.Limit, Is.EqualTo(Slots));
     }
 
     [Test]
     public void One_slow_success_among_quick_ones_limits_nothing()
     {
-        Succeed(1, Places, static _ => 10);
+        Succeed(1, Slots, static _ => 10);
         _brake.Succeeded(_requests[0], TimeoutMs, inFlight: 1, nowMs: 990);
 
-        Assert.That(_brake.Limit, Is.EqualTo(Places));
+        Assert.That(_brake.Limit, Is.EqualTo(Slots));
     }
 
     [Test]
     public void Requests_that_time_out_in_a_queue_keep_their_places_until_successes_free_them()
     {
         _brake.Apply(TimeoutMs, 900);
-        TimeOut(0, Places);
+        TimeOut(0, Slots);
         var flooded = _brake.Limit;
 
-        _brake.Succeeded(_brake.Begin(Places, atOnce: 1, 5000), TimeoutMs, inFlight: 0, 5100);
+        _brake.Succeeded(_brake.Begin(Slots, atOnce: 1, 5000), TimeoutMs, inFlight: 0, 5100);
 
         Assert.That((flooded, _brake.Limit), Is.EqualTo((1, 2)));
     }
@@ -63,21 +63,21 @@ internal sealed class BrakeTests
     public void A_request_that_later_ones_have_overtaken_was_not_in_a_queue()
     {
         _brake.Apply(TimeoutMs, 0);
-        Succeed(Places - 1, Places, static _ => 10);
+        Succeed(Slots - 1, Slots, static _ => 10);
 
-        TimeOut(0, Places - 1);
+        TimeOut(0, Slots - 1);
 
-        Assert.That(_brake.Limit, Is.EqualTo(Places));
+        Assert.That(_brake.Limit, Is.EqualTo(Slots));
     }
 
     [TestCase(10_899, 1)]
-    [TestCase(10_900, Places)]
+    [TestCase(10_900, Slots)]
     public void It_is_released_ten_timeouts_after_the_last_slow_success(int atMs, int expected)
     {
         _brake.Apply(TimeoutMs, 900);
-        TimeOut(0, Places);
+        TimeOut(0, Slots);
 
-        _brake.Begin(Places, atOnce: 1, atMs);
+        _brake.Begin(Slots, atOnce: 1, atMs);
 
         Assert.That(_brake.Limit, Is.EqualTo(expected));
     }
@@ -85,7 +85,7 @@ internal sealed class BrakeTests
     private void Succeed(int first, int end, Func<int, double> endMs)
     {
         for (var number = first; number < end; number++)
-            _brake.Succeeded(_requests[number], TimeoutMs, inFlight: Places - number - 1, endMs(number));
+            _brake.Succeeded(_requests[number], TimeoutMs, inFlight: Slots - number - 1, endMs(number));
     }
 
     private void TimeOut(int first, int end)

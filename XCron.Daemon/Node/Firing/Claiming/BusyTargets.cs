@@ -11,27 +11,27 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </summary>
 internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
 {
-    /// <summary>So an interruption looks at most a tenth of the threshold longer than it was.</summary>
+    /// <summary>So an interruption checks most a tenth of the threshold longer than it was.</summary>
     private const int NotesPerThreshold = 10;
 
     private readonly long _thresholdMs = (long)options.MisfireThreshold.TotalMilliseconds;
     private readonly Dictionary<(uint Host, string Queue), long> _heldSinceMs = [];
 
     /// <summary>The waits that are to be stored now, or null. Only for the thread of the timing loop.</summary>
-    /// <param name="lines">Those of this session.</param>
-    /// <param name="isDraining">Whether it has given up its lines, and waits for its last callbacks.</param>
+    /// <param name="readyQueues">Those of this session.</param>
+    /// <param name="isDraining">Whether it has given up its ready queues, and waits for its last callbacks.</param>
     /// <param name="nowMs">The wall clock.</param>
-    public List<TargetWait>? FindNotes(Lines lines, bool isDraining, long nowMs)
+    public List<TargetWait>? FindNotes(ReadyQueues readyQueues, bool isDraining, long nowMs)
     {
         if (!isDraining)
         {
             _heldSinceMs.Clear();
-            foreach (var line in lines.Ring)
+            foreach (var ready in readyQueues.Ring)
             {
-                if (line is not { Due: > 0, Window.HeldSinceMs: not 0 and var sinceMs }
+                if (ready is not { Due: > 0, Window.HeldSinceMs: not 0 and var sinceMs }
                     || _heldSinceMs.Count == TargetWaits.MaxWaits)
                     continue;
-                var key = (line.Key.Endpoint.Target.Host, line.Key.Queue?.Name ?? "");
+                var key = (ready.Key.Endpoint.Target.Host, ready.Key.Queue?.Name ?? "");
                 _heldSinceMs[key] = Math.Min(sinceMs, _heldSinceMs.GetValueOrDefault(key, sinceMs));
             }
         }

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Google.Protobuf;
 using XCron.Daemon.Node.Diagnostics;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
@@ -26,6 +27,7 @@ internal sealed class ClaimBatcher(
     FiringOptions options,
     DueQueue due,
     TimingInbox timing,
+    FiringLoad load,
     TimeProvider time,
     Random random,
     IFiringMetrics metrics,
@@ -46,7 +48,7 @@ internal sealed class ClaimBatcher(
     /// </summary>
     private const long UnplannableMs = 60_000;
 
-    private readonly ClaimPlanner _planner = new(self, options) { NextStart = task => tasks.Order.NextStart(task) };
+    private readonly ClaimPlanner _planner = new(self, options) { Tasks = tasks };
     private readonly BusyTargets _busy = new(tasks, options);
     private readonly ScheduleCache _schedules = new();
     private readonly List<DueTask> _taken = [];
@@ -60,13 +62,15 @@ internal sealed class ClaimBatcher(
 
     public CommandWindow UnderWay => _underWay;
 
-    /// <summary>How many attempts would start at once if they were granted now, even if all go to one host.</summary>
-    public Func<int> FreePlaces { get; init; } = static () => 0;
-
     public ReportOutage Outage { get; init; } = new(time);
 
-    /// <summary>Whether a request of an ended session can still be open, given the timeout of the request.</summary>
-    public Func<OwnerSession, TimeSpan, bool> MayStillCall { get; set; } = static (_, _) => false;
+    /// <summary>
+    /// The host sets this before the loop starts. By default, no request of an ended session is open.
+    /// </summary>
+    public LostSenderCheck MayStillCall { get; set; } = static (_, _) => false;
+
+    /// <summary>How many attempts would start at once if they were granted now, even if all go to one host.</summary>
+    private int FreeSlots => Math.Min(options.MaxPerHost, options.Slots.Kept) - load.UnfinishedAttempts;
 
     /// <summary>
     /// Runs until it is stopped. Then waits for the commands in progress, which end within the request timeout.
@@ -146,7 +150,7 @@ internal sealed class ClaimBatcher(
                 && Outage.ExpiryOf(record) > nowMs;
             if (mustWait
                 || FindClaim(record, terms, owners, nowMs, turn) is not { } claim
-                || IsPlaceInUse(record, claim))
+                || IsSlotInUse(record, claim))
             {
                 var waitMs = record.Runs.HasForeign(self) || record.Ordering.WaitsForEarlierTimes ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
@@ -156,7 +160,7 @@ internal sealed class ClaimBatcher(
                 // An attempt that starts at once needs no second write to announce it.
                 claim.Sending = claim.Action == ClaimAction.Start
                     && record.Definition.IsSentAtMostOnce && record.Queue is null
-                    && Volatile.Read(ref _proposed) + command.Claims.Count < FreePlaces();
+                    && Volatile.Read(ref _proposed) + command.Claims.Count < FreeSlots;
                 if (terms.IsAsync && ClaimRules.OpensAttempt(claim.Action))
                     claim.Secret = ByteString.CopyFrom(options.NewSecret().ToByteArray());
                 command.Claims.Add(claim);
@@ -202,7 +206,7 @@ internal sealed class ClaimBatcher(
     }
 
     /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>
-    private bool IsPlaceInUse(TaskRecord record, ClaimRun claim) =>
+    private bool IsSlotInUse(TaskRecord record, ClaimRun claim) =>
         claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp or ClaimAction.EndRetries
         && record.Queue is { Limits.MaxConcurrent: > 0 }
         && record.Runs.Find(claim.RunSequence) is { State: RunState.Claimed, IsUnsent: false } run
@@ -261,6 +265,9 @@ internal sealed class ClaimBatcher(
         releases.Clear();
     }
 }
+
+/// <summary>Returns whether a request of an ended session can still be open at its service.</summary>
+internal delegate bool LostSenderCheck(OwnerSession lost, TimeSpan requestTimeout);
 
 /// <summary>A task that returns from claiming, whatever the result was.</summary>
 /// <param name="Task">The task's id.</param>

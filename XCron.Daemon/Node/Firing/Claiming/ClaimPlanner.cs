@@ -5,6 +5,7 @@ using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
@@ -16,8 +17,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 {
     private readonly DuePlanner _due = new(options.MisfireThreshold, options.ExpireAtMs);
 
-    /// <summary>For tasks in order, which depend on other tasks: see <c>Order.NextStart</c>.</summary>
-    public Func<TaskRecord, (long AtMs, OpenRun? Run)> NextStart { get; init; } = static _ => default;
+    /// <summary>
+    /// The state, for tasks with in_order, which depend on other tasks. Without it, they never start.
+    /// </summary>
+    public ITaskReader? Tasks { get; init; }
 
     /// <param name="record">The task.</param>
     /// <param name="terms">The terms of its schedule.</param>
@@ -47,7 +50,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return claim;
     }
 
-    /// <summary>For a run that has waited for a place until its deadline. It fails, and is not skipped.</summary>
+    /// <summary>For a run that has waited for a slot until its deadline. It fails, and is not skipped.</summary>
     public ClaimRun PlanTooLate(TaskRecord record, long nowMs) => Ending(record, ClaimAction.EndRetries, 0, nowMs);
 
     private ClaimRun? PlanBusy(
@@ -104,7 +107,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 
     /// <summary>
     /// Finds an attempt that no living session has. Those that were given back come last, because they may have to wait
-    /// for the places that the others have in their queue.
+    /// for the slots that the others have in their queue.
     /// </summary>
     private OpenRun? FindLost(OpenRuns runs, Ownership? owners, long nowMs)
     {
@@ -148,7 +151,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (record.Skips(record.NextDueMs) && record.NextRunMs <= nowMs)
             return _due.Consume(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
 
-        var (atMs, run) = NextStart(record);
+        var (atMs, run) = Tasks?.Order.NextStart(record) ?? default;
         return atMs == 0 || atMs > nowMs ? null
             : run is not null ? Claim(record, ClaimAction.Retry, run.Sequence)
             : record.QueuedDueMs != 0 ? _due.ServeQueued(Claim(record), record, terms, schedule, nowMs)

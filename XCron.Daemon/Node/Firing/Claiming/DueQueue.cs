@@ -51,7 +51,7 @@ internal sealed class DueQueue
     }
 
     /// <summary>Sets the changed numbers of waiting runs in queues, for the next command.</summary>
-    public void Tell(List<QueueWait> waits)
+    public void SetQueueWaits(List<QueueWait> waits)
     {
         lock (_gate)
             _waits = waits;
@@ -59,7 +59,7 @@ internal sealed class DueQueue
     }
 
     /// <summary>Sets the waits for busy targets, for the next command.</summary>
-    public void Tell(List<TargetWait> waits)
+    public void SetTargetWaits(List<TargetWait> waits)
     {
         lock (_gate)
             _targetWaits = waits;
@@ -83,5 +83,5 @@ internal sealed class DueQueue
 /// <summary>A task whose turn it is.</summary>
 /// <param name="Id">The task's.</param>
 /// <param name="HeldSinceMs">When it would have been claimed if its target had been free. 0 for now.</param>
-/// <param name="IsTooLate">Whether it comes from a line of the kind <see cref="LineKind.TooLate"/>.</param>
+/// <param name="IsTooLate">Whether it comes from a ready queue of the kind <see cref="ReadyKind.TooLate"/>.</param>
 internal readonly record struct DueTask(long Id, long HeldSinceMs = 0, bool IsTooLate = false);

@@ -19,7 +19,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </summary>
 /// <remarks>
 /// Each task is moved by an update that applies only to the revision that was read, and a second pass finds nothing to
-/// do. So after a crash, the next owner simply looks again. When a task reaches a due time that ran early, <see
+/// do. So after a crash, the next owner simply checks again. When a task reaches a due time that ran early, <see
 /// cref="DuePlanner.NextRunAfter"/> leaves it out. If the task has forgotten that run, it is sent with the same id.
 /// </remarks>
 internal sealed class DueRewind(

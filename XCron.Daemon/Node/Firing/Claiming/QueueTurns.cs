@@ -1,13 +1,14 @@
-using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State.Store;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The limits of a named queue, for all its lines. Tasks are not claimed while they wait, so a paused queue loses no
-/// runs. One session owns all tasks of a queue, so it knows all that wait. Only for the thread of the timing loop.
+/// The limits of a named queue, for all its ready queues. Tasks are not claimed while they wait, so a paused queue
+/// loses no runs. One session owns all tasks of a queue, so it knows all that wait. Only for the thread of the timing
+/// loop.
 /// </summary>
-internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider time)
+internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider time)
 {
     /// <summary>While both kinds wait, retries get an eighth of the turns.</summary>
     private const int OthersPerRetry = 7;
@@ -23,12 +24,12 @@ internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider ti
 
     public string Name => name;
 
-    public int Lines { get; set; }
+    public int ReadyQueueCount { get; set; }
 
     public int Due { get; set; }
 
     /// <summary>Its tasks that are being claimed, and its attempts that have not ended.</summary>
-    public int UnderWay => _turns + pace.Open;
+    public int UnderWay => _turns + limiter.Open;
 
     public bool OwesRetries => _othersAhead >= OthersPerRetry;
 
@@ -37,15 +38,15 @@ internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider ti
     /// <param name="since">When this session became its owner.</param>
     /// <param name="waitMs">When there will be more.</param>
     public int Ready(TaskQueue queue, long since, out int waitMs) =>
-        pace.Ready(queue.Limits.MaxPerSecond, since, _turns, Due, out waitMs);
+        limiter.Ready(queue.Limits.MaxPerSecond, since, _turns, Due, out waitMs);
 
-    /// <summary>How many places max_concurrent has left.</summary>
+    /// <summary>How many slots max_concurrent has left.</summary>
     /// <param name="queue">The queue as it is now.</param>
-    /// <param name="isHeldByGone">Whether callbacks of tasks that have left the queue still hold places.</param>
-    public int Places(TaskQueue queue, out bool isHeldByGone)
+    /// <param name="isHeldByGone">Whether callbacks of tasks that have left the queue still hold slots.</param>
+    public int FreeSlots(TaskQueue queue, out bool isHeldByGone)
     {
         var running = queue.Running;
-        var open = pace.Open;
+        var open = limiter.Open;
         isHeldByGone = open > running;
         return queue.Limits.MaxConcurrent is > 0 and var most
             ? (int)Math.Max(0, most - Math.Max(running, open) - _turns)
@@ -54,8 +55,8 @@ internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider ti
 
     /// <summary>How many turns the retries with a budget may have now.</summary>
     /// <param name="queue">The queue as it is now.</param>
-    /// <param name="others">The line of its other tasks, if there are any.</param>
-    public int ShareOfRetries(TaskQueue queue, Line? others)
+    /// <param name="others">The ready queue of its other tasks, if there are any.</param>
+    public int ShareOfRetries(TaskQueue queue, ReadyQueue? others)
     {
         // Retries save up only for as many turns as others can get at once.
         var slots = queue.Limits.MaxConcurrent;
@@ -65,11 +66,11 @@ internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider ti
         if (slots == 0)
             return turns;
 
-        var limit = pace.RetrySlots.Limit(slots, hasFirstAttempts: others is not null);
+        var limit = limiter.RetrySlots.Limit(slots, hasFirstAttempts: others is not null);
         return (int)Math.Clamp(limit - queue.RunningRetries - _retryTurns, 0, turns);
     }
 
-    public void BeginTurn(long id, LineKind kind)
+    public void BeginTurn(long id, ReadyKind kind)
     {
         _turns++;
         _retryTurns += kind.UsesBudget() ? 1 : 0;
@@ -77,13 +78,13 @@ internal sealed class QueueTurns(string name, QueueLimiter pace, TimeProvider ti
         _timed ??= (id, time.GetTimestamp());
     }
 
-    public void EndTurn(long id, LineKind kind)
+    public void EndTurn(long id, ReadyKind kind)
     {
         _turns--;
         _retryTurns -= kind.UsesBudget() ? 1 : 0;
         if (_timed?.Task != id)
             return;
-        pace.ClaimTook(time.GetElapsedTime(_timed.Value.Since));
+        limiter.ClaimTook(time.GetElapsedTime(_timed.Value.Since));
         _timed = null;
     }
 }

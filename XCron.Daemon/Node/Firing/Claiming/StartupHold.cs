@@ -26,7 +26,7 @@ internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProv
     public bool Lasts => _hasSeenOutage && time.GetElapsedTime(_start) < patience;
 
     /// <summary>Call this for each task that is read from the store.</summary>
-    public void Look(in TaskFrame task, TaskQueue? queue, long nowMs)
+    public void Check(in TaskFrame task, TaskQueue? queue, long nowMs)
     {
         if (task.NextDueMs == 0)
             return;

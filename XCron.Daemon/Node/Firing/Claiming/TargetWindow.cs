@@ -1,27 +1,27 @@
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// How many runs of one target may be claimed and not yet ended. At first these are twice its places, so a target that
+/// How many runs of one target may be claimed and not yet ended. At first these are twice its slots, so a target that
 /// hangs gets no more. If the target runs short of attempts before the next claims are written, the window grows. It
-/// ends with its line. Only for the thread of the timing loop.
+/// ends with its ready queue. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
 /// Large windows make large commands, which are cheaper. But if the processor is busy, they wait to be applied, and
-/// every other claim waits behind them. So while other lines have tasks, the window is only as large as the fastest of
-/// its writes needs, like that of TCP Vegas.
+/// every other claim waits behind them. So while other ready queues have tasks, the window is only as large as the
+/// fastest of its writes needs, like that of TCP Vegas.
 /// </remarks>
-internal sealed class TargetWindow(int places)
+internal sealed class TargetWindow(int slots)
 {
     private const int MaxSize = 8192;
     private const int Growth = 3;
 
-    /// <summary>While other lines have tasks, the window may grow by this for each ms of a write.</summary>
+    /// <summary>While other ready queues have tasks, the window may grow by this for each ms of a write.</summary>
     private const int RunsPerMs = 8;
 
     /// <summary>After this time the fastest write is forgotten, because the disk may have become slow.</summary>
     private const int FastestForMs = 5000;
 
-    private int _size = 2 * places;
+    private int _size = 2 * slots;
     private bool _isFull;
     private long _fastestMs = MaxSize;
     private long _fastestUntilMs;
@@ -50,12 +50,12 @@ internal sealed class TargetWindow(int places)
     /// <param name="wanted">At most this many.</param>
     /// <param name="open">The attempts that wait or are in progress.</param>
     /// <param name="turns">The tasks that are being claimed.</param>
-    /// <param name="isAlone">Whether no other line has tasks.</param>
+    /// <param name="isAlone">Whether no other ready queue has tasks.</param>
     /// <param name="nowMs">The wall clock.</param>
     public int Take(int wanted, int open, int turns, bool isAlone, long nowMs)
     {
         var free = _size - open - turns;
-        var ranShort = open - _returned < places;
+        var ranShort = open - _returned < slots;
         _returned = 0;
         if (_isFull && HeldSinceMs == 0 && open > turns)
             HeldSinceMs = nowMs;
@@ -63,7 +63,7 @@ internal sealed class TargetWindow(int places)
             return 0;
         if (_isFull && ranShort)
             _size += Growth * free;
-        _size = (int)Math.Min(_size, (2 * places) + Math.Min(MaxSize, isAlone ? MaxSize : RunsPerMs * _fastestMs));
+        _size = (int)Math.Min(_size, (2 * slots) + Math.Min(MaxSize, isAlone ? MaxSize : RunsPerMs * _fastestMs));
         free = Math.Max(0, _size - open - turns);
         _isFull = wanted >= free;
         return Math.Min(wanted, free);

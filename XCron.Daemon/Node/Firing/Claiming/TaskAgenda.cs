@@ -20,7 +20,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// <item><term>Idle</term> It has nothing to do, or another owner. It is nowhere here.</item>
 /// <item><term>Waiting</term> Another time holds it back. It is among the <see cref="Waiters"/> of that task.</item>
 /// <item><term>Armed</term> It is on the wheel, until shortly before its time.</item>
-/// <item><term>In line</term> It is due or will soon be, and waits for its turn. It also has a timer if a long job can
+/// <item><term>Ready</term> It is due or will soon be, and waits for its turn. It also has a timer if a long job can
 /// expire, or for the last attempt and the end of a run with retry.for.</item>
 /// <item><term>Claiming</term> It has had its turn. Only <see cref="Release"/> ends this.</item>
 /// <item><term>Deferred</term> It is due, but its claim has changed nothing. It is on the wheel for another try.</item>
@@ -29,7 +29,9 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// </remarks>
 internal sealed class TaskAgenda
 {
-    /// <summary>A task enters its line this long before its time. A slow core needs 2.5 s to sort a million.</summary>
+    /// <summary>
+    /// A task enters its ready queue this long before its time. A slow core needs 2.5 s to sort a million.
+    /// </summary>
     public const long SortAheadMs = 4000;
 
     /// <summary>The tasks of this period are sorted together, so that the loop does not wake twice for each.</summary>
@@ -42,7 +44,7 @@ internal sealed class TaskAgenda
     private readonly ITaskReader _tasks;
     private readonly OwnerSession _self;
     private readonly TurnOrder _order;
-    private readonly LineChoice _choice;
+    private readonly ReadyQueueChoice _choice;
     private readonly ReportOutage _outage;
     private readonly Random _random;
     private readonly WheelClock _clock;
@@ -55,7 +57,7 @@ internal sealed class TaskAgenda
     private readonly Waiters _waiters = new();
     private readonly Action<TaskId, Hold> _noteWait;
     private TimingWheel _wheel;
-    private Lines _lines;
+    private ReadyQueues _readyQueues;
     private long _nowMs;
     private long _wheelMs;
     private long _maxDue;
@@ -70,34 +72,34 @@ internal sealed class TaskAgenda
         _random = random;
         _clock = new WheelClock(nowMs);
         _wheelMs = nowMs;
-        _choice = new LineChoice(order);
+        _choice = new ReadyQueueChoice(order);
         _noteWait = _waiters.Add;
         Clear();
     }
 
     /// <summary>The tasks whose time has not come.</summary>
-    public int ArmedCount => _wheel.Count - _refused.Count + _lines.Count - _lines.DueCount;
+    public int ArmedCount => _wheel.Count - _refused.Count + _readyQueues.Count - _readyQueues.DueCount;
 
     /// <summary>The due tasks that are not claimed yet, without <see cref="QueuedCount"/>.</summary>
-    public int OverdueCount => _claiming.Count + _refused.Count + _lines.DueCount - _lines.QueuedCount;
+    public int OverdueCount => _claiming.Count + _refused.Count + _readyQueues.DueCount - _readyQueues.QueuedCount;
 
-    /// <inheritdoc cref="Lines.QueuedCount"/>
-    public int QueuedCount => _lines.QueuedCount;
+    /// <inheritdoc cref="ReadyQueues.QueuedCount"/>
+    public int QueuedCount => _readyQueues.QueuedCount;
 
     /// <summary>How long it is until a timer expires or a task becomes due.</summary>
-    public long WaitMs => _waiters.HasWoken ? 0 : Math.Min(_wheel.NextExpiryMs(), _lines.NextDueMs) - _wheelMs;
+    public long WaitMs => _waiters.HasWoken ? 0 : Math.Min(_wheel.NextExpiryMs(), _readyQueues.NextDueMs) - _wheelMs;
 
     /// <summary>Begins a turn of the loop. Returns how far the wall clock was set back, or 0.</summary>
     /// <param name="nowMs">The wall clock.</param>
     /// <param name="maxDue">For how many runs in claims there is memory.</param>
     public long Begin(long nowMs, long maxDue)
     {
-        const int LinesWithoutMemory = 1024;
+        const int AllowedWithoutMemory = 1024;
         _nowMs = nowMs;
         _maxDue = maxDue;
-        _choice.MaxLines = Math.Max(LinesWithoutMemory, maxDue / 4);
+        _choice.MaxReadyQueues = Math.Max(AllowedWithoutMemory, maxDue / 4);
         _wheelMs = _clock.Advance(nowMs, out var setBackMs);
-        _lines.Advance(_wheelMs);
+        _readyQueues.Advance(_wheelMs);
         return setBackMs;
     }
 
@@ -111,7 +113,7 @@ internal sealed class TaskAgenda
     public void ForgetLost()
     {
         _wheel.CancelAll(IsLost);
-        _lines.RemoveAll(IsLost);
+        _readyQueues.RemoveAll(IsLost);
         foreach (var id in _refused.Keys.Where(IsLost))
             _refused.Remove(id);
 
@@ -119,15 +121,15 @@ internal sealed class TaskAgenda
     }
 
     /// <summary>Forgets all tasks but those that are being claimed. One by one, that would take seconds.</summary>
-    [MemberNotNull(nameof(_wheel), nameof(_lines))]
+    [MemberNotNull(nameof(_wheel), nameof(_readyQueues))]
     public void Clear()
     {
         var entries = new WheelEntries();
-        _lines?.ReleaseEndpoints();
+        _readyQueues?.ReleaseEndpoints();
         _wheel = new TimingWheel(_wheelMs, entries);
-        _lines = new Lines(entries, _order.Endpoints);
-        _lines.Advance(_wheelMs);
-        _order.ForgetLines();
+        _readyQueues = new ReadyQueues(entries, _order.Endpoints);
+        _readyQueues.Advance(_wheelMs);
+        _order.ForgetReadyQueues();
         _refused.Clear();
     }
 
@@ -142,7 +144,7 @@ internal sealed class TaskAgenda
     /// <inheritdoc cref="Waiters.Wake"/>
     public void Wake(TaskId? holder) => _waiters.Wake(holder);
 
-    /// <summary>Looks at some of the tasks that were woken. Thousands at once would hold up other runs.</summary>
+    /// <summary>Checks some of the tasks that were woken. Thousands at once would hold up other runs.</summary>
     public void TakeWoken()
     {
         for (var count = 0; count < WokenInOneTurn && _waiters.TryTakeWoken(out var id); count++)
@@ -154,16 +156,16 @@ internal sealed class TaskAgenda
     {
         var wakeMs = task.Phase == TaskPhase.Paused ? 0 : task.NextRunMs;
 
-        // With if_past, a task is not overdue for the time before its create. In a queue it keeps its place.
+        // With if_past, a task is not overdue for the time before its create. In a queue it keeps its position.
         if (wakeMs != 0 && queue is null)
             wakeMs = Math.Max(wakeMs, Math.Min(task.CreateTimeMs, _nowMs));
         if (!Leave(task.Id.Value, latest: null) || !Owns(task.Id, queue) || TryPutOff(task.Id.Value, wakeMs))
             return;
-        var kind = task.Definition.RetryForMs == 0 ? LineKind.Plain : LineKind.First;
-        if (kind == LineKind.First && task.Definition.DeadlineMs != 0)
+        var kind = task.Definition.RetryForMs == 0 ? ReadyKind.Plain : ReadyKind.First;
+        if (kind == ReadyKind.First && task.Definition.DeadlineMs != 0)
             Arm(task.ToRecord(queue), _nowMs);
         else
-            Enter(task.Id.Value, _choice.Find(_lines, task.Definition, queue, new(kind, NeedsPlace: true)), wakeMs);
+            Enter(task.Id.Value, _choice.Find(_readyQueues, task.Definition, queue, new(kind, NeedsSlot: true)), wakeMs);
     }
 
     /// <summary>A task returns from claiming, whatever the result was.</summary>
@@ -172,11 +174,11 @@ internal sealed class TaskAgenda
         var id = release.Task;
         if (!_claiming.Remove(id, out var claiming))
             return;
-        claiming.Line.Key.Queue?.EndTurn(id, claiming.Line.Key.Kind);
-        CountTurn(claiming.Line, id, isClaiming: false);
-        claiming.Line.Window?.Returned(claiming.TurnMs, _wheelMs);
-        if (claiming.Lines == _lines)
-            _lines.EndTurn(claiming.Line);
+        claiming.ReadyQueue.Key.Queue?.EndTurn(id, claiming.ReadyQueue.Key.Kind);
+        CountTurn(claiming.ReadyQueue, id, isClaiming: false);
+        claiming.ReadyQueue.Window?.Returned(claiming.TurnMs, _wheelMs);
+        if (claiming.ReadyQueues == _readyQueues)
+            _readyQueues.EndTurn(claiming.ReadyQueue);
         if ((claiming.Latest ?? _tasks.Find(new TaskId(id))) is not { } record || !Owns(record.Id, record.Queue))
             return;
 
@@ -192,17 +194,17 @@ internal sealed class TaskAgenda
         var againMs = expiryMs > _nowMs ? Math.Min(release.NotBeforeMs, expiryMs) : release.NotBeforeMs;
         _wheel.Set(id, _clock.OfWall(Math.Max(againMs, _nowMs + 1)));
         if (!release.IsWaiting)
-            _refused[id] = claiming.Line.Key.Kind.CanBeLate() ? claiming.SinceMs : _nowMs;
+            _refused[id] = claiming.ReadyQueue.Key.Kind.CanBeLate() ? claiming.SinceMs : _nowMs;
     }
 
-    /// <summary>Looks at some of the tasks whose timers have expired.</summary>
+    /// <summary>Checks some of the tasks whose timers have expired.</summary>
     public void TakeExpired()
     {
         _wheel.Advance(_wheelMs, _expired, WheelStepsInOneTurn);
         foreach (var id in CollectionsMarshal.AsSpan(_expired))
         {
             var sinceMs = _refused.Remove(id, out var refusedMs) ? refusedMs : _nowMs;
-            var hasWaited = _lines.Remove(id)?.Key.Kind == LineKind.First;
+            var hasWaited = _readyQueues.Remove(id)?.Key.Kind == ReadyKind.First;
             if (_tasks.Find(new TaskId(id)) is { } record && Owns(record.Id, record.Queue))
                 Arm(record, sinceMs, hasWaited);
         }
@@ -212,49 +214,50 @@ internal sealed class TaskAgenda
 
     /// <summary>Adds the tasks whose turn it is to the list.</summary>
     public void GiveTurns(int unclaimed, List<DueTask> handedOut) =>
-        _order.Give(_lines, unclaimed, _maxDue - _claiming.Count, line => handedOut.Add(BeginTurn(line)));
+        _order.Give(_readyQueues, unclaimed, _maxDue - _claiming.Count, ready => handedOut.Add(BeginTurn(ready)));
 
     /// <inheritdoc cref="BusyTargets.FindNotes"/>
     public List<TargetWait>? FindNotes(BusyTargets targets, bool isDraining) =>
-        targets.FindNotes(_lines, isDraining, _nowMs);
+        targets.FindNotes(_readyQueues, isDraining, _nowMs);
 
     /// <summary>
-    /// How long the oldest task has been due that is not claimed yet, and counts for runs_late. This checks each line.
+    /// How long the oldest task has been due that is not claimed yet, and counts for runs_late. This checks each ready
+    /// queue.
     /// </summary>
     public long OldestOverdueMs()
     {
         var oldestMs = _refused.Values.Append(_nowMs).Min();
-        var claiming = _claiming.Values.Select(static one => (one.Line, one.SinceMs));
-        foreach (var (line, sinceMs) in DueLines().Where(static one => one.Line.Key.Queue is null).Concat(claiming))
-            oldestMs = sinceMs < oldestMs && line.Key.Kind.CanBeLate() ? sinceMs : oldestMs;
+        var claiming = _claiming.Values.Select(static one => (one.ReadyQueue, one.SinceMs));
+        foreach (var (ready, sinceMs) in DueReadyQueues().Where(static one => one.ReadyQueue.Key.Queue is null).Concat(claiming))
+            oldestMs = sinceMs < oldestMs && ready.Key.Kind.CanBeLate() ? sinceMs : oldestMs;
         return _nowMs - oldestMs;
     }
 
-    /// <summary>The lines that have due tasks, each with the due time of its first, by the wall clock.</summary>
-    private IEnumerable<(Line Line, long DueMs)> DueLines() =>
-        from line in _lines.Ring where line.Due > 0 select (line, _lines.FirstOf(line).DueMs + _nowMs - _wheelMs);
+    /// <summary>The ready queues that have due tasks, each with the due time of its first, by the wall clock.</summary>
+    private IEnumerable<(ReadyQueue ReadyQueue, long DueMs)> DueReadyQueues() =>
+        from ready in _readyQueues.Ring where ready.Due > 0 select (ready, _readyQueues.FirstOf(ready).DueMs + _nowMs - _wheelMs);
 
-    private DueTask BeginTurn(Line line)
+    private DueTask BeginTurn(ReadyQueue ready)
     {
         var index = 0;
-        if (line.Group is { } retries)
-            (line, index) = retries.TakeTurn(_lines, _random);
-        var heldMs = line.Window?.HeldSinceMs ?? 0;
-        var (id, dueMs) = _lines.BeginTurn(line, index);
+        if (ready.Group is { } retries)
+            (ready, index) = retries.TakeTurn(_readyQueues, _random);
+        var heldMs = ready.Window?.HeldSinceMs ?? 0;
+        var (id, dueMs) = _readyQueues.BeginTurn(ready, index);
         dueMs += _nowMs - _wheelMs;
-        line.Key.Queue?.BeginTurn(id, line.Key.Kind);
-        CountTurn(line, id, isClaiming: true);
+        ready.Key.Queue?.BeginTurn(id, ready.Key.Kind);
+        CountTurn(ready, id, isClaiming: true);
         _wheel.Cancel(id);
 
         // While its queue held a task back, the task was not overdue.
-        _claiming.Add(id, new Claiming(_lines, line, _wheelMs, line.Key.Queue is null ? dueMs : _nowMs));
-        return new DueTask(id, heldMs == 0 ? 0 : Math.Max(heldMs, dueMs), line.Key.Kind == LineKind.TooLate);
+        _claiming.Add(id, new Claiming(_readyQueues, ready, _wheelMs, ready.Key.Queue is null ? dueMs : _nowMs));
+        return new DueTask(id, heldMs == 0 ? 0 : Math.Max(heldMs, dueMs), ready.Key.Kind == ReadyKind.TooLate);
     }
 
-    private void CountTurn(Line line, long id, bool isClaiming)
+    private void CountTurn(ReadyQueue ready, long id, bool isClaiming)
     {
-        line.Lane?.Turns += isClaiming ? 1 : -1;
-        if (line.Lane is { Endpoint.IsShared: true })
+        ready.Lane?.Turns += isClaiming ? 1 : -1;
+        if (ready.Lane is { Endpoint.IsShared: true })
             _order.Endpoints.NoteSharedTurn(id, isClaiming);
     }
 
@@ -269,14 +272,14 @@ internal sealed class TaskAgenda
         }
 
         _refused.Remove(id);
-        _lines.Remove(id);
+        _readyQueues.Remove(id);
         _wheel.Cancel(id);
         return true;
     }
 
     /// <param name="task">An idle task of this session.</param>
     /// <param name="sinceMs">Since when it is due, if it has something to do at once.</param>
-    /// <param name="hasWaited">Whether it has retry.for, and has waited in line for its first attempt.</param>
+    /// <param name="hasWaited">Whether it has retry.for, and has waited in a ready queue for its first attempt.</param>
     private void Arm(TaskRecord task, long sinceMs, bool hasWaited = false)
     {
         var id = task.Id.Value;
@@ -292,18 +295,18 @@ internal sealed class TaskAgenda
             || (task.Ordering.DismissalStopsSending && task.Skips(task.NextDueMs)
                 && task.NextRunMs <= Math.Max(wakeMs, _nowMs)))
         {
-            var endKind = hasWaited ? LineKind.TooLate : LineKind.Plain;
+            var endKind = hasWaited ? ReadyKind.TooLate : ReadyKind.Plain;
             dueMs = task.RetriesForTime && expiryMs <= _nowMs ? sinceMs : dueMs;
-            Enter(id, _choice.Find(_lines, task.Definition, queue: null, new(endKind, NeedsPlace: false)), dueMs);
+            Enter(id, _choice.Find(_readyQueues, task.Definition, queue: null, new(endKind, NeedsSlot: false)), dueMs);
             return;
         }
 
         // Retries with a budget are in the order of their own waits.
-        var wait = LineChoice.WaitOf(task, _self, NeedsPlace(task), Math.Max(wakeMs, _nowMs));
+        var wait = ReadyQueueChoice.WaitOf(task, _self, NeedsSlot(task), Math.Max(wakeMs, _nowMs));
         if (task.Queue is not null && wakeMs <= _nowMs && !wait.Kind.UsesBudget())
             dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
         var timerMs = Math.Min(expiryMs, wait.UntilMs);
-        if (Enter(id, _choice.Find(_lines, task.Definition, task.Queue, wait), dueMs) && timerMs != long.MaxValue)
+        if (Enter(id, _choice.Find(_readyQueues, task.Definition, task.Queue, wait), dueMs) && timerMs != long.MaxValue)
             _wheel.Set(id, _clock.OfWall(timerMs));
     }
 
@@ -316,17 +319,19 @@ internal sealed class TaskAgenda
         return wakeMs == 0 || sortMs > _nowMs;
     }
 
-    /// <summary>Puts a task in its line. If there is no memory for a new line, the task stays armed.</summary>
-    private bool Enter(long id, Line? line, long dueMs)
+    /// <summary>
+    /// Puts a task in its ready queue. If there is no memory for a new ready queue, the task stays armed.
+    /// </summary>
+    private bool Enter(long id, ReadyQueue? ready, long dueMs)
     {
-        if (line is not null)
-            _lines.Add(line, id, _clock.OfWall(dueMs));
+        if (ready is not null)
+            _readyQueues.Add(ready, id, _clock.OfWall(dueMs));
         else
             _wheel.Set(id, _clock.OfWall(dueMs > _nowMs ? dueMs : _nowMs + TimingLoop.MaxSleepMs));
-        return line is not null;
+        return ready is not null;
     }
 
-    /// <summary>In a queue, a run that was held up keeps the place of its own time.</summary>
+    /// <summary>In a queue, a run that was held up keeps the position of its own time.</summary>
     private static long FirstDueMs(TaskRecord task, long wakeMs)
     {
         var dueMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs;
@@ -336,15 +341,15 @@ internal sealed class TaskAgenda
     }
 
     /// <summary>
-    /// A task must not wait for the place of its own attempt, to take it over from a lost owner or to skip a due time
+    /// A task must not wait for the slot of its own attempt, to take it over from a lost owner or to skip a due time
     /// that overlaps it.
     /// </summary>
-    private bool NeedsPlace(TaskRecord task)
+    private bool NeedsSlot(TaskRecord task)
     {
-        var needsPlace = true;
+        var needsSlot = true;
         foreach (var run in task.Runs)
         {
-            needsPlace &= run.State switch
+            needsSlot &= run.State switch
             {
                 RunState.Claimed =>
                     run.ClaimedBy == _self && task.Definition.Overlap == Overlap.Allow,
@@ -354,7 +359,7 @@ internal sealed class TaskAgenda
             };
         }
 
-        return needsPlace;
+        return needsSlot;
     }
 
     private long WakeAtMs(TaskRecord task, out long expiryMs)
@@ -368,11 +373,11 @@ internal sealed class TaskAgenda
 
     private bool IsOutdated(TaskRecord task) => task.Plan is not null && _tasks.Calendars.IsOutdated(task);
 
-    /// <param name="Lines">Those to which the line belongs. They may have been dropped since.</param>
-    /// <param name="Line">In which it has had its turn.</param>
+    /// <param name="ReadyQueues">Those to which the ready queue belongs. They may have been dropped since.</param>
+    /// <param name="ReadyQueue">In which it has had its turn.</param>
     /// <param name="TurnMs">When that was, by the clock of the wheel.</param>
     /// <param name="SinceMs">Since when it is overdue.</param>
-    private record struct Claiming(Lines Lines, Line Line, long TurnMs, long SinceMs)
+    private record struct Claiming(ReadyQueues ReadyQueues, ReadyQueue ReadyQueue, long TurnMs, long SinceMs)
     {
         /// <summary>Its newest record, if it has changed. This saves the release a read.</summary>
         public TaskRecord? Latest { get; set; }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 
@@ -9,7 +10,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// have changed, all changes are replaced by one order to read the whole state again, which always gives the right
 /// result.
 /// </summary>
-internal sealed class TimingInbox(OwnerSession self) : IDisposable
+internal sealed class TimingInbox(OwnerSession self) : ICapacityListener, IDisposable
 {
     /// <summary>How many changed tasks are kept. Above this, reading the whole state is not more expensive.</summary>
     private const int MaxTasks = 65_536;
@@ -114,12 +115,14 @@ internal sealed class TimingInbox(OwnerSession self) : IDisposable
         }
     }
 
-    /// <summary>Wakes the loop for events that do not change a task: a stop, new limits, a target with room.</summary>
+    /// <summary>Wakes the loop for events that do not change a task: a stop, or new limits.</summary>
     public void Nudge()
     {
         lock (_gate)
             Wake();
     }
+
+    public void CapacityFreed() => Nudge();
 
     /// <summary>Takes the whole content and leaves an empty one. For the loop.</summary>
     public TimingChanges Swap(TimingChanges empty)

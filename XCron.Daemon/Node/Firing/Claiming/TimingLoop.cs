@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Store;
 using XCron.Daemon.State.Tables;
@@ -19,6 +20,7 @@ internal sealed class TimingLoop(
     FiringOptions options,
     TimingInbox inbox,
     DueQueue due,
+    FiringLoad load,
     AttemptInbox attempts,
     TimeProvider time,
     ILogger logger)
@@ -32,14 +34,14 @@ internal sealed class TimingLoop(
     /// <summary>Tasks that are due within this time are read first. Ten million others take 3 s.</summary>
     private const long SoonMs = 30_000;
 
-    private const long SetBackWorthTellingMs = 100;
+    private const long MinLoggedSetBackMs = 100;
 
     /// <summary>If a turn begins this much too late, the process was paused or the clock has jumped.</summary>
     private const long OversleptMs = 500;
 
-    private readonly TurnOrder _order = new(tasks, self, attempts, options, time);
+    private readonly TurnOrder _order = new(tasks, self, load, options, time);
     private readonly BusyTargets _busy = new(tasks, options);
-    private readonly StartupHold _doubt = new(options.ClockPatience, tasks, time, logger);
+    private readonly StartupHold _startupHold = new(options.ClockPatience, tasks, time, logger);
     private readonly UnreadShards _unreadSoon = new();
     private readonly UnreadShards _unread = new();
     private readonly List<DueTask> _handedOut = [];
@@ -51,13 +53,12 @@ internal sealed class TimingLoop(
 
     // Written by the loop, and read for metrics.
     private int _armedCount;
-    private int _overdueCount;
     private int _waitingCount;
     private long _oldestOverdueMs;
     private int _replacedDone;
     private long _lastTurn = time.GetTimestamp();
     private long _lastWalk = time.GetTimestamp();
-    private long _lastTold = time.GetTimestamp();
+    private long _lastReport = time.GetTimestamp();
 
     /// <summary>
     /// The longest sleep in ms. Only a simulation may use more than <see cref="MaxSleepMs"/>, because it knows when the
@@ -70,14 +71,14 @@ internal sealed class TimingLoop(
 
     public ReportOutage Outage { get; } = new(time);
 
-    /// <inheritdoc cref="DueRewind.ClockSetBack"/>
-    public Action<long> ClockSetBack { get; init; } = static _ => { };
+    /// <summary>Is notified when the wall clock was set back far. Null in tests of this loop alone.</summary>
+    public DueRewind? Rewind { get; init; }
 
     public UnknownZones Zones { get; } = new(tasks);
 
     public int ArmedCount => Volatile.Read(ref _armedCount);
 
-    public int OverdueCount => Volatile.Read(ref _overdueCount);
+    public int OverdueCount => load.OverdueTasks;
 
     /// <summary>Due tasks that are waiting for their queue. They do not count as overdue.</summary>
     public int WaitingCount => Volatile.Read(ref _waitingCount);
@@ -85,7 +86,7 @@ internal sealed class TimingLoop(
     public long OldestOverdueMs => Volatile.Read(ref _oldestOverdueMs);
 
     /// <inheritdoc cref="StartupHold.FirstMissedMs"/>
-    public long FirstMissedMs => _doubt.FirstMissedMs;
+    public long FirstMissedMs => _startupHold.FirstMissedMs;
 
     /// <summary>How many replaced states have been read completely.</summary>
     public int ReplacedDone => Volatile.Read(ref _replacedDone);
@@ -102,18 +103,18 @@ internal sealed class TimingLoop(
         if (_nowMs - OversleptMs > _nextTurnMs)
             Outage.EndsNow();
         _nextTurnMs = _nowMs;
-        var setBackMs = Agenda.Begin(_nowMs, options.MaxDue(tasks.TaskBytes) - attempts.OpenCount);
-        if (setBackMs >= SetBackWorthTellingMs)
+        var setBackMs = Agenda.Begin(_nowMs, options.MaxDue(tasks.TaskBytes) - load.OpenAttempts);
+        if (setBackMs >= MinLoggedSetBackMs)
             logger.ClockSetBack(setBackMs);
         if (setBackMs >= ClaimGaps.LeastMs)
-            ClockSetBack(_nowMs + setBackMs);
+            Rewind?.ClockSetBack(_nowMs + setBackMs);
 
         TakeIn();
         LoadSome();
         Agenda.TakeWoken();
         Agenda.TakeExpired();
-        var turnsMs = _doubt.Lasts ? MaxSleepMs : GiveTurns();
-        TellWaits();
+        var turnsMs = _startupHold.Lasts ? MaxSleepMs : GiveTurns();
+        ReportWaits();
         ShowFigures();
         if (_unread.Next is not null || Agenda.WaitMs <= 0)
             return 0;
@@ -121,7 +122,7 @@ internal sealed class TimingLoop(
         // At least 1 ms, because the clock has a resolution of one millisecond.
         var sleepMs = (int)Math.Clamp(Math.Min(Agenda.WaitMs, turnsMs), 1, LongestSleepMs);
         _nextTurnMs = _nowMs + sleepMs;
-        return inbox.TrySleepUntil(_nextTurnMs, _order.WaitsForPlaces) ? sleepMs : 0;
+        return inbox.TrySleepUntil(_nextTurnMs, _order.WaitsForSlots) ? sleepMs : 0;
     }
 
     /// <summary>Returns the milliseconds until there are more.</summary>
@@ -160,7 +161,7 @@ internal sealed class TimingLoop(
     {
         Agenda.Change(id, record);
         if (record is not null && Agenda.Owns(record.Id, record.Queue))
-            Zones.Look(record.Id, record.Definition, record.IsFinished);
+            Zones.Check(record.Id, record.Definition, record.IsFinished);
     }
 
     private void TakeOwners()
@@ -240,7 +241,7 @@ internal sealed class TimingLoop(
             var task = new TaskFrame(frame);
             cursor.After = task.Id;
             var queue = tasks.Queues.Of(task.Definition);
-            _doubt.Look(task, queue, _nowMs);
+            _startupHold.Check(task, queue, _nowMs);
             if (!cursor.OnlyQueues || queue is not null)
                 Load(task, queue);
         }
@@ -252,7 +253,7 @@ internal sealed class TimingLoop(
         {
             Agenda.ChangeNew(task, queue);
             if (Agenda.Owns(task.Id, queue))
-                Zones.Look(task.Id, task.Definition, isFinished: task.NextDueMs == 0);
+                Zones.Check(task.Id, task.Definition, isFinished: task.NextDueMs == 0);
             return;
         }
 
@@ -268,22 +269,22 @@ internal sealed class TimingLoop(
         }
     }
 
-    private void TellWaits()
+    private void ReportWaits()
     {
-        if (time.GetElapsedTime(_lastTold).TotalMilliseconds < MaxSleepMs)
+        if (time.GetElapsedTime(_lastReport).TotalMilliseconds < MaxSleepMs)
             return;
-        _lastTold = time.GetTimestamp();
+        _lastReport = time.GetTimestamp();
         if (tasks.Queues.Count > 0 && _order.Changes() is { Count: > 0 } changes)
-            due.Tell(changes);
-        var isDraining = attempts.OpenCount > 0 && tasks.Ownership.IsLeaving(self);
+            due.SetQueueWaits(changes);
+        var isDraining = load.OpenAttempts > 0 && tasks.Ownership.IsLeaving(self);
         if (Agenda.FindNotes(_busy, isDraining) is [_, ..] notes)
-            due.Tell(notes);
+            due.SetTargetWaits(notes);
     }
 
     private void ShowFigures()
     {
         Volatile.Write(ref _armedCount, Agenda.ArmedCount);
-        Volatile.Write(ref _overdueCount, Agenda.OverdueCount);
+        load.OverdueTasks = Agenda.OverdueCount;
         Volatile.Write(ref _waitingCount, Agenda.QueuedCount);
         Volatile.Write(ref _lastTurn, time.GetTimestamp());
         if (Agenda.OverdueCount > 0 && time.GetElapsedTime(_lastWalk).TotalMilliseconds < MaxSleepMs)

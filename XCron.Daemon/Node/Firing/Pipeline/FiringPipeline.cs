@@ -1,6 +1,7 @@
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Firing.Claiming;
 using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Runs;
@@ -26,7 +27,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     private readonly Func<Func<Task>, Task> _start;
     private readonly DueQueue _due = new();
     private readonly TimingInbox _timingInbox;
-    private readonly AttemptInbox _attempts;
+    private readonly FiringLoad _load;
     private readonly LoggedOutcomes _outcomes;
     private readonly FailureFlood _flood;
     private readonly CallbackSender _sender;
@@ -81,45 +82,49 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         _aborting = new CancellationTokenSource(Timeout.InfiniteTimeSpan, time);
         var seeds = new Random(seed);
         _timingInbox = new TimingInbox(self);
-        Endpoints = new(options.MaxPerHost, time)
+
+        // Both halves get the load, so that neither has to ask the other.
+        var endpoints = new Endpoints(options.MaxPerHost, time)
         {
-            HasRoom = _timingInbox.Nudge, Accounts = options.Sender.Accounts, SparesServices = options.SparesServices,
+            Listener = _timingInbox, Accounts = options.Sender.Accounts, SparesServices = options.SparesServices,
         };
-        _attempts = new AttemptInbox(Endpoints, time);
-        _outcomes = new LoggedOutcomes(tasks, self, _attempts);
+        _load = new FiringLoad(endpoints, time);
+        Attempts = new AttemptInbox(_load);
+        _outcomes = new LoggedOutcomes(tasks, self, _load);
         _flood = new FailureFlood(time, logger);
+
+        // Claiming.
         _rewind = new DueRewind(tasks, replica, () => maySend() && !IsTimeDisputed(), self, time, logger);
-        Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _attempts, time, logger)
+        Timing = new TimingLoop(tasks, self, options, _timingInbox, _due, _load, Attempts, time, logger)
         {
             LongestSleepMs = longestSleepMs,
             Seed = seed,
-            ClockSetBack = _rewind.ClockSetBack,
+            Rewind = _rewind,
         };
         Claims = new ClaimBatcher(
-            tasks, replica, maySend, self, options, _due, _timingInbox, time,
+            tasks, replica, maySend, self, options, _due, _timingInbox, _load, time,
             new Random(seeds.Next()), metrics, logger)
         {
             Outage = Timing.Outage,
-            FreePlaces = () => Math.Min(options.MaxPerHost, options.MaxConcurrent / 4)
-                - Math.Max(0, _attempts.OpenCount - Results!.Waiting),
         };
+
+        // Sending.
         Results = new ResultBatcher(
-            tasks, replica, self, options, _attempts, time, new Random(seeds.Next()), metrics, logger)
-        {
-            Overdue = () => Timing.OverdueCount,
-        };
+            tasks, replica, self, options, Attempts, time, new Random(seeds.Next()), metrics, logger);
         _sender = new CallbackSender(
             handler ?? CallbackSender.CreateHandler(options.Sender, time, logger), options.Sender, time, logger);
         var check = new SendCheck(tasks, replica, maySend, self, time);
         var results = new AttemptResults(tasks, new RetryPolicy(new Random(seeds.Next())), options, time);
-        Maker = new AttemptMaker(check, _attempts, _sender, results, Results, time, metrics, logger);
-        Dispatcher = new AttemptDispatcher(tasks, check, _attempts, Maker, options, time, logger, _start);
+        Maker = new AttemptMaker(check, Attempts, _sender, results, Results, time, metrics, logger);
+        Dispatcher = new AttemptDispatcher(tasks, check, Attempts, Maker, options, time, logger, _start);
     }
 
     /// <summary>While this is true, no schedule is moved back: the clock may have been set back by mistake.</summary>
     public Func<bool> IsTimeDisputed { get; init; } = static () => false;
 
-    public Endpoints Endpoints { get; }
+    public Endpoints Endpoints => _load.Endpoints;
+
+    public AttemptInbox Attempts { get; }
 
     public AttemptMaker Maker { get; }
 
@@ -152,7 +157,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     public bool IsBusy =>
         // Granted attempts are either already known here, or part of a replaced state that has not been read yet. The
         // count is read again at the end, because the attempts of that state may have been added in between.
-        _attempts.OpenCount > 0 || _timingInbox.ReplacedExpected > Timing.ReplacedDone || _attempts.OpenCount > 0;
+        _load.OpenAttempts > 0 || _timingInbox.ReplacedExpected > Timing.ReplacedDone || _load.OpenAttempts > 0;
 
     /// <summary>Whether this machine lacks file descriptors, ports, threads or time zone data.</summary>
     public bool IsShort => Dispatcher.WasShort || ShortageException.OfNow() is not null || WhyNotAllRun is not null;
@@ -168,7 +173,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     {
         Timing.Outage.EndsNow();
         _due.Nudge();
-        Dispatcher.LookSoon();
+        Dispatcher.CheckSoon();
     }
 
     /// <summary>Sends a callback once, like an attempt, but without a task. Nothing is recorded.</summary>
@@ -285,7 +290,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
 
     public void CalendarChanged(string name) => _timingInbox.Rearm(_tasks.Calendars.TasksOf(name));
 
-    /// <summary>A node that owned only the old queue must look at the task too.</summary>
+    /// <summary>A node that owned only the old queue must check the task too.</summary>
     public void TaskMoved(TaskId id) => _timingInbox.TaskChanged(id, null);
 
     public void AttemptGranted(OwnerSession session, TaskRecord record)
@@ -296,7 +301,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         if (session != _self)
             return;
 
-        _attempts.Offer(record, run);
+        Attempts.Offer(record, run);
 
         // A run that has waited for a pause or for another run is not late because of the outage.
         var lateMs = _startMs - Math.Max(Math.Max(run.NotBeforeMs, record.CreateTimeMs), Timing.FirstMissedMs);
@@ -329,7 +334,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     {
         _timingInbox.OwnersChanged();
         _rewind.OwnersChanged();
-        Dispatcher.LookSoon();
+        Dispatcher.CheckSoon();
     }
 
     /// <summary>The new limits may allow more runs.</summary>
@@ -347,7 +352,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     {
         _timingInbox.Reload();
         _rewind.StateReplaced();
-        Dispatcher.LookSoon();
+        Dispatcher.CheckSoon();
     }
 
     /// <summary>Not with CancelAsync, which uses the thread pool also in a simulation.</summary>

@@ -30,12 +30,12 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         while (true)
         {
             await Task.Delay(Interval, time, stopping);
-            await LookAsync(ZoneCatalog.InUse, stopping);
+            await CheckAsync(ZoneCatalog.InUse, stopping);
         }
     }
 
     /// <summary>Reloads the zones. Tasks that cannot be moved now are tried again in the next call.</summary>
-    public async Task LookAsync(IEnumerable<Zone> zones, CancellationToken stopping)
+    public async Task CheckAsync(IEnumerable<Zone> zones, CancellationToken stopping)
     {
         foreach (var zone in zones)
         {

@@ -7,7 +7,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Starts granted attempts when their target has a place for them. A runner makes one attempt after another for as long
+/// Starts granted attempts when their target has a slot for them. A runner makes one attempt after another for as long
 /// as there are any, so that a burst does not need a new task for each.
 /// </summary>
 internal sealed class AttemptDispatcher(
@@ -24,16 +24,16 @@ internal sealed class AttemptDispatcher(
     /// If this machine lacks something, only this many attempts are tried at each check, because most of them will
     /// fail.
     /// </summary>
-    private const int TriedAtOneLook = 4096;
+    private const int MaxTriesPerCheck = 4096;
 
     private readonly PostponedAttempts _postponed = new(time, logger);
     private readonly CancellationTokenSource _cut = new();
     private readonly Lock _gate = new();
 
-    // Guarded by _gate. Invariant: there is one runner for each attempt in flight, and the other slots are idle.
-    private readonly TargetSlots _places = new(options.Slots, inbox.Endpoints);
+    // Guarded by _gate. Invariant: there is one runner for each attempt in flight, and the other runners are idle.
+    private readonly TargetSlots _slots = new(options.Slots, inbox.Endpoints);
     private readonly Task[] _runners = [.. Enumerable.Repeat(Task.CompletedTask, options.Slots.All)];
-    private readonly Stack<int> _idleSlots = new(Enumerable.Range(0, options.Slots.All));
+    private readonly Stack<int> _idleRunners = new(Enumerable.Range(0, options.Slots.All));
     private bool _isStopping;
 
     // Only for the loop: the attempts that end without another try, and an empty list for the inbox.
@@ -44,7 +44,7 @@ internal sealed class AttemptDispatcher(
     private volatile ExceptionDispatchInfo? _failure;
 
     // Written by the observer's thread and the timing loop, read by the dispatcher's loop.
-    private volatile bool _isLookDue;
+    private volatile bool _isCheckDue;
 
     public int Waiting
     {
@@ -52,7 +52,7 @@ internal sealed class AttemptDispatcher(
         {
             var postponed = _postponed.Count;
             lock (_gate)
-                return _places.Waiting + postponed;
+                return _slots.Waiting + postponed;
         }
     }
 
@@ -61,20 +61,20 @@ internal sealed class AttemptDispatcher(
         get
         {
             lock (_gate)
-                return _places.InFlight;
+                return _slots.InFlight;
         }
     }
 
     /// <inheritdoc cref="PostponedAttempts.WasShort"/>
     public bool WasShort => _postponed.WasShort;
 
-    /// <summary>How long the oldest attempt has been due that is waiting for a place or was postponed.</summary>
+    /// <summary>How long the oldest attempt has been due that is waiting for a slot or was postponed.</summary>
     public long OldestWaitingMs()
     {
         const int MaxPostponed = 1000;
         var first = _postponed.First(MaxPostponed);
         lock (_gate)
-            _places.AddFirst(first);
+            _slots.AddFirst(first);
 
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
         var oldestMs = 0L;
@@ -109,21 +109,21 @@ internal sealed class AttemptDispatcher(
         }
     }
 
-    /// <summary>Takes new granted attempts, and starts those that have a place.</summary>
+    /// <summary>Takes new granted attempts, and starts those that have a slot.</summary>
     public void RunOnce()
     {
         var granted = inbox.Swap(_spare);
         foreach (ref readonly var attempt in CollectionsMarshal.AsSpan(granted))
-            Place(attempt.Ticket, attempt.DefinitionBytes);
+            AddWaiting(attempt.Ticket, attempt.DefinitionBytes);
         granted.Clear();
         _spare = granted;
-        if (_isLookDue)
-            LookAgain();
+        if (_isCheckDue)
+            CheckPostponed();
         lock (_gate)
         {
-            foreach (var ticket in _places.Shed)
+            foreach (var ticket in _slots.Shed)
                 _ending.Add((ticket, new SendOutcome.GivenBack()));
-            _places.Shed.Clear();
+            _slots.Shed.Clear();
             TryStartRunner();
         }
     }
@@ -131,17 +131,17 @@ internal sealed class AttemptDispatcher(
     /// <summary>
     /// Shards have a new owner, or this session may send again. Postponed attempts may now be sent or dropped.
     /// </summary>
-    public void LookSoon()
+    public void CheckSoon()
     {
-        _isLookDue = true;
+        _isCheckDue = true;
         inbox.Nudge();
     }
 
     /// <summary>Call this at least once a second.</summary>
     public void Heartbeat()
     {
-        if (_postponed.IsLookDue())
-            LookSoon();
+        if (_postponed.IsCheckDue())
+            CheckSoon();
     }
 
     /// <summary>
@@ -173,38 +173,38 @@ internal sealed class AttemptDispatcher(
 
     public void Dispose() => _cut.Dispose();
 
-    private void Place(in AttemptTicket ticket, int definitionBytes)
+    private void AddWaiting(in AttemptTicket ticket, int definitionBytes)
     {
         // An attempt holds its definition, and the connection needs buffers to send it.
-        var places = ticket.QueueSlots > 0 ? options.Slots.All : options.MaxConcurrent;
-        var extraPlaces = 2L * definitionBytes * places / options.MaxConcurrentBytes;
+        var slots = ticket.QueueSlots > 0 ? options.Slots.All : options.MaxConcurrent;
+        var extraSlots = 2L * definitionBytes * slots / options.MaxConcurrentBytes;
         lock (_gate)
-            _places.Add(ticket with { ExtraPlaces = ushort.CreateSaturating(extraPlaces) });
+            _slots.Add(ticket with { ExtraSlots = ushort.CreateSaturating(extraSlots) });
     }
 
-    private void LookAgain()
+    private void CheckPostponed()
     {
-        _isLookDue = false;
+        _isCheckDue = false;
         var tickets = _postponed.TakeAll();
         if (check.IsLeaving)
         {
             lock (_gate)
-                _places.TakeWaiting(tickets);
+                _slots.TakeWaiting(tickets);
             SendOutcome givenBack = new SendOutcome.GivenBack();
             _ending.AddRange(tickets.Select(ticket => (ticket, givenBack)));
             return;
         }
 
-        var tries = TriedAtOneLook;
+        var tries = MaxTriesPerCheck;
         foreach (var ticket in tickets)
         {
-            switch (check.Look(ticket, out var record))
+            switch (check.Check(ticket, out var record))
             {
                 case SendVerdict.Clear when ticket.WasShort && !check.IsOwned(record!):
                     _ending.Add((ticket, new SendOutcome.GivenBack()));
                     break;
                 case SendVerdict.Clear when !ticket.WasShort || tries-- > 0:
-                    Place(ticket, record!.DefinitionBytes.Length);
+                    AddWaiting(ticket, record!.DefinitionBytes.Length);
                     break;
                 case SendVerdict.Gone:
                     _ending.Add((ticket, new SendOutcome.Gone()));
@@ -222,14 +222,14 @@ internal sealed class AttemptDispatcher(
     /// </summary>
     private void TryStartRunner()
     {
-        if (!_isStopping && _places.TryTake(out var ticket, out var target))
-            StartRunner(_idleSlots.Pop(), ticket, target);
+        if (!_isStopping && _slots.TryTake(out var ticket, out var target))
+            StartRunner(_idleRunners.Pop(), ticket, target);
     }
 
-    private void StartRunner(int slot, AttemptTicket ticket, CallbackTarget target) =>
-        _runners[slot] = start(() => RunnerAsync(slot, ticket, target));
+    private void StartRunner(int runner, AttemptTicket ticket, CallbackTarget target) =>
+        _runners[runner] = start(() => RunnerAsync(runner, ticket, target));
 
-    private async Task RunnerAsync(int slot, AttemptTicket ticket, CallbackTarget target)
+    private async Task RunnerAsync(int runner, AttemptTicket ticket, CallbackTarget target)
     {
         lock (_gate)
             TryStartRunner();
@@ -250,25 +250,25 @@ internal sealed class AttemptDispatcher(
                 inbox.Nudge();
             }
         }
-        while (TryTakeNext(slot, ref ticket, ref target));
+        while (TryTakeNext(runner, ref ticket, ref target));
     }
 
-    /// <summary>Frees the place of an attempt, and gives its runner the next one. False if the runner ends.</summary>
-    private bool TryTakeNext(int slot, ref AttemptTicket ticket, ref CallbackTarget target)
+    /// <summary>Frees the slot of an attempt, and gives its runner the next one. False if the runner ends.</summary>
+    private bool TryTakeNext(int runner, ref AttemptTicket ticket, ref CallbackTarget target)
     {
         lock (_gate)
         {
-            _places.Done(target, ticket);
-            if (_places.Shed.Count > 0)
+            _slots.Done(target, ticket);
+            if (_slots.Shed.Count > 0)
                 inbox.Nudge();
-            if (_isStopping || !_places.TryTake(out ticket, out target))
+            if (_isStopping || !_slots.TryTake(out ticket, out target))
             {
-                _idleSlots.Push(slot);
-                Debug.Assert(_idleSlots.Count + _places.InFlight == _runners.Length);
+                _idleRunners.Push(runner);
+                Debug.Assert(_idleRunners.Count + _slots.InFlight == _runners.Length);
                 return false;
             }
 
-            // One free place can allow several attempts, because the share of each target grows with the free places.
+            // One free slot can allow several attempts, because the share of each target grows with the free slots.
             TryStartRunner();
             return true;
         }

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
@@ -10,36 +11,30 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// recorded, so that none is sent twice. Its size is limited by the open runs: each has at most one attempt, which
 /// needs about 100 bytes. Thread-safe. Never waits.
 /// </summary>
-internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
+internal sealed class AttemptInbox(FiringLoad load)
 {
     private readonly Lock _gate = new();
     private readonly ChangeSignal _signal = new();
 
-    // The attempt of each run.
+    // The number of the open attempt of each run. Invariant: load.OpenAttempts is the count of these.
     private readonly Dictionary<RunKey, int> _known = [];
-    private readonly Dictionary<string, QueueLimiter> _paces = new(StringComparer.Ordinal);
 
     private List<GrantedAttempt> _filling = [];
 
-    public Endpoints Endpoints => endpoints;
+    public FiringLoad Load => load;
 
-    /// <summary>The attempts that are waiting, in progress, or have an unrecorded result.</summary>
-    public int OpenCount
-    {
-        get
-        {
-            lock (_gate)
-                return _known.Count;
-        }
-    }
+    public Endpoints Endpoints => load.Endpoints;
+
+    /// <inheritdoc cref="FiringLoad.OpenAttempts"/>
+    public int OpenCount => load.OpenAttempts;
 
     /// <summary>Adds the open attempt of a run, unless it is already known.</summary>
     public void Offer(TaskRecord record, OpenRun run)
     {
         var kind = Lane.KindOf(record, run, run.ClaimedMs);
-        var lane = endpoints.Open(record.Id.Value, record.Definition, kind, record.Queue?.Name ?? "");
+        var lane = Endpoints.Open(record.Id.Value, record.Definition, kind, record.Queue?.Name ?? "");
         if (!TryAdd(record, run, lane, out var isFirst))
-            endpoints.Close(lane);
+            Endpoints.Close(lane);
 
         // The first one wakes the dispatcher.
         if (isFirst)
@@ -54,29 +49,7 @@ internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
             var key = new RunKey(task, runSequence);
             if (_known.TryGetValue(key, out var known) && known == attempt)
                 _known.Remove(key);
-        }
-    }
-
-    /// <summary>The pace at which this session sends the callbacks of a queue.</summary>
-    public QueueLimiter PaceOf(string queue)
-    {
-        lock (_gate)
-        {
-            if (!_paces.TryGetValue(queue, out var pace))
-                _paces.Add(queue, pace = new QueueLimiter(time));
-            return pace;
-        }
-    }
-
-    public void ForgetQueues(Func<string, bool> isDeleted)
-    {
-        lock (_gate)
-        {
-            foreach (var queue in _paces.Keys)
-            {
-                if (isDeleted(queue))
-                    _paces.Remove(queue);
-            }
+            load.OpenAttempts = _known.Count;
         }
     }
 
@@ -106,11 +79,12 @@ internal sealed class AttemptInbox(Endpoints endpoints, TimeProvider time)
             if (exists && known == run.Attempt)
                 return false;
             known = run.Attempt;
-            var pace = record.Queue is { } queue ? PaceOf(queue.Name) : null;
-            pace?.Claimed();
+            load.OpenAttempts = _known.Count;
+            var limiter = record.Queue is { } queue ? load.LimiterOf(queue.Name) : null;
+            limiter?.Claimed();
             var ticket = new AttemptTicket(record.Id, run.Sequence, run.Attempt, record.Revision)
             {
-                Pace = pace,
+                Limiter = limiter,
                 Lane = lane,
                 QueueSlots = record.Queue?.Limits.MaxConcurrent ?? 0,
             };

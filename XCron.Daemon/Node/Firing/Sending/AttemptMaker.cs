@@ -13,7 +13,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Makes one attempt: acquires a permit, sends the request, and settles the outcome in one place. Thread-safe.
+/// Makes one attempt: acquires a permit, sends the request, and settles the outcome. Thread-safe.
 /// </summary>
 internal sealed class AttemptMaker(
     SendCheck check,
@@ -111,7 +111,7 @@ internal sealed class AttemptMaker(
     {
         // An attempt that is gone has no record.
         var queue = permit.Record?.Queue?.Name ?? "";
-        if (inbox.Endpoints.End(permit.Ticket.Lane, request, Reply.Of(permit, outcome), queue) is not { } isDown
+        if (inbox.Endpoints.End(permit.Ticket.Lane, request, ReplyOf(permit, outcome), queue) is not { } isDown
             || outcome is not SendOutcome.Made made)
             return;
         var endpoint = PlainText.Of(EndpointUrl.Of(Encoding.UTF8.GetBytes(permit.Definition.Url)));
@@ -122,6 +122,20 @@ internal sealed class AttemptMaker(
         else
             logger.EndpointBack(endpoint);
     }
+
+    private static Reply ReplyOf(SendPermit permit, SendOutcome outcome) => outcome is SendOutcome.Made made
+        ? new(KindOf(made, isJob: permit.Record.Run!.Job is not null), permit.Definition.TimeoutMs)
+        : default;
+
+    private static ReplyKind KindOf(SendOutcome.Made made, bool isJob) => made.Answer switch
+    {
+        { IsOk: true } => isJob ? ReplyKind.JobTaken : ReplyKind.Success,
+        { ErrorType: "timeout" } or { HasHungUp: true } => ReplyKind.Timeout,
+        { IsFinal: true, IsInDoubt: false, HttpStatus: not 0 } => ReplyKind.Success,
+        { HttpStatus: 502 or 504 } => ReplyKind.GatewayError,
+        { HttpStatus: 0 or 429 or 503 } => ReplyKind.Refusal,
+        _ => ReplyKind.Failure,
+    };
 
     private void Measure(TaskRecord record, SendOutcome.Made made)
     {

@@ -21,21 +21,21 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     /// <summary>Counts the attempts that come to its target, and wraps around.</summary>
     public int Arrival { get; init; }
 
-    /// <summary>Null unless it has a place.</summary>
+    /// <summary>Null unless it has a slot.</summary>
     public BegunRequest? Request { get; init; }
 
-    /// <summary>How many more places it takes because its body is large.</summary>
-    public ushort ExtraPlaces { get; init; }
+    /// <summary>How many more slots it takes because its body is large.</summary>
+    public ushort ExtraSlots { get; init; }
 
     /// <summary>The max_concurrent of its queue when it was granted, or 0.</summary>
     public int QueueSlots { get; init; }
 
-    /// <summary>Whether its place is one of <see cref="SlotLimits.ForQueues"/>.</summary>
-    public bool HasQueuePlace { get; init; }
+    /// <summary>Whether its slot is one of <see cref="SlotLimits.ForQueues"/>.</summary>
+    public bool HasQueueSlot { get; init; }
 
     /// <summary>
-    /// The pace of the queue in which it was claimed; null for the default queue. A ticket has one holder at a time.
-    /// It counts for the pace until its last <see cref="SendPermit"/> is closed.
+    /// The rate limiter of the queue in which it was claimed; null for the default queue. A ticket has one holder at a
+    /// time. It counts for the rate limiter until its last <see cref="SendPermit"/> is closed.
     /// </summary>
-    public QueueLimiter? Pace { get; init; }
+    public QueueLimiter? Limiter { get; init; }
 }

@@ -1,9 +1,11 @@
+using XCron.Daemon.Node.Firing.Throttling;
+
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// The attempts to one host and port. A free place goes to the lane that has the fewest, so a slow endpoint cannot take
-/// the places of a quick one. The lanes whose requests time out get half of the places together, and retries have a
-/// <see cref="Lane.PlacesForRetries">limit of their own</see>. Not thread-safe.
+/// The attempts to one host and port. A free slot goes to the lane that has the fewest, so a slow endpoint cannot take
+/// the slots of a quick one. The lanes whose requests time out get half of the slots together, and retries have a
+/// <see cref="Lane.SlotsForRetries">limit of their own</see>. Not thread-safe.
 /// </summary>
 internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 {
@@ -20,11 +22,11 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 
     public int InFlight { get; private set; }
 
-    /// <summary>Those in flight that have none of the further places for queues.</summary>
-    public int OnOwnPlaces { get; private set; }
+    /// <summary>Those in flight that have none of the further slots for queues.</summary>
+    public int OnOwnSlots { get; private set; }
 
     /// <summary>How many may be in flight. It follows the largest queue that has attempts here.</summary>
-    public int Places { get; private set; }
+    public int Slots { get; private set; }
 
     /// <summary>Whether it is in the ring of targets that can be served.</summary>
     public bool IsInRing { get; set; }
@@ -34,7 +36,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         if (Find(ticket) is not { } lane)
         {
             _lanes.Insert(0, lane = new LaneAttempts(ticket.Lane, ticket.QueueSlots));
-            CountPlaces();
+            CountSlots();
         }
 
         lane.Waiting.Enqueue(ticket with { Arrival = unchecked(++_arrivals) });
@@ -51,16 +53,16 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         }
     }
 
-    /// <summary>Takes the attempt that gets a free place, if its endpoint allows any.</summary>
+    /// <summary>Takes the attempt that gets a free slot, if its endpoint allows any.</summary>
     /// <param name="endpoints">Is told of the request.</param>
-    /// <param name="hasOwnPlace">Whether the node has a place for this target.</param>
-    /// <param name="hasQueuePlace">Whether one of the further places for queues is free.</param>
+    /// <param name="hasOwnSlot">Whether the node has a slot for this target.</param>
+    /// <param name="hasQueueSlot">Whether one of the further slots for queues is free.</param>
     /// <param name="ticket">The attempt.</param>
-    public bool TryTake(Endpoints endpoints, bool hasOwnPlace, bool hasQueuePlace, out AttemptTicket ticket)
+    public bool TryTake(Endpoints endpoints, bool hasOwnSlot, bool hasQueueSlot, out AttemptTicket ticket)
     {
-        var takesQueued = hasOwnPlace || hasQueuePlace;
-        var takesUnqueued = hasOwnPlace && _unqueued < limits.MaxPerHost;
-        if (InFlight >= Places || FindNext(takesQueued, takesUnqueued, endpoints.SparesServices) is not { } next)
+        var takesQueued = hasOwnSlot || hasQueueSlot;
+        var takesUnqueued = hasOwnSlot && _unqueued < limits.MaxPerHost;
+        if (InFlight >= Slots || FindNext(takesQueued, takesUnqueued, endpoints.SparesServices) is not { } next)
         {
             ticket = default;
             return false;
@@ -68,8 +70,8 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 
         ticket = next.Waiting.Dequeue() with
         {
-            Request = endpoints.Begin(next.Lane, Places),
-            HasQueuePlace = hasQueuePlace && next.QueueSlots > 0,
+            Request = endpoints.Begin(next.Lane, Slots),
+            HasQueueSlot = hasQueueSlot && next.QueueSlots > 0,
         };
         Waiting--;
         CountInFlight(next, ticket, 1);
@@ -89,16 +91,16 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         if (lane is not { InFlight: 0, Waiting.Count: 0 })
             return;
         _lanes.Remove(lane);
-        CountPlaces();
+        CountSlots();
     }
 
-    /// <summary>Moves waiting retries to the list, if their lane hangs and has more of them than places.</summary>
+    /// <summary>Moves waiting retries to the list, if their lane hangs and has more of them than slots.</summary>
     public void ShedHangingRetries(List<AttemptTicket> tickets)
     {
         foreach (var attempts in _lanes)
         {
             if (attempts.Lane is { HasRetries: true, Hangs: true } lane)
-                Shed(attempts, kept: lane.PlacesForRetries(Places), tickets);
+                Shed(attempts, kept: lane.SlotsForRetries(Slots), tickets);
         }
     }
 
@@ -107,7 +109,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         foreach (var attempts in _lanes)
             Shed(attempts, kept: 0, tickets);
         _lanes.RemoveAll(static attempts => attempts.InFlight == 0);
-        CountPlaces();
+        CountSlots();
     }
 
     private LaneAttempts? FindNext(bool takesQueued, bool takesUnqueued, bool brakes)
@@ -122,8 +124,8 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
                 continue;
             if (lane.Kind == LaneKind.Retry && attempts.QueueSlots == 0 && WouldOvertakeFirstAttempt(attempts))
                 continue;
-            var mayUseAllPlaces = !lane.Hangs && !lane.HasRetries;
-            if (mayUseAllPlaces || (taken ??= CountTaken()).LeavesPlaceFor(lane, Places))
+            var mayUseAllSlots = !lane.Hangs && !lane.HasRetries;
+            if (mayUseAllSlots || (taken ??= CountTaken()).LeavesSlotFor(lane, Slots))
                 next = attempts;
         }
 
@@ -142,16 +144,16 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     {
         InFlight += change;
         attempts.InFlight += change;
-        OnOwnPlaces += ticket.HasQueuePlace ? 0 : change;
+        OnOwnSlots += ticket.HasQueueSlot ? 0 : change;
         _unqueued += ticket.QueueSlots > 0 ? 0 : change;
     }
 
-    private void CountPlaces()
+    private void CountSlots()
     {
         var largest = 0;
         foreach (var attempts in _lanes)
             largest = Math.Max(largest, attempts.QueueSlots);
-        Places = limits.OfHost(largest);
+        Slots = limits.OfHost(largest);
     }
 
     private void Shed(LaneAttempts attempts, int kept, List<AttemptTicket> tickets)
@@ -188,17 +190,17 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         return new(retries, hangingRetries, hangingOthers);
     }
 
-    /// <summary>How many places are taken by all retries, and by the two kinds of lanes that hang.</summary>
+    /// <summary>How many slots are taken by all retries, and by the two kinds of lanes that hang.</summary>
     private readonly record struct TakenSlots(int Retries, int HangingRetries, int HangingOthers)
     {
-        public bool LeavesPlaceFor(Lane lane, int places)
+        public bool LeavesSlotFor(Lane lane, int slots)
         {
-            if (lane.HasRetries && (lane.Hangs ? HangingRetries : Retries) >= lane.PlacesForRetries(places))
+            if (lane.HasRetries && (lane.Hangs ? HangingRetries : Retries) >= lane.SlotsForRetries(slots))
                 return false;
 
             // Retries can hold more than their quarter if they began before the first timeout. Others do not pay.
-            var hanging = HangingOthers + Math.Min(HangingRetries, places / 4);
-            return !lane.Hangs || hanging < Math.Max(1, places / 2);
+            var hanging = HangingOthers + Math.Min(HangingRetries, slots / 4);
+            return !lane.Hangs || hanging < Math.Max(1, slots / 2);
         }
     }
 

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// Tells endpoints and queues how attempts have ended according to the log. Only the log has the ends of long jobs, and
 /// the attempts of other nodes. For the thread of the applier.
 /// </summary>
-internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, AttemptInbox attempts)
+internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, FiringLoad load)
 {
     /// <summary>With less time than this left, a run also fails because no further retry fits.</summary>
     private const long RoomForRetryMs = 1000;
@@ -20,16 +20,16 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Attem
     {
         if (run.Status != RunStatus.Ok && !HasFinalAnswer(before, open, run))
             return;
-        attempts.Endpoints.NoteAnswered(before, open, run, isOwned: tasks.Ownership.Of(before) == self);
+        load.Endpoints.NoteAnswered(before, open, run, isOwned: tasks.Ownership.Of(before) == self);
         if (open.RetrySinceMs != 0 && before.Queue is { Limits.MaxConcurrent: > 0 and var slots } queue)
-            attempts.PaceOf(queue.Name).RetrySlots.Earn(slots);
+            load.LimiterOf(queue.Name).RetrySlots.Earn(slots);
     }
 
     public void AttemptFailed(TaskId id, FinishedRun attempt)
     {
         var tookMs = attempt.EndMs - attempt.StartMs;
         if (tookMs >= RetrySlots.SlowMs && tasks.Find(id) is { RetriesForTime: true, Queue: { } queue })
-            attempts.PaceOf(queue.Name).RetrySlots.NoteSlowFailure(tookMs, wasRetry: attempt.Attempt > 1);
+            load.LimiterOf(queue.Name).RetrySlots.NoteSlowFailure(tookMs, wasRetry: attempt.Attempt > 1);
     }
 
     /// <summary>Only the service or its worker can make an attempt the last one while retry.for has time left.

@@ -1,8 +1,8 @@
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// The attempts that this session has claimed and cannot send now. They take no place at their target, and the
-/// dispatcher looks at them again every second. Thread-safe.
+/// The attempts that this session has claimed and cannot send now. They take no slot at their target, and the
+/// dispatcher checks them again every second. Thread-safe.
 /// </summary>
 internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
 {
@@ -13,7 +13,7 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
 
     private readonly Lock _gate = new();
     private List<AttemptTicket> _tickets = [];
-    private long _lastLook = time.GetTimestamp();
+    private long _lastCheck = time.GetTimestamp();
     private long? _lastShortage;
 
     public int Count
@@ -56,14 +56,14 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
             logger.AttemptsParked(count);
     }
 
-    /// <summary>Whether there are attempts and it is time to look at them. True at most once a second.</summary>
-    public bool IsLookDue()
+    /// <summary>Whether there are attempts and it is time to check them. True at most once a second.</summary>
+    public bool IsCheckDue()
     {
         lock (_gate)
         {
-            if (time.GetElapsedTime(_lastLook) < PollInterval)
+            if (time.GetElapsedTime(_lastCheck) < PollInterval)
                 return false;
-            _lastLook = time.GetTimestamp();
+            _lastCheck = time.GetTimestamp();
             return _tickets.Count > 0;
         }
     }

@@ -1,3 +1,4 @@
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.Platform.Timing;
 using XCron.Daemon.State;
@@ -32,14 +33,14 @@ internal sealed class ResultBatcher(
     /// </summary>
     private static readonly TimeSpan CollectFor = TimeSpan.FromMilliseconds(20);
 
+    private readonly FiringLoad _load = attempts.Load;
     private readonly CommandWindow _underWay = new(time, random);
     private readonly ChangeSignal _signal = new();
     private readonly Lock _gate = new();
 
-    // Guarded by _gate: the results that are in no command, how many are not recorded, and how long to wait before
-    // the next command.
+    // Guarded by _gate: the results that are in no command, and how long to wait before the next command.
+    // _load.UnrecordedResults changes only under _gate too.
     private readonly Queue<FinishAttempt> _waiting = new();
-    private int _open;
     private TimeSpan _wait;
     private bool _isComplete;
 
@@ -48,18 +49,8 @@ internal sealed class ResultBatcher(
 
     public CommandWindow UnderWay => _underWay;
 
-    /// <summary>How many due runs are not claimed yet.</summary>
-    public Func<int> Overdue { get; init; } = static () => 0;
-
-    /// <summary>The results that are not recorded yet.</summary>
-    public int Waiting
-    {
-        get
-        {
-            lock (_gate)
-                return _open;
-        }
-    }
+    /// <inheritdoc cref="FiringLoad.UnrecordedResults"/>
+    public int Waiting => _load.UnrecordedResults;
 
     /// <summary>Adds a result. Waits if there are too many.</summary>
     public async ValueTask AddAsync(FinishAttempt result, CancellationToken cancellationToken)
@@ -109,9 +100,9 @@ internal sealed class ResultBatcher(
     {
         lock (_gate)
         {
-            if (_open >= options.MaxResultsWaiting)
+            if (_load.UnrecordedResults >= options.MaxResultsWaiting)
                 return (_room ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
-            _open++;
+            _load.UnrecordedResults++;
             _waiting.Enqueue(result);
             if (_waiting.Count > 1)
                 return null; // the first one has woken the loop
@@ -124,7 +115,7 @@ internal sealed class ResultBatcher(
     private bool IsOver()
     {
         lock (_gate)
-            return _isComplete && _open == 0;
+            return _isComplete && _load.UnrecordedResults == 0;
     }
 
     private bool HasMore()
@@ -185,11 +176,11 @@ internal sealed class ResultBatcher(
     /// <summary>Whether enough attempts are still to be made to fill a command that is not full yet.</summary>
     private bool ShouldCollect(int recorded)
     {
-        var open = attempts.OpenCount + Overdue();
+        var open = _load.OpenAttempts + _load.OverdueTasks;
         lock (_gate)
         {
             return recorded >= ManyResults && _waiting.Count < options.MaxResultsPerCommand
-                && open - _open >= options.MaxResultsPerCommand && !_isComplete;
+                && open - _load.UnrecordedResults >= options.MaxResultsPerCommand && !_isComplete;
         }
     }
 
@@ -198,7 +189,7 @@ internal sealed class ResultBatcher(
         lock (_gate)
         {
             _wait = wait;
-            _open -= ended;
+            _load.UnrecordedResults -= ended;
             foreach (var result in again)
                 _waiting.Enqueue(result);
             if (ended > 0)

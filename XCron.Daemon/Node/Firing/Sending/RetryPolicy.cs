@@ -1,4 +1,5 @@
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Schedules;
 using XCron.Daemon.State;

@@ -34,7 +34,7 @@ internal sealed class SendCheck(
     /// <summary>
     /// Checks an attempt. Returns the record with the run of the ticket as its <see cref="TaskRecord.Run"/>.
     /// </summary>
-    public SendVerdict Look(in AttemptTicket ticket, out TaskRecord? record)
+    public SendVerdict Check(in AttemptTicket ticket, out TaskRecord? record)
     {
         // Check the right to send first, and read the state afterwards. If the session ended and was opened again in
         // between, the state then contains every claim that was granted to others.
@@ -69,7 +69,7 @@ internal sealed class SendCheck(
         var outcome = await replica.ProposeAsync(TaskCommands.EncodeFinish(self, [sending]));
 
         // This took some time, so check again.
-        return outcome is ProposeOutcome.Applied { Result.Code: 1 } && Look(ticket, out _) == SendVerdict.Clear;
+        return outcome is ProposeOutcome.Applied { Result.Code: 1 } && Check(ticket, out _) == SendVerdict.Clear;
     }
 }
 

@@ -30,7 +30,7 @@ internal abstract record SendOutcome
     /// <summary>Not sent: the owner of the task claims the run again, when its queue allows it.</summary>
     public sealed record GivenBack : SendOutcome;
 
-    /// <summary>Not sent: the run was claimed in time, but then waited for a place until its deadline.</summary>
+    /// <summary>Not sent: the run was claimed in time, but then waited for a slot until its deadline.</summary>
     public sealed record PastDeadline : SendOutcome;
 
     /// <summary>This node is stopping and aborted the attempt. It stays claimed, and may have been sent.</summary>

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using XCron.Daemon.Node.Callbacks;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Store;
@@ -16,7 +17,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// </summary>
 internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProvider time)
 {
-    // The pace from which this permit has taken a token, or null.
+    // The rate limiter from which this permit has taken a token, or null.
     private QueueLimiter? _tokenFrom;
 
     // Null until the first byte is about to be written.
@@ -65,12 +66,12 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
         if (!isSpent)
             _tokenFrom?.ReturnToken();
         if (outcome is not SendOutcome.Postponed)
-            ticket.Pace?.Ended(hasToken: isSpent && _tokenFrom is not null);
+            ticket.Limiter?.Ended(hasToken: isSpent && _tokenFrom is not null);
     }
 
     private SendOutcome? CheckClaim()
     {
-        var verdict = check.Look(ticket, out var record);
+        var verdict = check.Check(ticket, out var record);
         Record = record!;
         return verdict switch
         {
@@ -88,7 +89,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
             return null;
         var isHeldBack = limits.IsPaused
             || (limits.MaxConcurrent > 0 && queue.Running > limits.MaxConcurrent)
-            || (limits.MaxPerSecond > 0 && ticket.Pace?.IsOverbooked(limits.MaxPerSecond) == true);
+            || (limits.MaxPerSecond > 0 && ticket.Limiter?.IsOverbooked(limits.MaxPerSecond) == true);
         return isHeldBack ? new SendOutcome.GivenBack() : null;
     }
 
@@ -140,12 +141,12 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     private async ValueTask<SendOutcome?> TakeTokenAsync(CancellationToken stopping)
     {
         // The task may have left its queue since the claim.
-        if (Record.Queue is null || ticket.Pace is not { } pace)
+        if (Record.Queue is null || ticket.Limiter is not { } limiter)
             return null;
-        if (pace.TakeToken() is not { } wait)
+        if (limiter.TakeToken() is not { } wait)
             return new SendOutcome.GivenBack();
 
-        _tokenFrom = pace;
+        _tokenFrom = limiter;
         if (wait == TimeSpan.Zero)
             return null;
         await Task.Delay(wait, time, stopping).ConfigureAwait(
@@ -160,7 +161,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     }
 
     private bool IsStillClear([NotNullWhen(true)] out TaskRecord? latest) =>
-        check.Look(ticket, out latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true }
+        check.Check(ticket, out latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true }
         && (Definition.RetryForMs == 0 || IsInWindow(latest));
 
     /// <summary>If a queue with a rate has a new owner, only that one may send.</summary>

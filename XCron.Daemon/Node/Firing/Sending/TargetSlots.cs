@@ -1,23 +1,24 @@
 using System.Diagnostics;
+using XCron.Daemon.Node.Firing.Throttling;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Distributes the places for concurrent attempts among targets, which take turns. A target can use only a limited
-/// number of places, and never more than are still free, so that stuck targets leave room for others (the dynamic
-/// threshold of Choudhury and Hahne, 1998, with factor 1). A quarter of the places is reserved for targets that have
+/// Distributes the slots for concurrent attempts among targets, which take turns. A target can use only a limited
+/// number of slots, and never more than are still free, so that stuck targets leave room for others (the dynamic
+/// threshold of Choudhury and Hahne, 1998, with factor 1). A quarter of the slots is reserved for targets that have
 /// none yet, one for each, so that dozens of stuck targets do not delay others. The attempts of a queue with a
-/// max_concurrent take the further places for queues first. Not thread-safe.
+/// max_concurrent take the further slots for queues first. Not thread-safe.
 /// </summary>
 internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 {
     private readonly Dictionary<TargetId, CallbackTarget> _targets = [];
 
-    // Invariant: contains each target once that has waiting attempts and fewer in flight than its places.
-    // It can have others, whose places have fallen since.
+    // Invariant: contains each target once that has waiting attempts and fewer in flight than its slots.
+    // It can have others, whose slots have fallen since.
     private readonly Queue<CallbackTarget> _ring = new();
 
-    // A large attempt takes several places, so these can be negative.
+    // A large attempt takes several slots, so these can be negative.
     private int _free = limits.MaxConcurrent;
     private int _freeForQueues = limits.ForQueues;
 
@@ -29,7 +30,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 
     /// <summary>
     /// Retries that were claimed before their endpoint began to hang. They would wait here for minutes, and miss their
-    /// last attempt. The caller gives them back, so that they wait in their lines like the others.
+    /// last attempt. The caller gives them back, so that they wait in their ready queues like the others.
     /// </summary>
     public List<AttemptTicket> Shed { get; } = [];
 
@@ -50,19 +51,19 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
             target.AddFirst(tickets);
     }
 
-    /// <summary>Takes the next attempt that has a place. <see cref="Done"/> returns the place.</summary>
+    /// <summary>Takes the next attempt that has a slot. <see cref="Done"/> returns the slot.</summary>
     public bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
     {
-        for (var looks = _free > 0 || _freeForQueues > 0 ? _ring.Count : 0; looks > 0; looks--)
+        for (var left = _free > 0 || _freeForQueues > 0 ? _ring.Count : 0; left > 0; left--)
         {
             target = _ring.Dequeue();
             Debug.Assert(target is { IsInRing: true, Waiting: > 0 });
             target.IsInRing = false;
-            var hasOwnPlace = _free > 0 && (target.InFlight == 0 || target.OnOwnPlaces < _free - limits.Kept);
-            if (target.TryTake(endpoints, hasOwnPlace, hasQueuePlace: _freeForQueues > 0, out ticket))
+            var hasOwnSlot = _free > 0 && (target.InFlight == 0 || target.OnOwnSlots < _free - limits.Kept);
+            if (target.TryTake(endpoints, hasOwnSlot, hasQueueSlot: _freeForQueues > 0, out ticket))
             {
                 InFlight++;
-                FreeOf(ticket) -= 1 + ticket.ExtraPlaces;
+                FreeOf(ticket) -= 1 + ticket.ExtraSlots;
                 Waiting--;
                 Enter(target);
                 return true;
@@ -76,7 +77,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
         return false;
     }
 
-    /// <summary>Removes and returns all attempts without a place.</summary>
+    /// <summary>Removes and returns all attempts without a slot.</summary>
     public void TakeWaiting(List<AttemptTicket> tickets)
     {
         foreach (var target in _ring)
@@ -93,7 +94,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 
     public void Done(CallbackTarget target, in AttemptTicket ticket)
     {
-        FreeOf(ticket) += 1 + ticket.ExtraPlaces;
+        FreeOf(ticket) += 1 + ticket.ExtraSlots;
         target.Done(ticket);
         InFlight--;
         if (ticket.Lane.Endpoint.AllRequests.Hangs)
@@ -104,7 +105,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
             Enter(target);
     }
 
-    private ref int FreeOf(in AttemptTicket ticket) => ref ticket.HasQueuePlace ? ref _freeForQueues : ref _free;
+    private ref int FreeOf(in AttemptTicket ticket) => ref ticket.HasQueueSlot ? ref _freeForQueues : ref _free;
 
     private void ShedHangingRetries(CallbackTarget target)
     {
@@ -115,7 +116,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 
     private void Enter(CallbackTarget target)
     {
-        if (target.IsInRing || target.Waiting == 0 || target.InFlight >= target.Places)
+        if (target.IsInRing || target.Waiting == 0 || target.InFlight >= target.Slots)
             return;
         target.IsInRing = true;
         _ring.Enqueue(target);

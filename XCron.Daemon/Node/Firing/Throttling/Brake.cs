@@ -5,7 +5,7 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 /// time out, it works for nobody, so the limit must fall before that. Only a slow success can apply the brake. Times
 /// are the caller's milliseconds since its start, and never go back. Not thread-safe.
 /// </summary>
-/// <param name="maxAtOnce">The places of the host, until a request brings another number.</param>
+/// <param name="maxAtOnce">The slots of the host, until a request brings another number.</param>
 internal sealed class Brake(int maxAtOnce)
 {
     /// <summary>The limit keeps responses within this share of their timeout.</summary>
@@ -30,10 +30,10 @@ internal sealed class Brake(int maxAtOnce)
     // The highest number of a request that has succeeded.
     private long _newestSuccess = -1;
 
-    /// <summary>From 1 to the places of the host.</summary>
+    /// <summary>From 1 to the slots of the host.</summary>
     public int Limit { get; private set; } = maxAtOnce;
 
-    /// <summary>The same, but the maximum while it limits nothing, because the places of a host can rise.</summary>
+    /// <summary>The same, but the maximum while it limits nothing, because the slots of a host can rise.</summary>
     public int Allowed => Limit < _maxAtOnce ? Limit : int.MaxValue;
 
     public bool LimitsAt(double nowMs) => IsApplied(nowMs) && Limit < _maxAtOnce;
@@ -43,13 +43,13 @@ internal sealed class Brake(int maxAtOnce)
     /// <summary>Whether a later request has succeeded.</summary>
     public bool IsOvertaken(in BegunRequest request) => request.Number <= _newestSuccess;
 
-    /// <param name="places">Those of the host. A queue can raise them.</param>
+    /// <param name="slots">Those of the host. A queue can raise them.</param>
     /// <param name="atOnce">How many requests are in flight, with this one.</param>
     /// <param name="nowMs">When it begins.</param>
-    public BegunRequest Begin(int places, int atOnce, double nowMs)
+    public BegunRequest Begin(int slots, int atOnce, double nowMs)
     {
-        Limit = LimitsAt(nowMs) ? Math.Min(Limit, places) : places;
-        _maxAtOnce = places;
+        Limit = LimitsAt(nowMs) ? Math.Min(Limit, slots) : slots;
+        _maxAtOnce = slots;
         return new BegunRequest(_begun++, _successes, nowMs, atOnce);
     }
 
@@ -84,8 +84,8 @@ internal sealed class Brake(int maxAtOnce)
     }
 
     /// <summary>
-    /// A request that has timed out in a queue is still ahead of all later ones, so it keeps its place. If a later one
-    /// has succeeded, it had a reason of its own.
+    /// A request that has timed out in a queue is still ahead of all later ones, so it still takes a slot. If a later
+    /// one has succeeded, it had a reason of its own.
     /// </summary>
     public void TimedOut(in BegunRequest request, double nowMs)
     {

@@ -37,7 +37,7 @@ internal sealed class RetryBudget
     // The latest second whose free retry was taken.
     private long _second = -1;
 
-    // The retries that have left their lines and have no response yet. Each paid one has left the higher cost.
+    // The retries that have left their ready queues and have no response yet. Each paid one has left the higher cost.
     private int _paid;
     private int _free;
 
@@ -102,7 +102,7 @@ internal sealed class RetryBudget
     public void NoteFailure() => _excuses = Math.Min(_excuses + 1, MaxExcuses);
 
     /// <summary>Refunds the retries that have ended without a request, as when their claims were refused.</summary>
-    /// <param name="underWay">How many are being claimed, wait for a place, or are in flight.</param>
+    /// <param name="underWay">How many are being claimed, wait for a slot, or are in flight.</param>
     public void RefundUnsent(int underWay)
     {
         while (_paid + _free > underWay)

@@ -3,7 +3,7 @@ using XCron.Daemon.State.Rules;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
-namespace XCron.Daemon.Node.Firing.Sending;
+namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
 /// A run with retry.for gets an attempt in the final tenth of its time, whatever its budget or Retry-After say. The

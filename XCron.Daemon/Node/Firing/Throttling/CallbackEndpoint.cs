@@ -1,11 +1,9 @@
-using XCron.Daemon.Node.Firing.Throttling;
-
-namespace XCron.Daemon.Node.Firing.Sending;
+namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
 /// One path of a target, with ids replaced, and what this node has learned about it. Only <see cref="Endpoints"/>
 /// changes it, under its lock. The dispatcher and the timing loop read single values without that lock. Whoever has
-/// just missed a change looks again when the request that caused it gives up its place.
+/// just missed a change checks again when the request that caused it gives up its slot.
 /// </summary>
 internal sealed class CallbackEndpoint
 {
@@ -52,10 +50,11 @@ internal sealed class CallbackEndpoint
     /// </summary>
     public bool IsDown { get; private set; }
 
-    /// <summary>Its lines and its open attempts.</summary>
+    /// <summary>Its ready queues and its open attempts.</summary>
     public int Users { get; set; }
 
-    /// <summary>Its place among the endpoints without users, with the time since when. Null until it has had none.
+    /// <summary>Its node in the list of the endpoints without users, with the time since when. Null until it has had
+    /// none.
     /// </summary>
     public LinkedListNode<(CallbackEndpoint Endpoint, double SinceMs)>? Idle { get; set; }
 
@@ -76,13 +75,13 @@ internal sealed class CallbackEndpoint
 
     public void NoteHeldBack(double nowMs) => _heldUntilMs = nowMs + HeldForMs;
 
-    public BegunRequest Begin(Lane lane, int places, double nowMs)
+    public BegunRequest Begin(Lane lane, int slots, double nowMs)
     {
         CountInFlight(lane, 1);
 
         // Both brakes see every request, so they give it the same numbers.
-        _gateway.Brake.Begin(places, InFlight, nowMs);
-        return Brake.Begin(places, InFlight, nowMs);
+        _gateway.Brake.Begin(slots, InFlight, nowMs);
+        return Brake.Begin(slots, InFlight, nowMs);
     }
 
     public void End(Lane lane, in BegunRequest request, in Reply reply, double nowMs)
@@ -160,12 +159,12 @@ internal sealed class Retries
 
     public Lane Last { get; }
 
-    /// <summary>The lines and the open attempts of both lanes.</summary>
+    /// <summary>The ready queues and the open attempts of both lanes.</summary>
     public int Users { get; set; }
 
     public double UsedMs { get; set; }
 
-    /// <summary>Those that are being claimed, wait for a place, or are in flight. Only for the timing loop.</summary>
+    /// <summary>Those that are being claimed, wait for a slot, or are in flight. Only for the timing loop.</summary>
     public int UnderWay => Ordinary.Turns + Ordinary.Open + Last.Turns + Last.Open;
 
     /// <summary>Whether the timing loop wants to know when the budget has earned, or a retry has ended.</summary>

@@ -1,12 +1,11 @@
 using System.Runtime.InteropServices;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
-namespace XCron.Daemon.Node.Firing.Sending;
+namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
 /// The endpoints that this node sends to, with their budgets and their open attempts. An endpoint is kept while it has
@@ -29,11 +28,12 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     // How many endpoints of each target have users, without the shared one. Invariant: no number is 0.
     private readonly Dictionary<TargetId, int> _used = [];
 
-    // The tasks that are being claimed from the line of a shared endpoint. Their paths may have found room since.
+    // The tasks that are being claimed from the ready queue of a shared endpoint. Their paths may have found room
+    // since.
     private readonly HashSet<long> _sharedTurns = [];
 
-    /// <summary>Called when an endpoint has room or a budget for claims that were held back.</summary>
-    public Action HasRoom { get; init; } = static () => { };
+    /// <summary>Is notified when an endpoint has room or a budget for claims that were held back.</summary>
+    public ICapacityListener? Listener { get; init; }
 
     public ServiceAccounts Accounts { get; init; } = new();
 
@@ -79,7 +79,7 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
             Leave(lane);
     }
 
-    /// <summary>A task from the line of a shared endpoint is being claimed, or has returned from that.</summary>
+    /// <summary>A task from the ready queue of a shared endpoint is being claimed, or has returned from that.</summary>
     public void NoteSharedTurn(long task, bool isClaiming)
     {
         lock (_gate)
@@ -111,12 +111,12 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
 
         if (hasRoom)
-            HasRoom();
+            Listener?.CapacityFreed();
     }
 
     /// <summary>The number of attempts that are waiting or in progress.</summary>
     /// <param name="lane">Theirs.</param>
-    /// <param name="wakeAt">At this number, <see cref="HasRoom"/> is called. It replaces an earlier one.</param>
+    /// <param name="wakeAt">At this number, the <see cref="Listener"/> is notified. It replaces an earlier one.</param>
     public int OpenOf(Lane lane, int wakeAt)
     {
         lock (_gate)
@@ -130,7 +130,7 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     /// <param name="lane">The lane.</param>
     /// <param name="wanted">At most this many.</param>
     /// <param name="window">How many may be claimed and not yet ended.</param>
-    /// <param name="waitMs">When to ask again, unless <see cref="HasRoom"/> is called.</param>
+    /// <param name="waitMs">When to ask again, unless the <see cref="Listener"/> is notified.</param>
     public int TakeRetries(Lane lane, int wanted, int window, out int waitMs)
     {
         lock (_gate)
@@ -153,13 +153,13 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
     }
 
-    /// <summary>An open attempt has got a place. <see cref="End"/> must follow, before <see cref="Close"/>.</summary>
+    /// <summary>An open attempt has got a slot. <see cref="End"/> must follow, before <see cref="Close"/>.</summary>
     /// <param name="lane">Its lane.</param>
-    /// <param name="places">How many its host has at present.</param>
-    public BegunRequest Begin(Lane lane, int places)
+    /// <param name="slots">How many its host has at present.</param>
+    public BegunRequest Begin(Lane lane, int slots)
     {
         lock (_gate)
-            return lane.Endpoint.Begin(lane, places, NowMs);
+            return lane.Endpoint.Begin(lane, slots, NowMs);
     }
 
     /// <returns>Whether the endpoint is down, if this request has changed that. Otherwise null.</returns>
@@ -177,7 +177,7 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
 
         if (hasRoom)
-            HasRoom();
+            Listener?.CapacityFreed();
         return isDown == wasDown ? null : isDown;
     }
 
@@ -206,7 +206,7 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
 
         if (hasRoom)
-            HasRoom();
+            Listener?.CapacityFreed();
     }
 
     /// <returns>Whether the timing loop has waited for this.</returns>

@@ -1,10 +1,10 @@
 using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Store;
 
-namespace XCron.Daemon.Node.Firing.Sending;
+namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// The attempts of one kind to an endpoint. The lanes of a host take turns for its places. <see cref="Endpoints"/>
+/// The attempts of one kind to an endpoint. The lanes of a host take turns for its slots. <see cref="Endpoints"/>
 /// changes the counts under its lock.
 /// </summary>
 /// <param name="endpoint">Where they go.</param>
@@ -20,7 +20,7 @@ internal sealed class Lane(CallbackEndpoint endpoint, LaneKind kind, Retries? re
 
     public bool HasRetries => retries is not null;
 
-    /// <summary>Whether it shares the places for requests that time out.</summary>
+    /// <summary>Whether it shares the slots for requests that time out.</summary>
     public bool Hangs => (HasRetries ? endpoint.AllRequests : endpoint.WithoutRetries).Hangs;
 
     /// <summary>The attempts that wait or are in flight.</summary>
@@ -31,7 +31,7 @@ internal sealed class Lane(CallbackEndpoint endpoint, LaneKind kind, Retries? re
     /// <summary>At which number of open attempts the timing loop wants to know.</summary>
     public int WakeAt { get; set; } = -1;
 
-    /// <summary>The tasks of all its lines that are being claimed. Only for the timing loop.</summary>
+    /// <summary>The tasks of all its ready queues that are being claimed. Only for the timing loop.</summary>
     public int Turns { get; set; }
 
     /// <summary>The lane for the next attempt of a run, if that is claimed at the given time.</summary>
@@ -42,19 +42,19 @@ internal sealed class Lane(CallbackEndpoint endpoint, LaneKind kind, Retries? re
         : LaneKind.Last;
 
     /// <summary>
-    /// How many places of a host the retries may hold when one of this lane begins. They leave some to first attempts,
+    /// How many slots of a host the retries may hold when one of this lane begins. They leave some to first attempts,
     /// and most of them while requests time out. Ordinary retries also leave some to last attempts.
     /// </summary>
-    public int PlacesForRetries(int hostPlaces)
+    public int SlotsForRetries(int hostSlots)
     {
-        var places = Hangs ? Math.Max(1, hostPlaces / 4) : hostPlaces - (hostPlaces / 16);
-        return kind == LaneKind.Last ? places : places - (Hangs ? places / 8 : hostPlaces / 16);
+        var slots = Hangs ? Math.Max(1, hostSlots / 4) : hostSlots - (hostSlots / 16);
+        return kind == LaneKind.Last ? slots : slots - (Hangs ? slots / 8 : hostSlots / 16);
     }
 }
 
 internal enum LaneKind
 {
-    /// <summary>Without retry.for, or brought forward by a person. Only the places of the host limit these.</summary>
+    /// <summary>Without retry.for, or brought forward by a person. Only the slots of the host limit these.</summary>
     Plain,
 
     /// <summary>With retry.for, like the following: first attempts.</summary>

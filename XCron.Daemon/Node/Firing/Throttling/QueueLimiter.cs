@@ -1,6 +1,4 @@
-using XCron.Daemon.Node.Firing.Throttling;
-
-namespace XCron.Daemon.Node.Firing.Sending;
+namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
 /// Limits the rate of a queue with a token bucket (RFC 2697). A callback takes its token when it is sent, not when it

@@ -1,4 +1,4 @@
-namespace XCron.Daemon.Node.Firing.Sending;
+namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>What the end of a request says about its endpoint.</summary>
 /// <param name="Kind">How it has ended.</param>
@@ -6,20 +6,6 @@ namespace XCron.Daemon.Node.Firing.Sending;
 internal readonly record struct Reply(ReplyKind Kind, long TimeoutMs)
 {
     public bool WasTaken => Kind is ReplyKind.Success or ReplyKind.JobTaken or ReplyKind.Failure;
-
-    public static Reply Of(SendPermit permit, SendOutcome outcome) => outcome is SendOutcome.Made made
-        ? new(KindOf(made, isJob: permit.Record.Run!.Job is not null), permit.Definition.TimeoutMs)
-        : default;
-
-    private static ReplyKind KindOf(SendOutcome.Made made, bool isJob) => made.Answer switch
-    {
-        { IsOk: true } => isJob ? ReplyKind.JobTaken : ReplyKind.Success,
-        { ErrorType: "timeout" } or { HasHungUp: true } => ReplyKind.Timeout,
-        { IsFinal: true, IsInDoubt: false, HttpStatus: not 0 } => ReplyKind.Success,
-        { HttpStatus: 502 or 504 } => ReplyKind.GatewayError,
-        { HttpStatus: 0 or 429 or 503 } => ReplyKind.Refusal,
-        _ => ReplyKind.Failure,
-    };
 }
 
 internal enum ReplyKind

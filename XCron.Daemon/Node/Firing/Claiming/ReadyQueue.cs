@@ -1,29 +1,29 @@
-using XCron.Daemon.Node.Firing.Sending;
+using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Platform.Timing;
 
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The tasks that wait for the same endpoint or queue: a binary heap by time and id. Only <see cref="Lines"/> adds and
-/// removes tasks.
+/// The tasks that wait for the same endpoint or queue: a binary heap by time and id. Only <see cref="ReadyQueues"/>
+/// adds and removes tasks.
 /// </summary>
 /// <remarks>
 /// A task is an entry of <see cref="WheelEntries"/>, and so takes the memory that its timer had, and four bytes here.
-/// Its Key is the complement of its id, Previous is the number of its line, and Next is its index in the heap.
+/// Its Key is the complement of its id, Previous is the number of its ready queue, and Next is its index in the heap.
 /// </remarks>
-internal sealed class Line(int number, LineKey key, Lane? lane)
+internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
 {
     private int[] _heap = new int[2];
 
     public int Number => number;
 
-    public LineKey Key => key;
+    public ReadyKey Key => key;
 
-    /// <summary>Null unless the line is of an endpoint.</summary>
+    /// <summary>Null unless the ready queue is of an endpoint.</summary>
     public Lane? Lane => lane;
 
-    /// <summary>Null unless it is of the kind <see cref="LineKind.Retry"/>.</summary>
-    public RetryLines? Group { get; init; }
+    /// <summary>Null unless it is of the kind <see cref="ReadyKind.Retry"/>.</summary>
+    public RetryReadyQueues? Group { get; init; }
 
     public int Count { get; private set; }
 
@@ -35,10 +35,10 @@ internal sealed class Line(int number, LineKey key, Lane? lane)
 
     public bool IsInRing { get; set; }
 
-    /// <summary>Null until its target has more runs than places.</summary>
+    /// <summary>Null until its target has more runs than slots.</summary>
     public TargetWindow? Window { get; set; }
 
-    /// <summary>The entry of the first task. The line must not be empty.</summary>
+    /// <summary>The entry of the first task. The ready queue must not be empty.</summary>
     public int First => _heap[0];
 
     /// <summary>The entry at an index of the heap.</summary>
@@ -87,20 +87,21 @@ internal sealed class Line(int number, LineKey key, Lane? lane)
     }
 }
 
-/// <summary>What the tasks of a line wait for.</summary>
+/// <summary>What the tasks of a ready queue wait for.</summary>
 /// <param name="Queue">The queue whose limits apply, or null.</param>
-/// <param name="Endpoint">Default in the line of a queue with limits, which keeps its order across endpoints.</param>
-/// <param name="NeedsPlace">False for claims that must not wait until other attempts have ended.</param>
+/// <param name="Endpoint">Default in the ready queue of a queue with limits, which keeps its order across
+/// endpoints.</param>
+/// <param name="NeedsSlot">False for claims that must not wait until other attempts have ended.</param>
 /// <param name="Kind">Which runs these are.</param>
-/// <param name="Failures">For the kind <see cref="LineKind.Retry"/>: how many attempts each has failed.</param>
-internal readonly record struct LineKey(
-    QueueTurns? Queue, EndpointId Endpoint, bool NeedsPlace, LineKind Kind, int Failures = 0)
+/// <param name="Failures">For the kind <see cref="ReadyKind.Retry"/>: how many attempts each has failed.</param>
+internal readonly record struct ReadyKey(
+    QueueTurns? Queue, EndpointId Endpoint, bool NeedsSlot, ReadyKind Kind, int Failures = 0)
 {
-    /// <summary>The line of a queue with limits. It has all its tasks but those that need a budget.</summary>
-    public static LineKey OfQueue(QueueTurns queue, bool needsPlace) => new(queue, default, needsPlace, LineKind.Plain);
+    /// <summary>The ready queue of a queue with limits. It has all its tasks but those that need a budget.</summary>
+    public static ReadyKey OfQueue(QueueTurns queue, bool needsSlot) => new(queue, default, needsSlot, ReadyKind.Plain);
 }
 
-internal enum LineKind
+internal enum ReadyKind
 {
     Plain,
 
@@ -110,7 +111,7 @@ internal enum LineKind
     /// <summary>With retry.for, like the following: first attempts.</summary>
     First,
 
-    /// <summary>Runs that have waited for a place until their deadline. They fail.</summary>
+    /// <summary>Runs that have waited for a slot until their deadline. They fail.</summary>
     TooLate,
 
     /// <summary>Retries. Most go after the first attempts, as far as their budget allows.</summary>
@@ -120,10 +121,10 @@ internal enum LineKind
     Last,
 }
 
-internal static class LineKinds
+internal static class ReadyKinds
 {
-    public static bool UsesBudget(this LineKind kind) => kind is LineKind.Retry or LineKind.Last;
+    public static bool UsesBudget(this ReadyKind kind) => kind is ReadyKind.Retry or ReadyKind.Last;
 
     /// <summary>Whether its late runs count for runs_late. The others count for runs_retrying, or fail.</summary>
-    public static bool CanBeLate(this LineKind kind) => kind is LineKind.Plain or LineKind.First;
+    public static bool CanBeLate(this ReadyKind kind) => kind is ReadyKind.Plain or ReadyKind.First;
 }

@@ -1,0 +1,51 @@
+namespace XCron.Daemon.Node.Firing.Claiming;
+
+/// <summary>
+/// The retries that wait for one budget, in a ready queue for each number of failed attempts. The runs with the fewest
+/// go first, because they are the most likely to succeed. Among them chance decides, because bad items often stand
+/// together. Only for the thread of the timing loop.
+/// </summary>
+internal sealed class RetryReadyQueues
+{
+    /// <summary>Runs with more failures share the last ready queue.</summary>
+    public const int MaxFailures = 32;
+
+    /// <summary>One of so many turns goes to the run that has waited longest, so that none starves.</summary>
+    private const int TurnsPerOldest = 8;
+
+    // Invariant: sorted by failures.
+    private readonly List<ReadyQueue> _readyQueues = [];
+    private long _turns;
+
+    public bool IsEmpty => _readyQueues.Count == 0;
+
+    public int Due { get; set; }
+
+    /// <summary>
+    /// The ready queue with the fewest failures that has a due run. It takes the turns of all in the ring.
+    /// </summary>
+    public ReadyQueue? Front => _readyQueues.Find(static ready => ready.Due > 0);
+
+    public void Add(ReadyQueue ready)
+    {
+        _readyQueues.Add(ready);
+        _readyQueues.Sort(static (one, other) => one.Key.Failures - other.Key.Failures);
+    }
+
+    public void Remove(ReadyQueue ready) => _readyQueues.Remove(ready);
+
+    /// <summary>Returns where the run stands that has the next turn. A run must be due.</summary>
+    public (ReadyQueue ReadyQueue, int Index) TakeTurn(ReadyQueues readyQueues, Random random)
+    {
+        var next = Front!;
+        if (++_turns % TurnsPerOldest != 0)
+            return (next, readyQueues.DrawDue(next, random));
+        foreach (var ready in _readyQueues)
+        {
+            if (ready.Due > 0 && readyQueues.FirstOf(ready).DueMs < readyQueues.FirstOf(next).DueMs)
+                next = ready;
+        }
+
+        return (next, 0);
+    }
+}
