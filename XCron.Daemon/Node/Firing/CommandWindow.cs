@@ -3,13 +3,13 @@ using XCron.Daemon.Platform.Timing;
 namespace XCron.Daemon.Node.Firing;
 
 /// <summary>
-/// The commands of one kind that are in progress. With a healthy disk, each command waits for the previous one, so that
-/// more fits into it. If that takes long, because the disks are slow or there is no leader, the next one is proposed
-/// anyway.
+/// Decides when the next command of claims, or of results, may be proposed. With a healthy disk, each command waits for
+/// the previous one, so that more fits into it. If that takes long, because the disks are slow or there is no leader,
+/// the next one is proposed anyway, until 32 are in progress.
 /// </summary>
 internal sealed class CommandWindow(TimeProvider time, Random random)
 {
-    private const int Most = 32;
+    private const int MaxCommands = 32;
 
     /// <summary>How long the next command waits. With a healthy disk, a command needs much less time.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
@@ -31,8 +31,9 @@ internal sealed class CommandWindow(TimeProvider time, Random random)
         _underWay.Add(command);
 
         // Wait for this command, not for any. Otherwise each one that ends is replaced, and the window never shrinks.
-        await Task.WhenAny(
-            _underWay.Count < Most ? [command, Task.Delay(Patience, time, CancellationToken.None)] : _underWay);
+        // Only a full window waits for any command.
+        var isFull = _underWay.Count >= MaxCommands;
+        await Task.WhenAny(isFull ? _underWay : [command, Task.Delay(Patience, time, CancellationToken.None)]);
         if (!command.IsCompleted)
             _underWay[^1] = WatchAsync(command);
         foreach (var ended in _underWay.FindAll(static task => task.IsCompleted))

@@ -21,7 +21,9 @@ internal sealed class FailureFlood(TimeProvider time, ILogger logger)
     {
         lock (_gate)
         {
-            _isFlood |= ++_failures > MaxLines;
+            _failures++;
+            if (_failures > MaxLines)
+                _isFlood = true;
             if (_isFlood)
                 _leftOut++;
             return !_isFlood;

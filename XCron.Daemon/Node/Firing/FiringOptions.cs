@@ -8,7 +8,7 @@ internal sealed class FiringOptions
     /// <summary>How late a run can start before it counts as missed. Must be much longer than an election.</summary>
     public TimeSpan MisfireThreshold { get; init; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>For how long after its start a process doubts a long outage: <c>StartupHold</c>.</summary>
+    /// <summary>For how long a new process holds claims back if its clock may be ahead: <c>StartupHold</c>.</summary>
     public TimeSpan ClockPatience { get; init; }
 
     /// <summary>How long a finished task can be queried.</summary>
@@ -37,7 +37,7 @@ internal sealed class FiringOptions
     /// <summary>Whether the budget and the brake apply. Only the baseline of a simulation switches them off.</summary>
     public bool SparesServices { get; init; } = true;
 
-    /// <summary>Is told some seconds before a callback over https. Must return at once.</summary>
+    /// <summary>Is called some seconds before a callback over https. Must return at once.</summary>
     public Action ExpectsHttps { get; init; } = static () => { };
 
     /// <summary>The memory for concurrent attempts. One that needs more than its share takes more slots.</summary>
@@ -64,7 +64,7 @@ internal sealed class FiringOptions
     /// <summary>The highest number of claims in one command. Creates wait while it is applied.</summary>
     public int MaxClaimsPerCommand { get; init; } = 1024;
 
-    /// <summary>Results in one command.</summary>
+    /// <summary>The highest number of results in one command.</summary>
     public int MaxResultsPerCommand { get; init; } = 1024;
 
     /// <summary>The size of one command of results.</summary>

@@ -26,8 +26,7 @@ internal static class RunTrace
 
     private static readonly ActivitySource Source = new(TelemetryExport.SourceName, DaemonVersion.Number);
 
-    /// <param name="record">The task with the run of the attempt.</param>
-    /// <param name="definition">The definition of the task.</param>
+    /// <summary>Starts the span of the attempt of <see cref="TaskRecord.Run"/>. Null if nothing listens.</summary>
     public static Activity? StartAttempt(TaskRecord record, TaskDefinition definition)
     {
         if (!Source.HasListeners())

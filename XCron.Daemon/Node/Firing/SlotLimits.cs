@@ -1,8 +1,8 @@
 namespace XCron.Daemon.Node.Firing;
 
 /// <summary>
-/// How many requests a node may have open. The max_concurrent of a queue goes beyond both settings, as long as they
-/// have their defaults.
+/// Says how many requests a node may have open. Each takes a <i>slot</i>. The max_concurrent of a queue can go beyond
+/// both settings, as long as they have their defaults.
 /// </summary>
 /// <param name="MaxConcurrent">The setting for the node.</param>
 /// <param name="MaxPerHost">The setting for each host.</param>
@@ -21,19 +21,23 @@ internal readonly record struct SlotLimits(int MaxConcurrent, int MaxPerHost, in
     /// <summary>The slots that are kept for hosts without any.</summary>
     public int Kept => MaxConcurrent / 4;
 
-    /// <summary>What one host gets of the node's own slots: no more than it leaves free beside the kept ones.
-    /// </summary>
+    /// <summary>What one host can get of the node's own slots: half of those that are not kept, 96 of 256.</summary>
     public int ShareOfOneHost => (MaxConcurrent - Kept + 1) / 2;
 
     public bool QueuesRaiseHosts => MaxPerHost == DefaultPerHost;
 
-    /// <summary>A max_concurrent with which one host gets so many slots.</summary>
+    /// <summary>
+    /// The inverse of <see cref="ShareOfOneHost"/>: a max_concurrent that gives one host so many slots.
+    /// </summary>
     public static int ConcurrentFor(int ofOneHost) => ((8 * ofOneHost) + 2) / 3;
 
     /// <summary>The limit of a host whose largest queue has this max_concurrent. 0 stands for none.</summary>
     public int OfHost(int queueSlots) => QueuesRaiseHosts ? Math.Max(MaxPerHost, Reach(queueSlots)) : MaxPerHost;
 
     /// <summary>How many requests of a queue with this max_concurrent can be open at one host.</summary>
-    public int Reach(int queueSlots) =>
-        Math.Min(QueuesRaiseHosts ? queueSlots : Math.Min(queueSlots, MaxPerHost), ForQueues + ShareOfOneHost);
+    public int Reach(int queueSlots)
+    {
+        var allowedAtHost = QueuesRaiseHosts ? queueSlots : Math.Min(queueSlots, MaxPerHost);
+        return Math.Min(allowedAtHost, ForQueues + ShareOfOneHost);
+    }
 }

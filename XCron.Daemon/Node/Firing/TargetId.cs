@@ -7,7 +7,9 @@ namespace XCron.Daemon.Node.Firing;
 /// <summary>The host and port of a callback, as a 64-bit hash, so that a target needs no string.</summary>
 internal readonly record struct TargetId(ulong Hash)
 {
-    /// <summary>The half that no account changes. It is the same in every process, and is stored.</summary>
+    /// <summary>
+    /// The half of the hash that no service account changes. It is the same in every process, and is stored.
+    /// </summary>
     public uint Host => (uint)(Hash >> 32);
 
     /// <summary>
@@ -19,11 +21,8 @@ internal readonly record struct TargetId(ulong Hash)
         try
         {
             var target = OfUrl(definition.Utf8Url);
-            return accounts.All.IsEmpty
-                || accounts.Find(definition.Url, definition.Name)
-                    is not { } account
-                ? target
-                : new TargetId(target.Hash ^ (uint)RuntimeHelpers.GetHashCode(account));
+            var account = accounts.All.IsEmpty ? null : accounts.Find(definition.Url, definition.Name);
+            return account is null ? target : new TargetId(target.Hash ^ (uint)RuntimeHelpers.GetHashCode(account));
         }
         catch (Exception damage) when (damage is InvalidDataException or UriFormatException)
         {
@@ -31,13 +30,18 @@ internal readonly record struct TargetId(ulong Hash)
         }
     }
 
-    /// <summary>Takes the host and port as they are written, in any case. Of any other text, it takes all.</summary>
+    /// <summary>
+    /// Hashes the host and port as they are written, ignoring case. A text without :// is hashed whole.
+    /// </summary>
     public static TargetId OfUrl(ReadOnlySpan<byte> url)
     {
-        if (url.IndexOf("://"u8) is >= 0 and var schemeEnd)
+        var schemeEnd = url.IndexOf("://"u8);
+        if (schemeEnd >= 0)
         {
             url = url[(schemeEnd + 3)..];
-            url = url.IndexOfAny("/?#\\"u8) is >= 0 and var end ? url[..end] : url;
+            var end = url.IndexOfAny("/?#\\"u8);
+            if (end >= 0)
+                url = url[..end];
             url = url[(url.LastIndexOf((byte)'@') + 1)..];
         }
 

@@ -459,7 +459,7 @@ internal sealed class TimingLoopTests
     private TimingLoop LoopOf(FiringOptions options) =>
         new(_log.Tasks, Self, options, _inbox, _due, _attempts.Load, _attempts, _clock, NullLogger.Instance);
 
-    /// <summary>A task that was in its ready queue when the clock was set back comes early. The claims return it.</summary>
+    /// <summary>A task that was ready when the clock was set back comes early. The claims return it.</summary>
     private List<long> Due(bool mayBeEarly = false)
     {
         var due = new List<long>();

@@ -6,52 +6,47 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Carries the wait for a busy target from one owner to the next, through <see cref="TargetWaits"/>. The wait goes on
-/// unless it is interrupted for longer than the misfire threshold. A note that is lost is made again.
+/// A run that waits for a busy target is not missed, even if its owner changes meanwhile. So the owner writes notes to
+/// the log (<see cref="TargetWaits"/>) that say since when runs have waited for a host, and the next owner reads them.
 /// </summary>
+/// <remarks>
+/// Runs wait from 9:00, and their owner dies at 9:10. The next owner plans them as of 9:00, unless more than the
+/// misfire threshold has passed since the last note. A note that is lost is written again.
+/// </remarks>
 internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
 {
-    /// <summary>So an interruption checks most a tenth of the threshold longer than it was.</summary>
+    /// <summary>A note is renewed this often within the misfire threshold, so it is never much too old.</summary>
     private const int NotesPerThreshold = 10;
 
     private readonly long _thresholdMs = (long)options.MisfireThreshold.TotalMilliseconds;
     private readonly Dictionary<(uint Host, string Queue), long> _heldSinceMs = [];
 
-    /// <summary>The waits that are to be stored now, or null. Only for the thread of the timing loop.</summary>
-    /// <param name="readyQueues">Those of this session.</param>
-    /// <param name="isDraining">Whether it has given up its ready queues, and waits for its last callbacks.</param>
-    /// <param name="nowMs">The wall clock.</param>
+    /// <summary>
+    /// Returns the notes that are to be written now, or null. A session that is draining has given up its shards and
+    /// waits for its last callbacks. It renews the waits that it last had. Only for the thread of the timing loop.
+    /// </summary>
     public List<TargetWait>? FindNotes(ReadyQueues readyQueues, bool isDraining, long nowMs)
     {
         if (!isDraining)
-        {
-            _heldSinceMs.Clear();
-            foreach (var ready in readyQueues.Ring)
-            {
-                if (ready is not { Due: > 0, Window.HeldSinceMs: not 0 and var sinceMs }
-                    || _heldSinceMs.Count == TargetWaits.MaxWaits)
-                    continue;
-                var key = (ready.Key.Endpoint.Target.Host, ready.Key.Queue?.Name ?? "");
-                _heldSinceMs[key] = Math.Min(sinceMs, _heldSinceMs.GetValueOrDefault(key, sinceMs));
-            }
-        }
+            CollectWaits(readyQueues);
 
         List<TargetWait>? notes = null;
         foreach (var ((host, queue), sinceMs) in _heldSinceMs)
         {
             var stored = Find(host, queue, sinceMs);
-            if (Math.Abs(nowMs - (stored?.UntilMs ?? sinceMs)) < _thresholdMs / NotesPerThreshold)
+            var notedUntilMs = stored?.UntilMs ?? sinceMs;
+            if (Math.Abs(nowMs - notedUntilMs) < _thresholdMs / NotesPerThreshold)
                 continue;
             var firstMs = Math.Min(sinceMs, stored?.SinceMs ?? sinceMs);
-            (notes ??= []).Add(new TargetWait { Host = host, Queue = queue, SinceMs = firstMs, UntilMs = nowMs });
+            notes ??= [];
+            notes.Add(new TargetWait { Host = host, Queue = queue, SinceMs = firstMs, UntilMs = nowMs });
         }
 
         return tasks.Version.Has(Rule.StoredTargetWaits) ? notes : null;
     }
 
     /// <summary>When an earlier owner would have claimed a task if its target had been free; otherwise 0.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="seenMs">When this owner would have.</param>
+    /// <remarks><paramref name="seenMs"/> is when this owner would have claimed it.</remarks>
     public long HeldSinceMs(TaskRecord task, long seenMs)
     {
         var host = TargetId.OfUrl(task.Definition.Utf8Url).Host;
@@ -61,6 +56,21 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
             : 0;
     }
 
+    private void CollectWaits(ReadyQueues readyQueues)
+    {
+        _heldSinceMs.Clear();
+        foreach (var ready in readyQueues.Ring)
+        {
+            var sinceMs = ready.Window?.HeldSinceMs ?? 0;
+            var isHeld = ready.Due > 0 && sinceMs != 0;
+            if (!isHeld || _heldSinceMs.Count == TargetWaits.MaxWaits)
+                continue;
+            var key = (ready.Key.Endpoint.Target.Host, ready.Key.Queue?.Name ?? "");
+            _heldSinceMs[key] = Math.Min(sinceMs, _heldSinceMs.GetValueOrDefault(key, sinceMs));
+        }
+    }
+
+    /// <summary>Returns the stored wait, unless it had ended more than the misfire threshold before the time.</summary>
     private TargetWait? Find(uint host, string queue, long atMs) =>
         tasks.TargetWaits.Find(host, queue) is { } wait && atMs - wait.UntilMs <= _thresholdMs ? wait : null;
 }

@@ -4,6 +4,7 @@ using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Node.Firing.Throttling;
 using XCron.Daemon.Planning;
 using XCron.Daemon.Planning.Proposals;
+using XCron.Daemon.Schedules;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Encodings;
 using XCron.Daemon.State.Rules;
@@ -16,8 +17,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Claims due tasks. While one command is in progress, newly due tasks are collected for the next one. After its claim,
-/// each task goes back to the timing loop, no matter what the result was.
+/// Takes the due tasks that have their turn, plans a claim for each, and proposes many claims in one command. While one
+/// command is in progress, newly due tasks are collected for the next one. After its claim, each task goes back to the
+/// timing loop, no matter what the result was.
 /// </summary>
 internal sealed class ClaimBatcher(
     ITaskReader tasks,
@@ -126,46 +128,37 @@ internal sealed class ClaimBatcher(
         };
         foreach (var turn in CollectionsMarshal.AsSpan(_taken))
         {
-            var id = turn.Id;
-            if (tasks.Find(new TaskId(id)) is not { } record)
-                _releases.Add(new ClaimRelease(id, 0, nowMs + AgainMs, IsWaiting: true));
-            else if (!owners.MayClaim(self, record))
-                _releases.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: true));
-            else
+            var record = tasks.Find(new TaskId(turn.Id));
+            if (record is not null && owners.MayClaim(self, record))
                 PlanOne(record, owners, nowMs, turn, command);
+            else
+                _releases.Add(new ClaimRelease(turn.Id, record?.Revision ?? 0, nowMs + AgainMs, IsWaiting: true));
         }
 
         return command;
     }
 
+    /// <summary>Adds the claim of a task to the command, or releases the task if there is nothing to claim.</summary>
     private void PlanOne(TaskRecord record, Ownership owners, long nowMs, DueTask turn, ClaimRuns command)
     {
         var id = record.Id.Value;
         try
         {
             var terms = record.Definition.Terms;
-
-            // Each overlapping run needs memory. If it is scarce, a third one waits until another has ended.
-            var mustWait = record.Runs.CountUnderWay() > 1 && !record.Runs.HasForeign(self) && options.IsSpaceScarce()
-                && Outage.ExpiryOf(record) > nowMs;
-            if (mustWait
-                || FindClaim(record, terms, owners, nowMs, turn) is not { } claim
-                || IsSlotInUse(record, claim))
+            var claim = WaitsForMemory(record, nowMs) ? null : FindClaim(record, terms, owners, nowMs, turn);
+            if (claim is null || IsSlotInUse(record, claim))
             {
-                var waitMs = record.Runs.HasForeign(self) || record.Ordering.WaitsForEarlierTimes ? AgainMs : IdleMs;
+                var dependsOnOthers = record.Runs.HasForeign(self) || record.Ordering.WaitsForEarlierTimes;
+                var waitMs = dependsOnOthers ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
+                return;
             }
-            else
-            {
-                // An attempt that starts at once needs no second write to announce it.
-                claim.Sending = claim.Action == ClaimAction.Start
-                    && record.Definition.IsSentAtMostOnce && record.Queue is null
-                    && Volatile.Read(ref _proposed) + command.Claims.Count < FreeSlots;
-                if (terms.IsAsync && ClaimRules.OpensAttempt(claim.Action))
-                    claim.Secret = ByteString.CopyFrom(options.NewSecret().ToByteArray());
-                command.Claims.Add(claim);
-                _claimed.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: false));
-            }
+
+            claim.Sending = AnnouncesSending(record, claim, command);
+            if (terms.IsAsync && ClaimRules.OpensAttempt(claim.Action))
+                claim.Secret = ByteString.CopyFrom(options.NewSecret().ToByteArray());
+            command.Claims.Add(claim);
+            _claimed.Add(new ClaimRelease(id, record.Revision, nowMs + AgainMs, IsWaiting: false));
         }
         catch (Exception exception) when (exception is not InvariantException)
         {
@@ -175,43 +168,120 @@ internal sealed class ClaimBatcher(
         }
     }
 
-    private ClaimRun? FindClaim(TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs, DueTask turn)
+    /// <summary>
+    /// Each overlapping run needs memory. If memory is scarce, a third run waits until another has ended. But nothing
+    /// waits if another session has a run of the task, or if a long job has expired.
+    /// </summary>
+    private bool WaitsForMemory(TaskRecord record, long nowMs)
     {
-        var heldSinceMs = turn.HeldSinceMs;
-        var calendar = record.Plan is null ? null : _schedules.FindPlanner(record, terms, tasks.Calendars)
-            ?? throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
-        var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
-        var schedule = calendar?.Schedule
-            ?? (terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null);
-        ClaimRun? claim = null;
-        if (calendar?.HasPlanned(record) == false)
-            claim = new ClaimRun(calendar.Replan(record, nowMs)) { ExpireAtMs = options.ExpireAtMs(nowMs) };
-
-        // A run is not missed because its target was busy with others. It is planned as it would have been then.
-        if (heldSinceMs != 0 && heldSinceMs < nowMs)
-            claim ??= _planner.Plan(record, terms, schedule, heldSinceMs, owners, Outage.EndMs, tasks.Version);
-        claim ??= _planner.Plan(record, terms, schedule, nowMs, owners, Outage.EndMs, tasks.Version);
-        if (claim is { Reason: SkipReason.Misfire or SkipReason.End, Action: not ClaimAction.SkipWaiting }
-            && _busy.HeldSinceMs(record, heldSinceMs != 0 ? heldSinceMs : nowMs) is not 0 and var earlierMs
-            && _planner.Plan(record, terms, schedule, earlierMs, owners, Outage.EndMs, tasks.Version)
-                is { Reason: SkipReason.Unspecified } inTime)
-            claim = inTime;
-        if (claim is { Reason: SkipReason.Deadline } && record is { Runs.IsEmpty: true, RetriesForTime: true }
-            && (turn.IsTooLate || _busy.HeldSinceMs(record, nowMs) != 0))
-            claim = _planner.PlanTooLate(record, nowMs);
-        if (claim is { Action: ClaimAction.Sweep } && calendar?.MayBringBack(record, nowMs) == true)
-            return null;
-        claim?.Plan ??= calendar?.After(record.Plan!, claim, nowMs);
-        return DebtPlanner.Complete(claim, record, terms, schedule, nowMs);
+        var hasSeveralOwnRuns = record.Runs.CountUnderWay() > 1 && !record.Runs.HasForeign(self);
+        return hasSeveralOwnRuns && options.IsSpaceScarce() && Outage.ExpiryOf(record) > nowMs;
     }
 
+    /// <summary>
+    /// A task that is sent at most once must write "sending" to the log before its request. If the attempt will get a
+    /// slot at once, the claim can say so, and saves that second write.
+    /// </summary>
+    private bool AnnouncesSending(TaskRecord record, ClaimRun claim, ClaimRuns command)
+    {
+        if (claim.Action != ClaimAction.Start || !record.Definition.IsSentAtMostOnce || record.Queue is not null)
+            return false;
+        var claimsAhead = Volatile.Read(ref _proposed) + command.Claims.Count;
+        return claimsAhead < FreeSlots;
+    }
+
+    /// <summary>Returns the claim for a task that has its turn, or null if there is nothing to do now.</summary>
+    private ClaimRun? FindClaim(TaskRecord record, in ScheduleTerms terms, Ownership owners, long nowMs, DueTask turn)
+    {
+        var calendar = FindCalendar(record, terms);
+        var task = new PlannedTask(record, terms, calendar?.Schedule ?? FindSchedule(record, terms), owners);
+
+        // If the calendar has changed, the task needs a new plan before anything else.
+        var claim = calendar is not null && !calendar.HasPlanned(record)
+            ? new ClaimRun(calendar.Replan(record, nowMs)) { ExpireAtMs = options.ExpireAtMs(nowMs) }
+            : PlanAsIfNotHeld(task, turn, nowMs);
+        if (claim is not null && SkipsLateTime(claim))
+            claim = PlanAsEarlierOwner(task, turn, nowMs) ?? claim;
+        if (claim is not null && HasWaitedUntilDeadline(record, claim, turn, nowMs))
+            claim = _planner.PlanTooLate(record, nowMs);
+
+        if (claim is not null && calendar is not null)
+        {
+            // A finished task stays while a change of its calendar could give it another run.
+            if (claim.Action == ClaimAction.Sweep && calendar.MayBringBack(record, nowMs))
+                return null;
+            claim.Plan ??= calendar.After(record.Plan!, claim, nowMs);
+        }
+
+        return DebtPlanner.Complete(claim, record, terms, task.Schedule, nowMs);
+    }
+
+    /// <summary>Returns null if the task has no calendar.</summary>
+    private CalendarPlanner? FindCalendar(TaskRecord record, in ScheduleTerms terms)
+    {
+        if (record.Plan is null)
+            return null;
+        return _schedules.FindPlanner(record, terms, tasks.Calendars)
+            ?? throw new InvalidDataException($"No schedule can be made of '{terms.Format}' in '{terms.Timezone}'.");
+    }
+
+    private ISchedule? FindSchedule(TaskRecord record, in ScheduleTerms terms)
+    {
+        var anchorMs = record.QueuedDueMs != 0 ? record.QueuedDueMs : record.NextDueMs;
+        return terms.Type == TaskType.Periodic ? _schedules.Find(terms, anchorMs) : null;
+    }
+
+    /// <summary>
+    /// A run is not missed because its target was busy with other runs. A run is due at 9:00, and gets its turn at
+    /// 9:05. It is planned as it would have been at 9:00. Only if there was nothing to do then is it planned as of
+    /// 9:05.
+    /// </summary>
+    private ClaimRun? PlanAsIfNotHeld(in PlannedTask task, DueTask turn, long nowMs)
+    {
+        var wasHeld = turn.HeldSinceMs != 0 && turn.HeldSinceMs < nowMs;
+        var asOfThen = wasHeld ? PlanAsOf(task, turn.HeldSinceMs) : null;
+        return asOfThen ?? PlanAsOf(task, nowMs);
+    }
+
+    private static bool SkipsLateTime(ClaimRun claim) =>
+        claim.Reason is SkipReason.Misfire or SkipReason.End && claim.Action != ClaimAction.SkipWaiting;
+
+    /// <summary>
+    /// The wait for a busy target may have begun under an earlier owner. Returns the claim as of that time, or null if
+    /// there was no such wait, or the run would have been skipped then too.
+    /// </summary>
+    private ClaimRun? PlanAsEarlierOwner(in PlannedTask task, DueTask turn, long nowMs)
+    {
+        var seenMs = turn.HeldSinceMs != 0 ? turn.HeldSinceMs : nowMs;
+        var earlierMs = _busy.HeldSinceMs(task.Record, seenMs);
+        if (earlierMs == 0)
+            return null;
+        var claim = PlanAsOf(task, earlierMs);
+        return claim is { Reason: SkipReason.Unspecified } ? claim : null;
+    }
+
+    /// <summary>Whether a run with retry.for has missed its deadline while it waited for its first slot.</summary>
+    private bool HasWaitedUntilDeadline(TaskRecord record, ClaimRun claim, DueTask turn, long nowMs)
+    {
+        if (claim.Reason != SkipReason.Deadline || !record.Runs.IsEmpty || !record.RetriesForTime)
+            return false;
+        return turn.IsTooLate || _busy.HeldSinceMs(record, nowMs) != 0;
+    }
+
+    private ClaimRun? PlanAsOf(in PlannedTask task, long atMs) =>
+        _planner.Plan(task.Record, task.Terms, task.Schedule, atMs, task.Owners, Outage.EndMs, tasks.Version);
+
     /// <summary>Whether taking over this attempt now could exceed max_concurrent of its queue at the target.</summary>
-    private bool IsSlotInUse(TaskRecord record, ClaimRun claim) =>
-        claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp or ClaimAction.EndRetries
-        && record.Queue is { Limits.MaxConcurrent: > 0 }
-        && record.Runs.Find(claim.RunSequence) is { State: RunState.Claimed, IsUnsent: false } run
-        && MayStillCall(
-            run.ClaimedBy, TimeSpan.FromMilliseconds(EncodedDefinition.Decode(record.DefinitionBytes).TimeoutMs));
+    private bool IsSlotInUse(TaskRecord record, ClaimRun claim)
+    {
+        var takesOver = claim.Action is ClaimAction.Reclaim or ClaimAction.GiveUp or ClaimAction.EndRetries;
+        if (!takesOver || record.Queue is not { Limits.MaxConcurrent: > 0 })
+            return false;
+        if (record.Runs.Find(claim.RunSequence) is not { State: RunState.Claimed, IsUnsent: false } run)
+            return false;
+        var timeout = TimeSpan.FromMilliseconds(EncodedDefinition.Decode(record.DefinitionBytes).TimeoutMs);
+        return MayStillCall(run.ClaimedBy, timeout);
+    }
 
     private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed)
     {
@@ -248,8 +318,8 @@ internal sealed class ClaimBatcher(
     private static bool IsExpiry(ClaimRun claim) => claim.Action == ClaimAction.Expire;
 
     /// <summary>
-    /// The right to send outlasts the majority by a moment. An expiry that was proposed in that moment would be applied
-    /// after the outage, before the reports that the outage held up.
+    /// Checks for a majority before a long job is expired. A session may still send for a moment after the majority is
+    /// lost. An expiry from that moment would be applied after the outage, before the reports that the outage held up.
     /// </summary>
     private async Task<bool> HasMajorityAsync()
     {
@@ -264,13 +334,16 @@ internal sealed class ClaimBatcher(
             timing.Release(releases);
         releases.Clear();
     }
+
+    /// <summary>What all plans for one task in one turn have in common.</summary>
+    private readonly record struct PlannedTask(
+        TaskRecord Record, ScheduleTerms Terms, ISchedule? Schedule, Ownership Owners);
 }
 
 /// <summary>Returns whether a request of an ended session can still be open at its service.</summary>
 internal delegate bool LostSenderCheck(OwnerSession lost, TimeSpan requestTimeout);
 
 /// <summary>A task that returns from claiming, whatever the result was.</summary>
-/// <param name="Task">The task's id.</param>
 /// <param name="Revision">The revision of the record that was read, or 0 if there was no record.</param>
 /// <param name="NotBeforeMs">When to check the task again if the revision has not changed.</param>
 /// <param name="IsWaiting">Whether there was nothing to claim. The task then waits for a change and is not

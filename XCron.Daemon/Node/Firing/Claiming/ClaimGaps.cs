@@ -1,11 +1,14 @@
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The periods of the wall clock in which the cluster claimed nothing. A clock that jumps ahead leaves such a gap, also
-/// across a restart, and its correction leads back into it. A clock that is set back by mistake leads into a time whose
-/// runs were sent. Follows from the log, so a restart forgets only what is before the last snapshot. Thread-safe.
+/// Remembers the periods of the wall clock in which the cluster claimed nothing. <see cref="DueRewind"/> uses them to
+/// distinguish a clock that was corrected from one that was set back by mistake. They follow from the log, so a restart
+/// forgets only what is before the last snapshot. Thread-safe.
 /// </summary>
-/// <param name="time">The clock of this process.</param>
+/// <remarks>
+/// On Monday the clock jumps to Tuesday, which leaves a gap between two claims. The correction leads back into that
+/// gap. A clock that is wrongly set back to Sunday leads into a time whose runs were sent, and so into no gap.
+/// </remarks>
 internal sealed class ClaimGaps(TimeProvider time)
 {
     /// <summary>Shorter jumps do little harm.</summary>
@@ -22,9 +25,9 @@ internal sealed class ClaimGaps(TimeProvider time)
     {
         lock (_gate)
         {
-            // A first claim that lies in the future is older than this process, whose own clock may be the wrong one.
-            if (!_hasSeenClaim
-                && (claimedMs < _lastMs || claimedMs - time.GetUtcNow().ToUnixTimeMilliseconds() >= LeastMs))
+            // The first claim can be older than this process, even if its time lies in the future: this clock may be
+            // the wrong one. The period between the start of the process and such a claim is not a gap.
+            if (!_hasSeenClaim && (claimedMs < _lastMs || IsFarAhead(claimedMs)))
                 _lastMs = claimedMs;
             _hasSeenClaim = true;
             Note(claimedMs);
@@ -36,13 +39,14 @@ internal sealed class ClaimGaps(TimeProvider time)
     {
         lock (_gate)
         {
-            // This clock is behind. The way from it to the next right claim would look like a jump.
+            // Ignore a clock that is behind. The step from its time to the next right claim would look like a jump.
             if (_lastMs - unixMs >= LeastMs && !Contain(unixMs))
                 return;
             for (var index = _gaps.Count - 1; index >= 0; index--)
             {
                 var (fromMs, toMs) = _gaps[index];
-                if (unixMs - toMs > toMs - fromMs)
+                var isTooOld = unixMs - toMs > toMs - fromMs;
+                if (isTooOld)
                     _gaps.RemoveAt(index);
                 else if (fromMs < unixMs && unixMs < toMs)
                     _gaps[index] = (unixMs, toMs);
@@ -64,6 +68,7 @@ internal sealed class ClaimGaps(TimeProvider time)
         }
     }
 
+    /// <summary>Whether a time lies in a gap.</summary>
     public bool Contain(long nowMs)
     {
         // The last claim before the gap can be by a clock that was a little ahead of the corrected one.
@@ -79,4 +84,6 @@ internal sealed class ClaimGaps(TimeProvider time)
             return false;
         }
     }
+
+    private bool IsFarAhead(long unixMs) => unixMs - time.GetUtcNow().ToUnixTimeMilliseconds() >= LeastMs;
 }

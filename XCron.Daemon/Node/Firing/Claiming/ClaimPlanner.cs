@@ -11,7 +11,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Decides what the owner of a task has to claim for it now. A pure function of the record and the time.
+/// Decides what the owner of a task has to claim for it now: start, retry, take over, queue or skip a run, let a long
+/// job expire, or finish or remove the task. It only reads the state, and has no clock of its own.
 /// </summary>
 internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 {
@@ -22,13 +23,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     /// </summary>
     public ITaskReader? Tasks { get; init; }
 
-    /// <param name="record">The task.</param>
-    /// <param name="terms">The terms of its schedule.</param>
-    /// <param name="schedule">The schedule of the task. Required for a periodic task whose next time is due.</param>
-    /// <param name="nowMs">The wall clock.</param>
-    /// <param name="owners">Shows which other sessions are alive. Without it, none is.</param>
-    /// <param name="outageEndMs">See <see cref="ReportOutage"/>.</param>
-    /// <param name="version">The version of the cluster.</param>
+    /// <remarks>
+    /// The schedule is required for a periodic task whose next time is due. Without owners, no other session counts as
+    /// alive. <see cref="ReportOutage"/> explains the end of the outage.
+    /// </remarks>
     /// <returns>The claim, or null if there is nothing to do now.</returns>
     public ClaimRun? Plan(
         TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
@@ -37,61 +35,53 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         var claim = record.Runs.IsEmpty
             ? PlanIdle(record, terms, schedule, nowMs)
             : PlanBusy(record, record.Runs, terms, schedule, nowMs, owners, outageEndMs, version);
-        if (claim is { Action: ClaimAction.Sweep } && version.Has(Rule.KeptFailures)
-            && record is { KeptUntilMs: 0, IsUnrepairedOneTime: true }
-            && options.KeptUntilMs(record.OpenFailure!.EndMs) is var untilMs && untilMs > nowMs)
-        {
-            claim.Action = ClaimAction.KeepFailed;
-            claim.ExpireAtMs = untilMs;
-        }
-
+        if (claim is { Action: ClaimAction.Sweep } && version.Has(Rule.KeptFailures))
+            KeepIfFailed(claim, record, nowMs);
         if (!version.Has(Rule.RowsOfMissedTimes))
             claim?.MissedUntilMs = 0;
         return claim;
     }
 
     /// <summary>For a run that has waited for a slot until its deadline. It fails, and is not skipped.</summary>
-    public ClaimRun PlanTooLate(TaskRecord record, long nowMs) => Ending(record, ClaimAction.EndRetries, 0, nowMs);
+    public ClaimRun PlanTooLate(TaskRecord record, long nowMs) =>
+        Ending(record, ClaimAction.EndRetries, runSequence: 0, nowMs);
 
+    /// <summary>
+    /// A failed one-time task that nobody has retried or dismissed is not removed until failed_retention.
+    /// </summary>
+    private void KeepIfFailed(ClaimRun sweep, TaskRecord record, long nowMs)
+    {
+        if (record.KeptUntilMs != 0 || !record.IsUnrepairedOneTime)
+            return;
+        var untilMs = options.KeptUntilMs(record.OpenFailure!.EndMs);
+        if (untilMs <= nowMs)
+            return;
+        sweep.Action = ClaimAction.KeepFailed;
+        sweep.ExpireAtMs = untilMs;
+    }
+
+    /// <summary>Plans for a task that has open runs. The first rule that finds a claim wins.</summary>
     private ClaimRun? PlanBusy(
         TaskRecord record, OpenRuns runs, in ScheduleTerms terms, ISchedule? schedule, long nowMs, Ownership? owners,
         long outageEndMs, ClusterVersion version)
     {
-        if (runs.FindFirstToExpire(outageEndMs, alsoHeld: version.Has(Rule.HeldJobsExpire)) is { } job
-            && job.Job!.ExpiryMs(outageEndMs) <= nowMs)
-            return Ending(record, ClaimAction.Expire, job.Sequence, nowMs);
-        if (RetryWindow.EndMs(record, self, version) <= nowMs && RetryWindow.FindWaiting(record, self) is { } over
-            && (over.HasAttemptToCome || over.IsLost(owners ?? Ownership.Nobody, nowMs)))
-            return Ending(record, ClaimAction.EndRetries, over.Sequence, nowMs);
-
-        if (FindLost(runs, owners, nowMs) is { } lost)
-        {
-            if (!lost.IsHeld && ClaimRules.MaySendAgain(record, lost))
-                return Claim(record, ClaimAction.Reclaim, lost.Sequence);
-
-            // The run may have been sent, and must not be sent twice, or not in a pause.
-            return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
-        }
-
+        var urgent = ExpireLongJob(record, nowMs, outageEndMs, version)
+            ?? EndRetries(record, nowMs, owners, version)
+            ?? TakeOverLost(record, nowMs, owners);
+        if (urgent is not null)
+            return urgent;
         if (record.Ordering.WaitsForEarlierTimes)
             return PlanInOrder(record, terms, schedule, nowMs);
 
-        // An idle follower finishes exactly at its end_at, so a waiting run gets no more time either.
         var isPaused = record.Phase == TaskPhase.Paused;
-        if (version.Has(Rule.WaitingRunsExpire) && !isPaused && terms.EndAtMs != 0 && terms.EndAtMs < nowMs
-            && runs.FindWaitingOfChain() is { } late)
-        {
-            var skip = Ending(record, ClaimAction.SkipWaiting, late.Sequence, nowMs);
-            skip.Reason = SkipReason.End;
+        if (!isPaused && SkipWaitingAfterEnd(record, terms, nowMs, version) is { } skip)
             return skip;
-        }
-
-        if (!isPaused && runs.IdleBackfill is { } backfill && GoesBefore(backfill, record, terms, nowMs))
+        if (!isPaused && runs.IdleBackfill is { } backfill && ScheduleGoesBefore(backfill, record, terms, nowMs))
             return PlanIdle(record, terms, schedule, nowMs);
 
         // A manual run is not dropped for the next due time, so it starts before that.
-        var hasSlot = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.Most : 1);
-        if (hasSlot && runs.FindNextToBegin(isPaused) is { } asked)
+        var mayBeginRun = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.Most : 1);
+        if (mayBeginRun && runs.FindNextToBegin(isPaused) is { } asked)
         {
             // A busy follower always has a new run, so a retry that was due before it must go first.
             var retry = asked.IsByHand ? null : runs.FindDueRetry(Math.Min(nowMs, asked.RetryAtMs - 1), isPaused);
@@ -100,14 +90,53 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 
         if (IsDue(record, nowMs) && PlanDue(record, runs, terms, schedule, nowMs) is { } claim)
             return claim;
-        return hasSlot && runs.FindDueRetry(nowMs, isPaused) is { } due
-            ? Claim(record, ClaimAction.Retry, due.Sequence)
-            : null;
+        if (mayBeginRun && runs.FindDueRetry(nowMs, isPaused) is { } due)
+            return Claim(record, ClaimAction.Retry, due.Sequence);
+        return null;
+    }
+
+    private ClaimRun? ExpireLongJob(TaskRecord record, long nowMs, long outageEndMs, ClusterVersion version)
+    {
+        var first = record.Runs.FindFirstToExpire(outageEndMs, alsoHeld: version.Has(Rule.HeldJobsExpire));
+        if (first is null || first.Job!.ExpiryMs(outageEndMs) > nowMs)
+            return null;
+        return Ending(record, ClaimAction.Expire, first.Sequence, nowMs);
+    }
+
+    /// <summary>Ends a run whose retry.for is over, unless a living session is still making its attempt.</summary>
+    private ClaimRun? EndRetries(TaskRecord record, long nowMs, Ownership? owners, ClusterVersion version)
+    {
+        if (RetryWindow.EndMs(record, self, version) > nowMs || RetryWindow.FindWaiting(record, self) is not { } run)
+            return null;
+        var isUnattended = run.HasAttemptToCome || run.IsLost(owners ?? Ownership.Nobody, nowMs);
+        return isUnattended ? Ending(record, ClaimAction.EndRetries, run.Sequence, nowMs) : null;
+    }
+
+    private ClaimRun? TakeOverLost(TaskRecord record, long nowMs, Ownership? owners)
+    {
+        if (FindLost(record.Runs, owners, nowMs) is not { } lost)
+            return null;
+        if (!lost.IsHeld && ClaimRules.MaySendAgain(record, lost))
+            return Claim(record, ClaimAction.Reclaim, lost.Sequence);
+
+        // The run may have been sent already. Either its task forbids a second request, or a pause holds the run.
+        return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
+    }
+
+    /// <summary>An idle follower finishes exactly at its end_at, so a waiting run gets no more time either.</summary>
+    private ClaimRun? SkipWaitingAfterEnd(TaskRecord record, in ScheduleTerms terms, long nowMs, ClusterVersion version)
+    {
+        var hasEnded = terms.EndAtMs != 0 && terms.EndAtMs < nowMs;
+        if (!version.Has(Rule.WaitingRunsExpire) || !hasEnded || record.Runs.FindWaitingOfChain() is not { } late)
+            return null;
+        var skip = Ending(record, ClaimAction.SkipWaiting, late.Sequence, nowMs);
+        skip.Reason = SkipReason.End;
+        return skip;
     }
 
     /// <summary>
-    /// Finds an attempt that no living session has. Those that were given back come last, because they may have to wait
-    /// for the slots that the others have in their queue.
+    /// Finds an attempt that no living session has. Attempts that were given back come last, because they may
+    /// have to wait for the slots that lost attempts still hold in their queue.
     /// </summary>
     private OpenRun? FindLost(OpenRuns runs, Ownership? owners, long nowMs)
     {
@@ -123,9 +152,11 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return returned;
     }
 
+    /// <summary>Plans for a task without open runs, or whose backfill lets the schedule go first.</summary>
     private ClaimRun? PlanIdle(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
-        if (record is { Ordering.WaitsForEarlierTimes: true } and not { NextDueMs: 0, QueuedDueMs: 0 })
+        var hasTimeToCome = record.NextDueMs != 0 || record.QueuedDueMs != 0;
+        if (record.Ordering.WaitsForEarlierTimes && hasTimeToCome)
             return PlanInOrder(record, terms, schedule, nowMs);
         if (record.Phase == TaskPhase.Paused)
             return null;
@@ -138,24 +169,33 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
                 : null;
         }
 
-        if (record.WakeAtMs(self) is var wakeMs && (wakeMs == 0 || wakeMs > nowMs))
+        // No time is left. The task wakes only to finish at its end_at, or to be removed.
+        var wakeMs = record.WakeAtMs(self);
+        if (wakeMs == 0 || wakeMs > nowMs)
             return null;
         return record is { IsFollower: true, IsFinished: false }
-            ? Ending(record, ClaimAction.Finish, 0, nowMs)
+            ? Ending(record, ClaimAction.Finish, runSequence: 0, nowMs)
             : Claim(record, ClaimAction.Sweep);
     }
 
-    /// <summary>A dismissed time is skipped even in a pause, because other tasks may wait for it.</summary>
+    /// <summary>
+    /// Plans for a task with in_order. Tuesday starts only when Monday is settled, so until then the only claim is a
+    /// retry of Monday.
+    /// </summary>
     private ClaimRun? PlanInOrder(TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
+        // A dismissed time is skipped even in a pause, because other tasks may wait for it.
         if (record.Skips(record.NextDueMs) && record.NextRunMs <= nowMs)
             return _due.Consume(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
 
         var (atMs, run) = Tasks?.Order.NextStart(record) ?? default;
-        return atMs == 0 || atMs > nowMs ? null
-            : run is not null ? Claim(record, ClaimAction.Retry, run.Sequence)
-            : record.QueuedDueMs != 0 ? _due.ServeQueued(Claim(record), record, terms, schedule, nowMs)
-            : _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
+        if (atMs == 0 || atMs > nowMs)
+            return null;
+        if (run is not null)
+            return Claim(record, ClaimAction.Retry, run.Sequence);
+        if (record.QueuedDueMs != 0)
+            return _due.ServeQueued(Claim(record), record, terms, schedule, nowMs);
+        return _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
     }
 
     /// <summary>Handles the next due time while runs are open.</summary>
@@ -166,18 +206,18 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (terms.Overlap != Overlap.Allow && runs.OfBackfill is { IsUnderWay: true })
             return null;
 
-        // Times that were due before the current run started were missed, and are not skipped because of overlap. With
-        // fire_all, they wait for their turn. With fire_once, the latest one runs after the queued one.
-        var claimed = runs.CountUnderWay();
-        var isOlder = record.NextRunMs <= FirstClaimedMs(runs);
+        // After an outage, Monday's run starts on Wednesday. Tuesday was due before that start, so it was missed, and
+        // does not overlap. With fire_all, it waits for its turn. With fire_once, it runs after the queued time.
+        var underWay = runs.CountUnderWay();
+        var wasMissed = record.NextRunMs <= FirstClaimedMs(runs);
         if (record.QueuedDueMs != 0)
         {
-            return isOlder || terms.Overlap == Overlap.Allow
+            return wasMissed || terms.Overlap == Overlap.Allow
                 ? null
                 : _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
         }
 
-        if (claimed == 0)
+        if (underWay == 0)
         {
             // A run is no longer retried when the next one is due.
             return _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
@@ -186,10 +226,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         switch (terms.Overlap)
         {
             case Overlap.Allow:
-                return claimed < OpenRuns.Most
+                return underWay < OpenRuns.Most
                     ? _due.Consume(Claim(record, ClaimAction.StartBeside), record, terms, schedule, nowMs)
                     : null;
-            case Overlap.Skip or Overlap.Queue when isOlder && terms.Misfire == Misfire.FireAll:
+            case Overlap.Skip or Overlap.Queue when wasMissed && terms.Misfire == Misfire.FireAll:
                 return null;
             case Overlap.Skip:
                 return _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
@@ -209,13 +249,17 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     }
 
     /// <summary>
-    /// Whether the schedule goes before the next attempt of a backfill. A schedule that always has a time waiting
-    /// takes turns with it.
+    /// Whether the schedule goes before the next attempt of a backfill. A due time usually does. But a schedule that is
+    /// catching up always has a time waiting, so it takes turns with the backfill: the earlier one goes first.
     /// </summary>
-    private static bool GoesBefore(OpenRun backfill, TaskRecord record, in ScheduleTerms terms, long nowMs) =>
-        record.QueuedDueMs != 0
-            ? record.QueuedDueMs <= backfill.RetryAtMs
-            : IsDue(record, nowMs) && (terms.Misfire != Misfire.FireAll || record.NextRunMs <= backfill.RetryAtMs);
+    private static bool ScheduleGoesBefore(OpenRun backfill, TaskRecord record, in ScheduleTerms terms, long nowMs)
+    {
+        if (record.QueuedDueMs != 0)
+            return record.QueuedDueMs <= backfill.RetryAtMs;
+        if (!IsDue(record, nowMs))
+            return false;
+        return terms.Misfire != Misfire.FireAll || record.NextRunMs <= backfill.RetryAtMs;
+    }
 
     private static bool IsDue(TaskRecord record, long nowMs) =>
         record.NextDueMs != 0 && record.NextRunMs <= nowMs && record.Phase == TaskPhase.Scheduled;
@@ -224,7 +268,11 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     {
         var firstMs = long.MaxValue;
         foreach (var run in runs)
-            firstMs = run.IsUnderWay ? Math.Min(firstMs, run.ClaimedMs) : firstMs;
+        {
+            if (run.IsUnderWay)
+                firstMs = Math.Min(firstMs, run.ClaimedMs);
+        }
+
         return firstMs;
     }
 

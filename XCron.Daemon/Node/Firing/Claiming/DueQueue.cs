@@ -66,6 +66,7 @@ internal sealed class DueQueue
         _signal.Set();
     }
 
+    /// <summary>Moves both kinds of waits into the command.</summary>
     public void TakeWaits(ClaimRuns command)
     {
         lock (_gate)
@@ -80,8 +81,9 @@ internal sealed class DueQueue
     public ValueTask WaitAsync(CancellationToken cancellationToken) => _signal.WaitAsync(cancellationToken);
 }
 
-/// <summary>A task whose turn it is.</summary>
-/// <param name="Id">The task's.</param>
-/// <param name="HeldSinceMs">When it would have been claimed if its target had been free. 0 for now.</param>
-/// <param name="IsTooLate">Whether it comes from a ready queue of the kind <see cref="ReadyKind.TooLate"/>.</param>
+/// <summary>A task whose turn it is to be claimed.</summary>
+/// <remarks>
+/// HeldSinceMs is when it would have been claimed if its target had been free, or 0 if it has not waited. IsTooLate
+/// says that it comes from a ready queue of the kind <see cref="ReadyKind.TooLate"/>.
+/// </remarks>
 internal readonly record struct DueTask(long Id, long HeldSinceMs = 0, bool IsTooLate = false);

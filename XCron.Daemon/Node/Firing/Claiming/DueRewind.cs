@@ -13,14 +13,15 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// After a clock that was ahead is corrected, moves the next due times of this node's periodic tasks back to the right
-/// time. Otherwise they would be silent until the right time has caught up. The same update corrects the ledgers of
-/// their chains.
+/// After a clock that was ahead is corrected, moves the next due times of this node's periodic tasks back. On Monday
+/// the clock wrongly shows Friday, so a daily task moves on to Saturday. After the correction, it is moved back to
+/// Tuesday. The same update corrects the ledgers of its chain.
 /// </summary>
 /// <remarks>
 /// Each task is moved by an update that applies only to the revision that was read, and a second pass finds nothing to
-/// do. So after a crash, the next owner simply checks again. When a task reaches a due time that ran early, <see
-/// cref="DuePlanner.NextRunAfter"/> leaves it out. If the task has forgotten that run, it is sent with the same id.
+/// do. So after a crash, the next owner simply checks again. When a task reaches a due time that ran early,
+/// <see cref="DuePlanner.NextRunAfter"/> leaves it out. If the task has forgotten that run, it is sent with the same
+/// id.
 /// </remarks>
 internal sealed class DueRewind(
     ITaskReader tasks, IReplica replica, Func<bool> maySend, OwnerSession self, TimeProvider time, ILogger logger)
@@ -106,9 +107,11 @@ internal sealed class DueRewind(
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.NextDueMs != 0 && frame.Definition.Type == TaskType.Periodic
-                && tasks.Find(frame.Id) is { } record && tasks.Ownership.MayClaim(self, record)
-                && UpdateOf(record, NowMs) is { } update)
+            if (frame.NextDueMs == 0 || frame.Definition.Type != TaskType.Periodic)
+                continue;
+            if (tasks.Find(frame.Id) is not { } record || !tasks.Ownership.MayClaim(self, record))
+                continue;
+            if (UpdateOf(record, NowMs) is { } update)
                 yield return update;
         }
     }
@@ -118,25 +121,28 @@ internal sealed class DueRewind(
         var update = ClockRules.HasUsedEachTime(record, nowMs) ? null : MoveBack(record, nowMs);
         if (!record.IsWatched || !tasks.Version.Has(Rule.LedgersFollowClocks))
             return update;
+
+        // A ledger can be ahead of the clock even if the next due time is right.
         if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.LeastMs).Any())
-            update = Keep(record);
+            update = UnchangedUpdate(record);
         update?.CorrectedMs = nowMs;
         return update;
     }
 
-    private static UpdateTask Keep(TaskRecord record) => new()
+    private static UpdateTask UnchangedUpdate(TaskRecord record) => new()
     {
         TaskId = record.Id.Value,
         Revision = record.Revision,
         Definition = UnsafeByteOperations.UnsafeWrap(record.DefinitionBytes),
     };
 
+    /// <summary>Returns the update that gives a task its next due time after now, or null if it needs none.</summary>
     private UpdateTask? MoveBack(TaskRecord record, long nowMs)
     {
         // The due times of @delay and @after do not follow from the clock alone.
         var terms = record.Definition.Terms;
-        var later = _schedules.Find(terms, record.NextDueMs);
-        if (record.NextDueMs <= nowMs || later is not (CrontabSchedule or IntervalSchedule))
+        var schedule = _schedules.Find(terms, record.NextDueMs);
+        if (record.NextDueMs <= nowMs || schedule is not (CrontabSchedule or IntervalSchedule))
             return null;
 
         // A run that a calendar moves can come again with another id, so a task with such runs must not forget them.
@@ -145,17 +151,20 @@ internal sealed class DueRewind(
             return null;
 
         // An interval has no due times before its start, so start it a whole number of intervals earlier.
-        var intervalMs = Math.Max(1, later.NextAfter(record.NextDueMs) - record.NextDueMs);
-        var startMs = record.NextDueMs - ((((record.NextDueMs - nowMs) / intervalMs) + 1) * intervalMs);
+        var intervalMs = Math.Max(1, schedule.NextAfter(record.NextDueMs) - record.NextDueMs);
+        var intervalsBack = ((record.NextDueMs - nowMs) / intervalMs) + 1;
+        var startMs = record.NextDueMs - (intervalsBack * intervalMs);
         var due = DuePlanner.DueTimesOf(record, terms, calendar?.Schedule ?? _schedules.Find(terms, startMs));
         var (dueMs, delayMs) = DuePlanner.NextRunAfter(record, due, nowMs);
 
-        // A change of the calendar can also bring an earlier time. That is for the replan, which keeps missed times.
+        // A change of the calendar can also bring an earlier time. ClaimBatcher handles that, and keeps missed times.
         var plannedMs = (calendar?.AsReplanned(record, nowMs) ?? record).NextDueMs;
 
         // A clock that is a few seconds behind must not give a new interval a run at its start.
         var laterMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.LeastMs).DueMs;
-        return laterMs == 0 || laterMs >= plannedMs ? null : new UpdateTask(Keep(record))
+        if (laterMs == 0 || laterMs >= plannedMs)
+            return null;
+        return new UpdateTask(UnchangedUpdate(record))
         {
             ReplacesDue = true,
             DropsQueued = record.QueuedDueMs > nowMs,

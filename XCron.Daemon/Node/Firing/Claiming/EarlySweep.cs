@@ -48,8 +48,9 @@ internal sealed class EarlySweep(
     }
 
     /// <summary>
-    /// Sorted by their worth and then by their expiry, which is the order in which they finished. Keeps only as many as
-    /// necessary, because memory is low.
+    /// Returns the finished tasks of all nodes that must go to free this many bytes. They are sorted by their worth and
+    /// then by their expiry, which is the order in which they finished. The search keeps no other tasks, because memory
+    /// is low.
     /// </summary>
     private Finished[] Oldest(long bytes)
     {
@@ -60,16 +61,18 @@ internal sealed class EarlySweep(
         while (scan.MoveNext())
         {
             var frame = new TaskFrame(scan.Frame);
-            if (frame.ExpireAtMs == 0 || frame.IsRunning || frame.HasFollowers || tasks.Debts.HasDebts(frame.Id)
-                || !frame.Definition.Set.IsEmpty
-                || (frame.ExpireAtMs > namesExpireMs && !frame.Definition.Utf8Name.IsEmpty && !frame.IsKeptFailure))
+            if (!IsRemovable(frame, namesExpireMs))
                 continue;
-            var worth = frame.IsKeptFailure ? Worth.OldFailure
-                : frame.Definition.Utf8Name.IsEmpty ? Worth.Nameless
-                : Worth.Named;
+
+            // The heap gives out the task first that we would most like to keep, so the rank is negated.
+            var worth = WorthOf(frame);
             var rank = (-(int)worth, -frame.ExpireAtMs);
-            if ((bytes <= 0 && newestFirst.TryPeek(out _, out var last) && rank.CompareTo(last) <= 0)
-                || (!frame.IsKeptFailure && NeedsRepair(frame)) || MayComeBack(frame, nowMs))
+            var hasEnough = bytes <= 0;
+            if (hasEnough && newestFirst.TryPeek(out _, out var last) && rank.CompareTo(last) <= 0)
+                continue;
+
+            // These checks decode the record, so they come last.
+            if ((!frame.IsKeptFailure && NeedsRepair(frame)) || MayComeBack(frame, nowMs))
                 continue;
 
             var task = new Finished(
@@ -77,6 +80,8 @@ internal sealed class EarlySweep(
                 TaskOwners.ShardOf(frame.Id, tasks.Queues.Of(frame.Definition)), worth);
             newestFirst.Enqueue(task, rank);
             bytes -= task.Bytes;
+
+            // Drop the tasks that are no longer needed to free enough.
             while (bytes + newestFirst.Peek().Bytes <= 0)
                 bytes += newestFirst.Dequeue().Bytes;
         }
@@ -87,12 +92,33 @@ internal sealed class EarlySweep(
         return oldestFirst;
     }
 
+    private bool IsRemovable(in TaskFrame frame, long namesExpireMs)
+    {
+        var isFinished = frame.ExpireAtMs != 0 && !frame.IsRunning;
+        if (!isFinished || frame.HasFollowers || tasks.Debts.HasDebts(frame.Id) || !frame.Definition.Set.IsEmpty)
+            return false;
+        var hasRecentName = frame.ExpireAtMs > namesExpireMs && !frame.Definition.Utf8Name.IsEmpty;
+        return !hasRecentName || frame.IsKeptFailure;
+    }
+
+    private static Worth WorthOf(in TaskFrame frame)
+    {
+        if (frame.IsKeptFailure)
+            return Worth.OldFailure;
+        return frame.Definition.Utf8Name.IsEmpty ? Worth.Nameless : Worth.Named;
+    }
+
     private bool NeedsRepair(TaskFrame frame) =>
         frame.MayHaveFailed && tasks.AccountOf(frame.ToRecord(queue: null)).NextRepair is not null;
 
-    private bool MayComeBack(TaskFrame frame, long nowMs) =>
-        frame.Definition.Calendar is not null && frame.ToRecord(queue: null) is var task
-        && CalendarPlanner.Of(task, tasks.Calendars)?.MayBringBack(task, nowMs) == true;
+    /// <summary>Whether a change of its calendar could give the task another run.</summary>
+    private bool MayComeBack(TaskFrame frame, long nowMs)
+    {
+        if (frame.Definition.Calendar is null)
+            return false;
+        var task = frame.ToRecord(queue: null);
+        return CalendarPlanner.Of(task, tasks.Calendars) is { } calendar && calendar.MayBringBack(task, nowMs);
+    }
 
     /// <summary>What is lost with a finished task. The least comes first.</summary>
     private enum Worth

@@ -4,58 +4,59 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The limits of a named queue, for all its ready queues. Tasks are not claimed while they wait, so a paused queue
-/// loses no runs. One session owns all tasks of a queue, so it knows all that wait. Only for the thread of the timing
-/// loop.
+/// Says how many tasks of a named queue may be claimed now, by its rate and its max_concurrent, and divides these turns
+/// between retries and other runs. Tasks are not claimed while they wait, so a paused queue loses no runs. One session
+/// owns all tasks of a queue, so it knows all that wait. Only for the thread of the timing loop.
 /// </summary>
 internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider time)
 {
     /// <summary>While both kinds wait, retries get an eighth of the turns.</summary>
     private const int OthersPerRetry = 7;
 
+    // The tasks that are being claimed, and how many of them are retries.
     private int _turns;
     private int _retryTurns;
 
-    // The turns of others for which the retries have not had theirs yet.
+    // Each turn of another run adds one, and each turn of a retry takes seven away.
     private long _othersAhead;
 
-    // The task whose claim is being timed.
+    // The task whose claim is being timed. The limiter learns from it how slow the disk is.
     private (long Task, long Since)? _timed;
 
     public string Name => name;
 
     public int ReadyQueueCount { get; set; }
 
+    /// <summary>The due tasks in all ready queues of this queue.</summary>
     public int Due { get; set; }
 
     /// <summary>Its tasks that are being claimed, and its attempts that have not ended.</summary>
     public int UnderWay => _turns + limiter.Open;
 
+    /// <summary>Whether other runs have had so many turns that a retry is next.</summary>
     public bool OwesRetries => _othersAhead >= OthersPerRetry;
 
-    /// <summary>How many tasks the rate allows now.</summary>
-    /// <param name="queue">The queue as it is now.</param>
-    /// <param name="since">When this session became its owner.</param>
-    /// <param name="waitMs">When there will be more.</param>
-    public int Ready(TaskQueue queue, long since, out int waitMs) =>
-        limiter.Ready(queue.Limits.MaxPerSecond, since, _turns, Due, out waitMs);
+    /// <summary>How many tasks max_per_second allows now. The wait is the time until it allows more.</summary>
+    public int AllowedByRate(TaskQueue queue, long ownedSince, out int waitMs) =>
+        limiter.Ready(queue.Limits.MaxPerSecond, ownedSince, _turns, Due, out waitMs);
 
-    /// <summary>How many slots max_concurrent has left.</summary>
-    /// <param name="queue">The queue as it is now.</param>
-    /// <param name="isHeldByGone">Whether callbacks of tasks that have left the queue still hold slots.</param>
-    public int FreeSlots(TaskQueue queue, out bool isHeldByGone)
+    /// <summary>
+    /// How many slots max_concurrent has left, or int.MaxValue if there is no limit. Tasks that have left the queue can
+    /// still hold slots, until their requests end.
+    /// </summary>
+    public int FreeSlots(TaskQueue queue, out bool areHeldByFormerTasks)
     {
         var running = queue.Running;
         var open = limiter.Open;
-        isHeldByGone = open > running;
-        return queue.Limits.MaxConcurrent is > 0 and var most
-            ? (int)Math.Max(0, most - Math.Max(running, open) - _turns)
-            : int.MaxValue;
+        areHeldByFormerTasks = open > running;
+        var slots = queue.Limits.MaxConcurrent;
+        return slots > 0 ? (int)Math.Max(0, slots - Math.Max(running, open) - _turns) : int.MaxValue;
     }
 
-    /// <summary>How many turns the retries with a budget may have now.</summary>
-    /// <param name="queue">The queue as it is now.</param>
-    /// <param name="others">The ready queue of its other tasks, if there are any.</param>
+    /// <summary>
+    /// How many turns the retries may have now. After 21 turns of other runs, they get 3. If no other run is due, only
+    /// <see cref="RetrySlots"/> limits them. <paramref name="others"/> is the ready queue of the other runs.
+    /// </summary>
     public int ShareOfRetries(TaskQueue queue, ReadyQueue? others)
     {
         // Retries save up only for as many turns as others can get at once.
@@ -73,15 +74,24 @@ internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider
     public void BeginTurn(long id, ReadyKind kind)
     {
         _turns++;
-        _retryTurns += kind.UsesBudget() ? 1 : 0;
-        _othersAhead = kind.UsesBudget() ? Math.Max(0, _othersAhead - OthersPerRetry) : _othersAhead + 1;
+        if (kind.UsesBudget())
+        {
+            _retryTurns++;
+            _othersAhead = Math.Max(0, _othersAhead - OthersPerRetry);
+        }
+        else
+        {
+            _othersAhead++;
+        }
+
         _timed ??= (id, time.GetTimestamp());
     }
 
     public void EndTurn(long id, ReadyKind kind)
     {
         _turns--;
-        _retryTurns -= kind.UsesBudget() ? 1 : 0;
+        if (kind.UsesBudget())
+            _retryTurns--;
         if (_timed?.Task != id)
             return;
         limiter.ClaimTook(time.GetElapsedTime(_timed.Value.Since));

@@ -4,12 +4,13 @@ using XCron.Daemon.Platform.Timing;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The tasks that wait for the same endpoint or queue: a binary heap by time and id. Only <see cref="ReadyQueues"/>
-/// adds and removes tasks.
+/// The tasks that are due, or soon will be, and wait for the same endpoint or named queue. This is a binary heap by
+/// time and id. Only <see cref="ReadyQueues"/> adds and removes tasks.
 /// </summary>
 /// <remarks>
-/// A task is an entry of <see cref="WheelEntries"/>, and so takes the memory that its timer had, and four bytes here.
-/// Its Key is the complement of its id, Previous is the number of its ready queue, and Next is its index in the heap.
+/// A task is an entry of <see cref="WheelEntries"/>, so it reuses the memory of its timer, and takes four bytes here.
+/// In that entry, Key is the complement of the task's id, Previous is the number of its ready queue, and Next is its
+/// index in the heap.
 /// </remarks>
 internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
 {
@@ -22,7 +23,9 @@ internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
     /// <summary>Null unless the ready queue is of an endpoint.</summary>
     public Lane? Lane => lane;
 
-    /// <summary>Null unless it is of the kind <see cref="ReadyKind.Retry"/>.</summary>
+    /// <summary>
+    /// For the kind <see cref="ReadyKind.Retry"/>: the ready queues that share its budget. Else null.
+    /// </summary>
     public RetryReadyQueues? Group { get; init; }
 
     public int Count { get; private set; }
@@ -33,6 +36,7 @@ internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
     /// <summary>How many tasks have had their turn, and are being claimed.</summary>
     public int Turns { get; set; }
 
+    /// <summary>Whether it is in <see cref="ReadyQueues.Ring"/>.</summary>
     public bool IsInRing { get; set; }
 
     /// <summary>Null until its target has more runs than slots.</summary>
@@ -97,18 +101,19 @@ internal sealed class ReadyQueue(int number, ReadyKey key, Lane? lane)
 internal readonly record struct ReadyKey(
     QueueTurns? Queue, EndpointId Endpoint, bool NeedsSlot, ReadyKind Kind, int Failures = 0)
 {
-    /// <summary>The ready queue of a queue with limits. It has all its tasks but those that need a budget.</summary>
+    /// <summary>The ready queue of a named queue with limits. It has all runs that need no retry budget.</summary>
     public static ReadyKey OfQueue(QueueTurns queue, bool needsSlot) => new(queue, default, needsSlot, ReadyKind.Plain);
 }
 
 internal enum ReadyKind
 {
+    /// <summary>Everything that has no other kind.</summary>
     Plain,
 
     /// <summary>Retries of one-time tasks that count their attempts, or that a person has brought forward.</summary>
     PlainRetry,
 
-    /// <summary>With retry.for, like the following: first attempts.</summary>
+    /// <summary>First attempts of tasks with retry.for. The kinds below also belong to such tasks.</summary>
     First,
 
     /// <summary>Runs that have waited for a slot until their deadline. They fail.</summary>

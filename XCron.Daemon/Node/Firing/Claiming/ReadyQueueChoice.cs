@@ -10,7 +10,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Finds the ready queue of a task, and opens it if necessary. Only for the thread of the timing loop.
+/// Decides in which <see cref="ReadyQueue"/> a task waits for its next claim, and opens that if necessary. Only for the
+/// thread of the timing loop.
 /// </summary>
 internal sealed class ReadyQueueChoice(TurnOrder order)
 {
@@ -18,10 +19,6 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
     public long MaxReadyQueues { get; set; }
 
     /// <summary>What a task waits for whose next claim is at the given time.</summary>
-    /// <param name="task">The task.</param>
-    /// <param name="self">Its owner.</param>
-    /// <param name="needsSlot">See <see cref="ReadyKey.NeedsSlot"/>.</param>
-    /// <param name="atMs">The wall clock.</param>
     public static Wait WaitOf(TaskRecord task, OwnerSession self, bool needsSlot, long atMs)
     {
         if (task.Definition.Type != TaskType.OneShot)
@@ -29,7 +26,7 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
         if (RetryWindow.FindWaiting(task, self) is not { } run)
             return new(needsSlot && task.RetriesForTime ? ReadyKind.First : ReadyKind.Plain, needsSlot);
 
-        // The attempt of a lost owner has had its turn there.
+        // An attempt that a lost owner has claimed was already paid for there, and needs no budget again.
         var lane = run.State == RunState.Claimed ? LaneKind.Plain : Lane.KindOf(task, run, atMs);
         return lane switch
         {
@@ -83,22 +80,24 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
     private ReadyQueue? WithoutLane(ReadyQueues readyQueues, in ReadyKey key) =>
         readyQueues.Find(key) ?? readyQueues.TryOpen(key, lane: null, MaxReadyQueues);
 
-    private ReadyQueue? OfEndpoint(ReadyQueues readyQueues, EncodedDefinition definition, QueueTurns? queue, in Wait wait)
+    private ReadyQueue? OfEndpoint(
+        ReadyQueues readyQueues, EncodedDefinition definition, QueueTurns? queue, in Wait wait)
     {
         var endpoints = order.Endpoints;
         var key = new ReadyKey(queue, endpoints.IdOf(definition), wait.NeedsSlot, wait.Kind, wait.Failures);
         if (readyQueues.Find(key) is { } usual)
             return usual;
 
-        // The endpoint may be the shared one, which has another id. Only a new ready queue keeps its use of the
-        // endpoint.
+        // A target with too many paths gives us its shared endpoint. That has another id, so search again.
         var lane = endpoints.Use(key.Endpoint, definition, LaneOf(wait.Kind), queue?.Name ?? "");
         key = key with { Endpoint = lane.Endpoint.Id };
         var known = readyQueues.Find(key);
-        var opened = known is null ? readyQueues.TryOpen(key, lane, MaxReadyQueues) : null;
-        if (opened is null)
-            endpoints.Release(lane);
-        return known ?? opened;
+        if (known is null && readyQueues.TryOpen(key, lane, MaxReadyQueues) is { } opened)
+            return opened;
+
+        // Only a new ready queue keeps the lane in use.
+        endpoints.Release(lane);
+        return known;
     }
 
     /// <summary>The parts of a <see cref="ReadyKey"/> that depend on the state of a task.</summary>
@@ -107,7 +106,7 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
         public int Failures { get; init; }
 
         /// <summary>
-        /// When the task must go to another ready queue although it has not changed. The maximum for never.
+        /// When the task must go to another ready queue although it has not changed. long.MaxValue means never.
         /// </summary>
         public long UntilMs { get; init; } = long.MaxValue;
     }

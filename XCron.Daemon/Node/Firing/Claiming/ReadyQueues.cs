@@ -6,14 +6,14 @@ using XCron.Daemon.Platform.Timing;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The tasks that are due or will soon be, each in its ready queue. Times are those of the wheel. Only for the thread
-/// of the timing loop.
+/// All tasks of this session that are due or will soon be, each in its <see cref="ReadyQueue"/>. This opens and closes
+/// the ready queues, and counts their due tasks. Times are those of the wheel. Only for the thread of the timing loop.
 /// </summary>
 internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
 {
     private const int ManyReadyQueues = 1024;
 
-    // Invariant: each ready queue has tasks or turns. An index in the list is null if it is on the stack.
+    // Invariant: each ready queue has tasks, or tasks that are being claimed. _byNumber is null at free numbers.
     private readonly Dictionary<ReadyKey, ReadyQueue> _byKey = [];
     private readonly List<ReadyQueue?> _byNumber = [];
     private readonly Stack<int> _freeNumbers = [];
@@ -21,14 +21,14 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
     // By the key of their ready queues, with 0 failures. Invariant: none is empty.
     private readonly Dictionary<ReadyKey, RetryReadyQueues> _retryGroups = [];
 
-    // How many tasks of a ready queue become due in a millisecond that is still to come, and these in the order of
-    // time.
+    // How many tasks of a ready queue become due in each future millisecond. _comingOrder sorts them by time.
     private readonly Dictionary<(ReadyQueue ReadyQueue, long DueMs), int> _coming = [];
     private readonly PriorityQueue<ReadyQueue, long> _comingOrder = new();
     private long _nowMs;
 
     /// <summary>
-    /// Has each ready queue with due tasks once, in the order of their turns. It can have some others.
+    /// The order in which ready queues are served. Each one with due tasks is here once. One that has lost its due
+    /// tasks stays until it is visited.
     /// </summary>
     public Queue<ReadyQueue> Ring { get; } = [];
 
@@ -61,11 +61,9 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
     public int DueOf(in ReadyKey key) => Find(key)?.Due ?? 0;
 
     /// <summary>
-    /// Opens a ready queue, which must get a task at once. Null if there are this many ready queues already.
+    /// Opens a ready queue for a new key. It must get a task at once, and takes over the caller's use of the lane.
+    /// Returns null if there are already <paramref name="maxCount"/> ready queues.
     /// </summary>
-    /// <param name="key">No ready queue has it.</param>
-    /// <param name="lane">The ready queue takes over one use of its endpoint.</param>
-    /// <param name="maxCount">The limit.</param>
     public ReadyQueue? TryOpen(in ReadyKey key, Lane? lane, long maxCount)
     {
         if (_byKey.Count >= maxCount)
@@ -80,7 +78,9 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
         key.Queue?.ReadyQueueCount += 1;
         var ready = new ReadyQueue(number, key, lane) { Group = key.Kind == ReadyKind.Retry ? GroupOf(key) : null };
         ready.Group?.Add(ready);
-        return _byKey[key] = _byNumber[number] = ready;
+        _byNumber[number] = ready;
+        _byKey[key] = ready;
+        return ready;
     }
 
     /// <summary>Adds a task that is in no ready queue.</summary>
@@ -102,23 +102,22 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
     /// <summary>Removes a task, and returns its ready queue. Null if it is in none.</summary>
     public ReadyQueue? Remove(long id)
     {
-        if (Count == 0 || entries.Find(~id) is not (not WheelEntries.None and var handle))
+        var handle = Count == 0 ? WheelEntries.None : entries.Find(~id);
+        if (handle == WheelEntries.None)
             return null;
         var ready = ReadyQueueOf(handle);
         Remove(ready, handle);
         return ready;
     }
 
-    /// <summary>The ready queues are dropped, and use their endpoints no more.</summary>
+    /// <summary>Call this before all ready queues are dropped, so that their endpoints can be forgotten.</summary>
     public void ReleaseEndpoints()
     {
         foreach (var ready in _byKey.Values)
             Release(ready);
     }
 
-    /// <summary>
-    /// Removes the matching tasks that are not in the ready queue of a queue. This checks every entry.
-    /// </summary>
+    /// <summary>Removes the matching tasks, except those of named queues. This checks every entry.</summary>
     public void RemoveAll(Func<long, bool> isRemoved)
     {
         List<long> keys = [];
@@ -163,7 +162,8 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
 
     private void Remove(ReadyQueue ready, int handle)
     {
-        if (entries[handle].DueMs is var dueMs && dueMs <= _nowMs)
+        var dueMs = entries[handle].DueMs;
+        if (dueMs <= _nowMs)
             AddDue(ready, -1);
         else
             _coming[(ready, dueMs)]--;
@@ -199,10 +199,12 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
         ready.Group?.Due += count;
         ready.Key.Queue?.Due += count;
         DueCount += count;
-        QueuedCount += ready.Key.Endpoint == default ? count : 0;
+        var isOfQueueWithLimits = ready.Key.Endpoint == default;
+        if (isOfQueueWithLimits)
+            QueuedCount += count;
         if (ready.Due == 0)
             ready.Window?.HeldSinceMs = 0;
-        if (ready is not { Due: > 0, IsInRing: false })
+        if (ready.Due <= 0 || ready.IsInRing)
             return;
         ready.IsInRing = true;
         Ring.Enqueue(ready);

@@ -3,9 +3,10 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Remembers when this process last had reason to think that workers could not report: at its start, and after it had
-/// no majority, was paused, saw its clock jump, could not write a report, or applied an import. Only the owner of a
-/// task lets its long jobs expire, and every outage of the cluster is one of these for the owner. Thread-safe.
+/// A long job must not fail for its silence while its worker could not report. So this remembers when the last possible
+/// outage ended: at the start of this process, and after it had no majority, was paused, saw its clock jump, could not
+/// write a report, or applied an import. Only the owner of a task lets its long jobs expire, and the owner notices
+/// every outage of the cluster in one of these ways. Thread-safe.
 /// </summary>
 internal sealed class ReportOutage(TimeProvider time)
 {

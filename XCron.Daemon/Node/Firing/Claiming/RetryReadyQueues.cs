@@ -1,9 +1,9 @@
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The retries that wait for one budget, in a ready queue for each number of failed attempts. The runs with the fewest
-/// go first, because they are the most likely to succeed. Among them chance decides, because bad items often stand
-/// together. Only for the thread of the timing loop.
+/// Chooses the next of the retries that wait for one budget. There is a ready queue for each number of failed attempts.
+/// The runs with the fewest failures go first, because they are the most likely to succeed. Among them chance decides,
+/// because bad items are often next to each other. Only for the thread of the timing loop.
 /// </summary>
 internal sealed class RetryReadyQueues
 {
@@ -22,7 +22,7 @@ internal sealed class RetryReadyQueues
     public int Due { get; set; }
 
     /// <summary>
-    /// The ready queue with the fewest failures that has a due run. It takes the turns of all in the ring.
+    /// The ready queue with the fewest failures that has a due run. It acts for the whole group in the ring.
     /// </summary>
     public ReadyQueue? Front => _readyQueues.Find(static ready => ready.Due > 0);
 
@@ -34,11 +34,12 @@ internal sealed class RetryReadyQueues
 
     public void Remove(ReadyQueue ready) => _readyQueues.Remove(ready);
 
-    /// <summary>Returns where the run stands that has the next turn. A run must be due.</summary>
+    /// <summary>Returns the ready queue and the index of the run that has the next turn. A run must be due.</summary>
     public (ReadyQueue ReadyQueue, int Index) TakeTurn(ReadyQueues readyQueues, Random random)
     {
         var next = Front!;
-        if (++_turns % TurnsPerOldest != 0)
+        _turns++;
+        if (_turns % TurnsPerOldest != 0)
             return (next, readyQueues.DrawDue(next, random));
         foreach (var ready in _readyQueues)
         {

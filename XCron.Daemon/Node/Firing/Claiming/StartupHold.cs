@@ -4,9 +4,10 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// A process that starts and finds runs long overdue cannot tell a long outage from a clock that is ahead until NTP
-/// sets it. So it claims nothing in its first seconds. After a real outage, these add little. With a wrong clock, they
-/// keep runs from being early and periodic tasks from pausing. Only for the thread of the timing loop.
+/// Holds all claims back for the first seconds of a process that finds runs long overdue. The cause can be a long
+/// outage, or a clock that is ahead until NTP sets it. After a real outage, a few more seconds do no harm. With a wrong
+/// clock, the wait keeps runs from being sent early, and periodic tasks from falling silent afterwards. Only for the
+/// thread of the timing loop.
 /// </summary>
 internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProvider time, ILogger logger)
 {
@@ -17,7 +18,7 @@ internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProv
     private long _firstMissedMs = long.MaxValue;
 
     /// <summary>
-    /// The earliest time of a run that was overdue when its task was read, although nothing held it back. The maximum
+    /// The earliest time of a run that was overdue when its task was read, although nothing held it back. long.MaxValue
     /// if there was none. The applier reads this too.
     /// </summary>
     public long FirstMissedMs => Volatile.Read(ref _firstMissedMs);
@@ -37,10 +38,7 @@ internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProv
         if (!isFirstMissed && !showsOutage)
             return;
 
-        // These can be overdue without an outage.
-        if (task.Phase != TaskPhase.Scheduled || task.IsRunning || queue is { Limits.AreNone: false }
-            || (task.Definition.IsInOrder
-                && tasks.Order.HoldOf(task.ToRecord(queue), task.NextDueMs) is not null))
+        if (IsHeldBack(task, queue))
             return;
 
         if (isFirstMissed)
@@ -48,5 +46,13 @@ internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProv
         _hasSeenOutage |= showsOutage;
         if (showsOutage && Lasts)
             logger.OutageInDoubt((nowMs - task.NextRunMs) / 1000, patience.TotalSeconds);
+    }
+
+    /// <summary>Whether a task can be overdue without an outage.</summary>
+    private bool IsHeldBack(in TaskFrame task, TaskQueue? queue)
+    {
+        if (task.Phase != TaskPhase.Scheduled || task.IsRunning || queue is { Limits.AreNone: false })
+            return true;
+        return task.Definition.IsInOrder && tasks.Order.HoldOf(task.ToRecord(queue), task.NextDueMs) is not null;
     }
 }

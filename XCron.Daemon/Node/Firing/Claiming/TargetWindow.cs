@@ -1,14 +1,14 @@
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// How many runs of one target may be claimed and not yet ended. At first these are twice its slots, so a target that
-/// hangs gets no more. If the target runs short of attempts before the next claims are written, the window grows. It
-/// ends with its ready queue. Only for the thread of the timing loop.
+/// Limits how many runs of one ready queue may be claimed and not yet ended. At first the window is twice the slots of
+/// the target, so a target that hangs gets no more. If the target runs short of attempts before the next claims are
+/// written, the window grows. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
 /// Large windows make large commands, which are cheaper. But if the processor is busy, they wait to be applied, and
-/// every other claim waits behind them. So while other ready queues have tasks, the window is only as large as the
-/// fastest of its writes needs, like that of TCP Vegas.
+/// every other claim waits behind them. So while other ready queues have tasks, the window is only as large as its
+/// fastest write of claims requires, as in TCP Vegas.
 /// </remarks>
 internal sealed class TargetWindow(int slots)
 {
@@ -23,6 +23,8 @@ internal sealed class TargetWindow(int slots)
 
     private int _size = 2 * slots;
     private bool _isFull;
+
+    // The shortest recent time from a turn to the end of its claim.
     private long _fastestMs = MaxSize;
     private long _fastestUntilMs;
 
@@ -46,7 +48,10 @@ internal sealed class TargetWindow(int slots)
         }
     }
 
-    /// <summary>Returns how many tasks may have their turn now.</summary>
+    /// <summary>
+    /// Returns how many tasks may have their turn now. With 64 slots, the first call allows 128. Further calls allow
+    /// none until only 64 are left. If the target had free slots meanwhile, the window then grows.
+    /// </summary>
     /// <param name="wanted">At most this many.</param>
     /// <param name="open">The attempts that wait or are in progress.</param>
     /// <param name="turns">The tasks that are being claimed.</param>
@@ -54,17 +59,23 @@ internal sealed class TargetWindow(int slots)
     /// <param name="nowMs">The wall clock.</param>
     public int Take(int wanted, int open, int turns, bool isAlone, long nowMs)
     {
-        var free = _size - open - turns;
-        var ranShort = open - _returned < slots;
+        // The attempts that have only just been granted could not keep the target busy.
+        var hadFreeSlots = open - _returned < slots;
         _returned = 0;
-        if (_isFull && HeldSinceMs == 0 && open > turns)
-            HeldSinceMs = nowMs;
-        if (_isFull && open + turns > LowMark)
-            return 0;
-        if (_isFull && ranShort)
-            _size += Growth * free;
-        _size = (int)Math.Min(_size, (2 * slots) + Math.Min(MaxSize, isAlone ? MaxSize : RunsPerMs * _fastestMs));
-        free = Math.Max(0, _size - open - turns);
+        if (_isFull)
+        {
+            var waitsForTarget = open > turns;
+            if (waitsForTarget && HeldSinceMs == 0)
+                HeldSinceMs = nowMs;
+            if (open + turns > LowMark)
+                return 0;
+            if (hadFreeSlots)
+                _size += Growth * (_size - open - turns);
+        }
+
+        var maxGrowth = isAlone ? MaxSize : Math.Min(MaxSize, RunsPerMs * _fastestMs);
+        _size = (int)Math.Min(_size, (2 * slots) + maxGrowth);
+        var free = Math.Max(0, _size - open - turns);
         _isFull = wanted >= free;
         return Math.Min(wanted, free);
     }

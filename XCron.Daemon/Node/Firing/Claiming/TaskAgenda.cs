@@ -12,7 +12,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Owns the state of each task of this session until its claim. Only for the thread of the timing loop.
+/// Keeps each task of this session on the timing wheel or in its ready queue, until it is claimed. Only for the thread
+/// of the timing loop.
 /// </summary>
 /// <remarks>
 /// A task is in one of these states. None of them is stored: after a crash, the next owner reads the tasks again.
@@ -25,7 +26,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// <item><term>Claiming</term> It has had its turn. Only <see cref="Release"/> ends this.</item>
 /// <item><term>Deferred</term> It is due, but its claim has changed nothing. It is on the wheel for another try.</item>
 /// </list>
-/// From every state but Claiming, a change or a timer leads to <see cref="Arm"/>, which looks only at the record.
+/// From every state but Claiming, a change or a timer leads to <see cref="Arm"/>, which reads only the record.
 /// </remarks>
 internal sealed class TaskAgenda
 {
@@ -39,6 +40,8 @@ internal sealed class TaskAgenda
 
     private const int WheelStepsInOneTurn = 2048;
     private const int WokenInOneTurn = 128;
+
+    /// <summary>The wake time of a task that has something to do at once. A wake time of 0 means never.</summary>
     private const long AtOnce = 1;
 
     private readonly ITaskReader _tasks;
@@ -51,7 +54,7 @@ internal sealed class TaskAgenda
     private readonly bool[] _owned = new bool[ShardId.Count];
     private readonly Dictionary<long, Claiming> _claiming = [];
 
-    // Since when the deferred tasks are due whose claims were not written.
+    // The deferred tasks whose claims were not written, each with the time since when it is due.
     private readonly Dictionary<long, long> _refused = [];
     private readonly List<long> _expired = [];
     private readonly Waiters _waiters = new();
@@ -133,8 +136,7 @@ internal sealed class TaskAgenda
         _refused.Clear();
     }
 
-    /// <param name="id">A task that has changed, or was read from the state.</param>
-    /// <param name="record">Null if it is deleted.</param>
+    /// <summary>A task has changed, or was read from the state. The record is null if it was deleted.</summary>
     public void Change(long id, TaskRecord? record)
     {
         if (Leave(id, record) && record is not null && Owns(record.Id, record.Queue))
@@ -159,13 +161,16 @@ internal sealed class TaskAgenda
         // With if_past, a task is not overdue for the time before its create. In a queue it keeps its position.
         if (wakeMs != 0 && queue is null)
             wakeMs = Math.Max(wakeMs, Math.Min(task.CreateTimeMs, _nowMs));
-        if (!Leave(task.Id.Value, latest: null) || !Owns(task.Id, queue) || TryPutOff(task.Id.Value, wakeMs))
+        var id = task.Id.Value;
+        if (!Leave(id, latest: null) || !Owns(task.Id, queue) || TryPutOff(id, wakeMs))
             return;
+
+        // With retry.for and a deadline, the task also needs a timer, which only Arm sets.
         var kind = task.Definition.RetryForMs == 0 ? ReadyKind.Plain : ReadyKind.First;
         if (kind == ReadyKind.First && task.Definition.DeadlineMs != 0)
             Arm(task.ToRecord(queue), _nowMs);
         else
-            Enter(task.Id.Value, _choice.Find(_readyQueues, task.Definition, queue, new(kind, NeedsSlot: true)), wakeMs);
+            Enter(id, _choice.Find(_readyQueues, task.Definition, queue, new(kind, NeedsSlot: true)), wakeMs);
     }
 
     /// <summary>A task returns from claiming, whatever the result was.</summary>
@@ -174,23 +179,21 @@ internal sealed class TaskAgenda
         var id = release.Task;
         if (!_claiming.Remove(id, out var claiming))
             return;
-        claiming.ReadyQueue.Key.Queue?.EndTurn(id, claiming.ReadyQueue.Key.Kind);
-        CountTurn(claiming.ReadyQueue, id, isClaiming: false);
-        claiming.ReadyQueue.Window?.Returned(claiming.TurnMs, _wheelMs);
-        if (claiming.ReadyQueues == _readyQueues)
-            _readyQueues.EndTurn(claiming.ReadyQueue);
-        if ((claiming.Latest ?? _tasks.Find(new TaskId(id))) is not { } record || !Owns(record.Id, record.Queue))
+        EndTurn(id, claiming);
+        var record = claiming.Latest ?? _tasks.Find(new TaskId(id));
+        if (record is null || !Owns(record.Id, record.Queue))
             return;
 
         var wakeMs = WakeAtMs(record, out var expiryMs);
-        if (wakeMs == 0 || wakeMs > _nowMs || record.Revision != release.Revision)
+        var isStillDue = wakeMs != 0 && wakeMs <= _nowMs;
+        if (!isStillDue || record.Revision != release.Revision)
         {
             Arm(record, _nowMs);
             return;
         }
 
-        // The claim was not applied, is not applied on this node yet, or was not necessary. A change would arm the task
-        // at once. This is in case none comes.
+        // The claim was not applied, is not applied on this node yet, or was not necessary. A change of the record
+        // would arm the task at once. This timer is for the case that no change comes.
         var againMs = expiryMs > _nowMs ? Math.Min(release.NotBeforeMs, expiryMs) : release.NotBeforeMs;
         _wheel.Set(id, _clock.OfWall(Math.Max(againMs, _nowMs + 1)));
         if (!release.IsWaiting)
@@ -227,15 +230,23 @@ internal sealed class TaskAgenda
     public long OldestOverdueMs()
     {
         var oldestMs = _refused.Values.Append(_nowMs).Min();
-        var claiming = _claiming.Values.Select(static one => (one.ReadyQueue, one.SinceMs));
-        foreach (var (ready, sinceMs) in DueReadyQueues().Where(static one => one.ReadyQueue.Key.Queue is null).Concat(claiming))
-            oldestMs = sinceMs < oldestMs && ready.Key.Kind.CanBeLate() ? sinceMs : oldestMs;
+        foreach (var ready in _readyQueues.Ring)
+        {
+            if (ready.Due > 0 && ready.Key.Queue is null && ready.Key.Kind.CanBeLate())
+                oldestMs = Math.Min(oldestMs, WallOf(_readyQueues.FirstOf(ready).DueMs));
+        }
+
+        foreach (var claiming in _claiming.Values)
+        {
+            if (claiming.ReadyQueue.Key.Kind.CanBeLate())
+                oldestMs = Math.Min(oldestMs, claiming.SinceMs);
+        }
+
         return _nowMs - oldestMs;
     }
 
-    /// <summary>The ready queues that have due tasks, each with the due time of its first, by the wall clock.</summary>
-    private IEnumerable<(ReadyQueue ReadyQueue, long DueMs)> DueReadyQueues() =>
-        from ready in _readyQueues.Ring where ready.Due > 0 select (ready, _readyQueues.FirstOf(ready).DueMs + _nowMs - _wheelMs);
+    /// <summary>Converts a time of the wheel, which never goes back, to the wall clock.</summary>
+    private long WallOf(long wheelMs) => wheelMs + _nowMs - _wheelMs;
 
     private DueTask BeginTurn(ReadyQueue ready)
     {
@@ -243,15 +254,29 @@ internal sealed class TaskAgenda
         if (ready.Group is { } retries)
             (ready, index) = retries.TakeTurn(_readyQueues, _random);
         var heldMs = ready.Window?.HeldSinceMs ?? 0;
-        var (id, dueMs) = _readyQueues.BeginTurn(ready, index);
-        dueMs += _nowMs - _wheelMs;
+        var (id, wheelDueMs) = _readyQueues.BeginTurn(ready, index);
+        var dueMs = WallOf(wheelDueMs);
         ready.Key.Queue?.BeginTurn(id, ready.Key.Kind);
         CountTurn(ready, id, isClaiming: true);
         _wheel.Cancel(id);
 
         // While its queue held a task back, the task was not overdue.
-        _claiming.Add(id, new Claiming(_readyQueues, ready, _wheelMs, ready.Key.Queue is null ? dueMs : _nowMs));
-        return new DueTask(id, heldMs == 0 ? 0 : Math.Max(heldMs, dueMs), ready.Key.Kind == ReadyKind.TooLate);
+        var overdueSinceMs = ready.Key.Queue is null ? dueMs : _nowMs;
+        _claiming.Add(id, new Claiming(_readyQueues, ready, _wheelMs, overdueSinceMs));
+        var heldSinceMs = heldMs == 0 ? 0 : Math.Max(heldMs, dueMs);
+        return new DueTask(id, heldSinceMs, IsTooLate: ready.Key.Kind == ReadyKind.TooLate);
+    }
+
+    private void EndTurn(long id, in Claiming claiming)
+    {
+        var ready = claiming.ReadyQueue;
+        ready.Key.Queue?.EndTurn(id, ready.Key.Kind);
+        CountTurn(ready, id, isClaiming: false);
+        ready.Window?.Returned(claiming.TurnMs, _wheelMs);
+
+        // Clear may have replaced all ready queues during the claim.
+        if (claiming.ReadyQueues == _readyQueues)
+            _readyQueues.EndTurn(ready);
     }
 
     private void CountTurn(ReadyQueue ready, long id, bool isClaiming)
@@ -277,7 +302,8 @@ internal sealed class TaskAgenda
         return true;
     }
 
-    /// <param name="task">An idle task of this session.</param>
+    /// <summary>Puts an idle task of this session on the wheel, or into its ready queue if its time is near.</summary>
+    /// <param name="task">The current record.</param>
     /// <param name="sinceMs">Since when it is due, if it has something to do at once.</param>
     /// <param name="hasWaited">Whether it has retry.for, and has waited in a ready queue for its first attempt.</param>
     private void Arm(TaskRecord task, long sinceMs, bool hasWaited = false)
@@ -287,32 +313,43 @@ internal sealed class TaskAgenda
         if (TryPutOff(id, wakeMs))
             return;
 
-        // A task waits for nothing to be finished, removed or planned again, to skip a dismissed time, or if
-        // a long job or its retries expire.
         var dueMs = wakeMs == AtOnce ? sinceMs : wakeMs;
-        if (task is { Runs.IsEmpty: true } and ({ IsFinished: true } or { IsFollower: true }) || IsOutdated(task)
-            || expiryMs <= Math.Max(wakeMs, _nowMs)
-            || (task.Ordering.DismissalStopsSending && task.Skips(task.NextDueMs)
-                && task.NextRunMs <= Math.Max(wakeMs, _nowMs)))
+        var claimMs = Math.Max(wakeMs, _nowMs);
+        if (IsBookkeeping(task, claimMs, expiryMs))
         {
-            var endKind = hasWaited ? ReadyKind.TooLate : ReadyKind.Plain;
-            dueMs = task.RetriesForTime && expiryMs <= _nowMs ? sinceMs : dueMs;
-            Enter(id, _choice.Find(_readyQueues, task.Definition, queue: null, new(endKind, NeedsSlot: false)), dueMs);
+            if (task.RetriesForTime && expiryMs <= _nowMs)
+                dueMs = sinceMs;
+            var kind = hasWaited ? ReadyKind.TooLate : ReadyKind.Plain;
+            Enter(id, _choice.Find(_readyQueues, task.Definition, queue: null, new(kind, NeedsSlot: false)), dueMs);
             return;
         }
 
-        // Retries with a budget are in the order of their own waits.
-        var wait = ReadyQueueChoice.WaitOf(task, _self, NeedsSlot(task), Math.Max(wakeMs, _nowMs));
+        // Retries with a budget are sorted by the ends of their own waits, also in a named queue.
+        var wait = ReadyQueueChoice.WaitOf(task, _self, NeedsSlot(task), claimMs);
         if (task.Queue is not null && wakeMs <= _nowMs && !wait.Kind.UsesBudget())
             dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
+        var hasEntered = Enter(id, _choice.Find(_readyQueues, task.Definition, task.Queue, wait), dueMs);
         var timerMs = Math.Min(expiryMs, wait.UntilMs);
-        if (Enter(id, _choice.Find(_readyQueues, task.Definition, task.Queue, wait), dueMs) && timerMs != long.MaxValue)
+        if (hasEntered && timerMs != long.MaxValue)
             _wheel.Set(id, _clock.OfWall(timerMs));
     }
 
-    /// <summary>Leaves a task idle or arms it, unless its time is near.</summary>
+    /// <summary>
+    /// Whether the next claim sends nothing, and so waits neither for a slot nor for the task's queue. Such a claim
+    /// finishes or removes the task, plans it again, ends an expired long job or retry.for, or skips a dismissed time.
+    /// </summary>
+    private bool IsBookkeeping(TaskRecord task, long claimMs, long expiryMs)
+    {
+        var endsTask = task.Runs.IsEmpty && (task.IsFinished || task.IsFollower);
+        if (endsTask || IsOutdated(task) || expiryMs <= claimMs)
+            return true;
+        return task.Ordering.DismissalStopsSending && task.Skips(task.NextDueMs) && task.NextRunMs <= claimMs;
+    }
+
+    /// <summary>Leaves a task idle, or puts it on the wheel. Returns false if its time is too near for that.</summary>
     private bool TryPutOff(long id, long wakeMs)
     {
+        // The mask rounds down to a multiple of SortTogetherMs, which is a power of two.
         var sortMs = (wakeMs - SortAheadMs) & -SortTogetherMs;
         if (sortMs > _nowMs)
             _wheel.Set(id, _clock.OfWall(sortMs));
@@ -336,13 +373,17 @@ internal sealed class TaskAgenda
     {
         var dueMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs;
         foreach (var run in task.Runs)
-            dueMs = run.State == RunState.GivenBack ? run.NotBeforeMs : dueMs;
+        {
+            if (run.State == RunState.GivenBack)
+                dueMs = run.NotBeforeMs;
+        }
+
         return dueMs;
     }
 
     /// <summary>
-    /// A task must not wait for the slot of its own attempt, to take it over from a lost owner or to skip a due time
-    /// that overlaps it.
+    /// Whether the next claim must wait for a free slot. It must not if it takes over an attempt from a lost owner, or
+    /// skips a due time that overlaps a run. It would then wait for the slot of its own task.
     /// </summary>
     private bool NeedsSlot(TaskRecord task)
     {
@@ -362,20 +403,33 @@ internal sealed class TaskAgenda
         return needsSlot;
     }
 
+    /// <summary>
+    /// When the task needs its next claim, or 0 for never. The expiry is when a long job of the task or its retry.for
+    /// ends, or long.MaxValue.
+    /// </summary>
     private long WakeAtMs(TaskRecord task, out long expiryMs)
     {
-        var wakeMs = IsOutdated(task) ? AtOnce
-            : task.IsWatched ? _tasks.Order.WakeAtMs(task, _self, _noteWait)
-            : task.WakeAtMs(_self);
+        var workMs = NextWorkMs(task);
         expiryMs = Math.Min(_outage.ExpiryOf(task), RetryWindow.EndMs(task, _self, _tasks.Version));
-        return expiryMs == long.MaxValue || (wakeMs != 0 && wakeMs < expiryMs) ? wakeMs : expiryMs;
+        if (expiryMs == long.MaxValue)
+            return workMs;
+        return workMs == 0 ? expiryMs : Math.Min(workMs, expiryMs);
     }
 
+    private long NextWorkMs(TaskRecord task)
+    {
+        if (IsOutdated(task))
+            return AtOnce;
+        return task.IsWatched ? _tasks.Order.WakeAtMs(task, _self, _noteWait) : task.WakeAtMs(_self);
+    }
+
+    /// <summary>Whether the calendar of the task has changed since the task was planned.</summary>
     private bool IsOutdated(TaskRecord task) => task.Plan is not null && _tasks.Calendars.IsOutdated(task);
 
-    /// <param name="ReadyQueues">Those to which the ready queue belongs. They may have been dropped since.</param>
-    /// <param name="ReadyQueue">In which it has had its turn.</param>
-    /// <param name="TurnMs">When that was, by the clock of the wheel.</param>
+    /// <summary>A task that is being claimed.</summary>
+    /// <param name="ReadyQueues">All ready queues at the time of its turn. They may have been dropped since.</param>
+    /// <param name="ReadyQueue">The ready queue that it came from.</param>
+    /// <param name="TurnMs">The time of its turn, by the clock of the wheel.</param>
     /// <param name="SinceMs">Since when it is overdue.</param>
     private record struct Claiming(ReadyQueues ReadyQueues, ReadyQueue ReadyQueue, long TurnMs, long SinceMs)
     {

@@ -46,7 +46,8 @@ internal sealed class TimingInbox(OwnerSession self) : ICapacityListener, IDispo
         {
             // The loop marks a new shard here before it reads the shard's tasks. So if a change is ignored here, it was
             // applied before that read. The same is true for a reload.
-            if ((shard is { } owner && !_owned[owner.Value]) || _filling.Reload)
+            var isOfOtherSession = shard is { } known && !_owned[known.Value];
+            if (isOfOtherSession || _filling.Reload)
                 return;
             _filling.RecordBytes += record?.EstimateBytes() ?? 0;
             _filling.Tasks[id.Value] = _filling.RecordBytes <= MaxRecordBytes ? record : null;
@@ -152,8 +153,9 @@ internal sealed class TimingInbox(OwnerSession self) : ICapacityListener, IDispo
         {
             _sleepUntilMs = wakeMs;
             _wakesOnChange = wakesOnChange;
-            return !_filling.IsUrgent && _filling.EarliestMs >= wakeMs
-                && _filling.Tasks.Count < (wakesOnChange ? 1 : ManyTasks);
+            var hasEarlierTask = _filling.EarliestMs < wakeMs;
+            var hasEnoughChanges = _filling.Tasks.Count >= (wakesOnChange ? 1 : ManyTasks);
+            return !_filling.IsUrgent && !hasEarlierTask && !hasEnoughChanges;
         }
     }
 

@@ -42,6 +42,8 @@ internal sealed class TimingLoop(
     private readonly TurnOrder _order = new(tasks, self, load, options, time);
     private readonly BusyTargets _busy = new(tasks, options);
     private readonly StartupHold _startupHold = new(options.ClockPatience, tasks, time, logger);
+
+    // A new shard is read twice: first only the tasks that are due soon, and then all.
     private readonly UnreadShards _unreadSoon = new();
     private readonly UnreadShards _unread = new();
     private readonly List<DueTask> _handedOut = [];
@@ -49,6 +51,8 @@ internal sealed class TimingLoop(
     private TimingChanges _spare = new();
     private long _nowMs;
     private long _nextTurnMs = long.MaxValue;
+
+    // How many replacements of the whole state, as by a snapshot, the loop has taken from its inbox.
     private int _replacedTaken;
 
     // Written by the loop, and read for metrics.
@@ -57,7 +61,7 @@ internal sealed class TimingLoop(
     private long _oldestOverdueMs;
     private int _replacedDone;
     private long _lastTurn = time.GetTimestamp();
-    private long _lastWalk = time.GetTimestamp();
+    private long _lastOldestSearch = time.GetTimestamp();
     private long _lastReport = time.GetTimestamp();
 
     /// <summary>
@@ -109,13 +113,13 @@ internal sealed class TimingLoop(
         if (setBackMs >= ClaimGaps.LeastMs)
             Rewind?.ClockSetBack(_nowMs + setBackMs);
 
-        TakeIn();
+        TakeChanges();
         LoadSome();
         Agenda.TakeWoken();
         Agenda.TakeExpired();
         var turnsMs = _startupHold.Lasts ? MaxSleepMs : GiveTurns();
         ReportWaits();
-        ShowFigures();
+        PublishFigures();
         if (_unread.Next is not null || Agenda.WaitMs <= 0)
             return 0;
 
@@ -125,7 +129,7 @@ internal sealed class TimingLoop(
         return inbox.TrySleepUntil(_nextTurnMs, _order.WaitsForSlots) ? sleepMs : 0;
     }
 
-    /// <summary>Returns the milliseconds until there are more.</summary>
+    /// <summary>Passes tasks on to be claimed. Returns the milliseconds until more can have their turn.</summary>
     private int GiveTurns()
     {
         Agenda.GiveTurns(due.Count, _handedOut);
@@ -135,7 +139,7 @@ internal sealed class TimingLoop(
         return _order.WaitMs;
     }
 
-    private void TakeIn()
+    private void TakeChanges()
     {
         var changes = inbox.Swap(_spare);
         foreach (var (id, record) in changes.Tasks)
@@ -164,6 +168,7 @@ internal sealed class TimingLoop(
             Zones.Check(record.Id, record.Definition, record.IsFinished);
     }
 
+    /// <summary>Follows a change of the owners: forgets lost shards, and marks gained shards to be read.</summary>
     private void TakeOwners()
     {
         var owners = tasks.Ownership.Owners;
@@ -230,6 +235,8 @@ internal sealed class TimingLoop(
     {
         var copied = tasks.CopyFrames(cursor.Shard, cursor.After, _frames, dueByMs);
         cursor.IsAtEnd = copied == 0;
+
+        // A negative result is the complement of the size that the next frame needs.
         if (copied < 0)
             _frames = new byte[~copied];
 
@@ -269,6 +276,7 @@ internal sealed class TimingLoop(
         }
     }
 
+    /// <summary>Once a second, adds to the next claims what waits for named queues and for busy targets.</summary>
     private void ReportWaits()
     {
         if (time.GetElapsedTime(_lastReport).TotalMilliseconds < MaxSleepMs)
@@ -281,15 +289,17 @@ internal sealed class TimingLoop(
             due.SetTargetWaits(notes);
     }
 
-    private void ShowFigures()
+    private void PublishFigures()
     {
         Volatile.Write(ref _armedCount, Agenda.ArmedCount);
         load.OverdueTasks = Agenda.OverdueCount;
         Volatile.Write(ref _waitingCount, Agenda.QueuedCount);
         Volatile.Write(ref _lastTurn, time.GetTimestamp());
-        if (Agenda.OverdueCount > 0 && time.GetElapsedTime(_lastWalk).TotalMilliseconds < MaxSleepMs)
+
+        // The search for the oldest task visits every ready queue, so it runs only once a second.
+        if (Agenda.OverdueCount > 0 && time.GetElapsedTime(_lastOldestSearch).TotalMilliseconds < MaxSleepMs)
             return;
-        _lastWalk = time.GetTimestamp();
+        _lastOldestSearch = time.GetTimestamp();
         Volatile.Write(ref _oldestOverdueMs, Agenda.OverdueCount == 0 ? 0 : Agenda.OldestOverdueMs());
     }
 }

@@ -7,13 +7,14 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// Lets the ready queues take turns. Each hands out what its queue and its budget allow, and only a little more than
-/// its endpoint can take. Only for the thread of the timing loop.
+/// Decides how many tasks of each <see cref="ReadyQueue"/> are claimed next. A task that is handed out to be claimed
+/// has its <i>turn</i>. A ready queue hands out what its named queue and its retry budget allow, and only a little more
+/// than its endpoint can take. Only for the thread of the timing loop.
 /// </summary>
 /// <remarks>
-/// No ready queue starves, because a ready queue goes to the back after its turn. Long ready queues fill only half of
-/// the next command, and leave the rest to short ones. Only retries stay in front, until they have had their share of
-/// their queue.
+/// The ready queues are served round robin, so none starves. Long ones fill only half of the next command, and leave
+/// the rest to short ones. Retries stay ahead of the served ready queues until they have had their share of their named
+/// queue.
 /// </remarks>
 internal sealed class TurnOrder(
     ITaskReader tasks, OwnerSession self, FiringLoad load, FiringOptions options, TimeProvider time)
@@ -21,23 +22,25 @@ internal sealed class TurnOrder(
     /// <summary>Nothing wakes the loop when memory is freed or the callback of a deleted task ends.</summary>
     private const int PollMs = 20;
 
-    /// <summary>
-    /// A ready queue may always have this many tasks in claims, whatever the long ready queues have taken.
-    /// </summary>
+    /// <summary>A ready queue may always have this many tasks in claims, whatever others have taken.</summary>
     private const int Few = 16;
 
     /// <summary>Nothing wakes the loop when first attempts make room, or a second allows more last attempts.</summary>
     private const int RetriesPollMs = 50;
 
-    /// <summary>This part of the window of retries is about an eighth of their host's slots.</summary>
+    /// <summary>
+    /// Retries in a queue with limits keep 1/14 of their window, about an eighth of the host's slots.
+    /// </summary>
     private const int SharesPerWindow = 14;
 
     private readonly Dictionary<string, QueueTurns> _queues = new(StringComparer.Ordinal);
+
+    // The ready queues that were served in this round. Those that got few turns go first in the next round.
     private readonly List<ReadyQueue> _gotFew = [];
     private readonly List<ReadyQueue> _gotMany = [];
 
     // When this session became the owner of each shard. The rate of its queues is measured from then on.
-    private readonly long[] _since = new long[ShardId.Count];
+    private readonly long[] _ownedSince = new long[ShardId.Count];
 
     /// <summary>When <see cref="Give"/> has more to hand out, unless something wakes the loop before.</summary>
     public int WaitMs { get; private set; }
@@ -50,16 +53,19 @@ internal sealed class TurnOrder(
     /// <inheritdoc cref="FiringOptions.ExpectsHttps"/>
     public void ExpectHttps() => options.ExpectsHttps();
 
-    public void Gained(ShardId shard) => _since[shard.Value] = time.GetTimestamp();
+    public void Gained(ShardId shard) => _ownedSince[shard.Value] = time.GetTimestamp();
 
     public QueueTurns Of(TaskQueue queue)
     {
-        if (!_queues.TryGetValue(queue.Name, out var turns))
-            _queues.Add(queue.Name, turns = new QueueTurns(queue.Name, load.LimiterOf(queue.Name), time));
+        if (_queues.TryGetValue(queue.Name, out var known))
+            return known;
+        var turns = new QueueTurns(queue.Name, load.LimiterOf(queue.Name), time);
+        _queues.Add(queue.Name, turns);
         return turns;
     }
 
-    /// <param name="readyQueues">All ready queues.</param>
+    /// <summary>Visits each ready queue of the ring once, until the next command or the memory is full.</summary>
+    /// <param name="readyQueues">All ready queues of this session.</param>
     /// <param name="unclaimed">How many tasks already wait for the next command.</param>
     /// <param name="room">For how many more due runs there is memory.</param>
     /// <param name="handOut">Takes the next task of a ready queue, or of its group.</param>
@@ -68,31 +74,30 @@ internal sealed class TurnOrder(
         WaitMs = int.MaxValue;
         WaitsForSlots = false;
         var ring = readyQueues.Ring;
-        var left = readyQueues.Ring.Count;
-        for (; left > 0 && Math.Min(room, options.MaxClaimsPerCommand - unclaimed) is > 0 and var most; left--)
+        for (var unvisited = ring.Count; unvisited > 0; unvisited--)
         {
+            var fitting = Math.Min(room, options.MaxClaimsPerCommand - unclaimed);
+            if (fitting <= 0)
+            {
+                Wait(PollMs);
+                break;
+            }
+
             var ready = ring.Dequeue();
             var share = Math.Max(Few - ready.Turns, (options.MaxClaimsPerCommand / 2) - unclaimed);
             var hasTurn = ready.Due > 0 && (ready.Group is null || ready.Group.Front == ready);
-            var count = hasTurn ? CountOf(readyQueues, ready, (int)Math.Clamp(share, 0, most), room) : 0;
+            var count = hasTurn ? TakeTurns(readyQueues, ready, (int)Math.Clamp(share, 0, fitting), room) : 0;
             for (var turn = 0; turn < count; turn++)
                 handOut(ready);
-            unclaimed = unclaimed + count;
-            room = room - count;
-            if (ready.Due == 0)
-                ready.IsInRing = false;
-            else if (count == 0 || ready.Key is { Kind: ReadyKind.Retry, Queue.OwesRetries: true })
-                ring.Enqueue(ready);
-            else
-                (count > Few ? _gotMany : _gotFew).Add(ready);
+            unclaimed += count;
+            room -= count;
+            PutBack(ring, ready, count);
         }
 
         _gotFew.ForEach(ring.Enqueue);
         _gotMany.ForEach(ring.Enqueue);
         _gotFew.Clear();
         _gotMany.Clear();
-        if (left > 0)
-            Wait(PollMs);
     }
 
     /// <summary>
@@ -130,8 +135,21 @@ internal sealed class TurnOrder(
 
     private static int DueOf(ReadyQueue ready) => ready.Group?.Due ?? ready.Due;
 
-    /// <summary>How many tasks of the ready queue have their turn now. Their budget is spent.</summary>
-    private int CountOf(ReadyQueues readyQueues, ReadyQueue ready, int share, long room)
+    /// <summary>Decides the position in the next round of a ready queue that has just got this many turns.</summary>
+    private void PutBack(Queue<ReadyQueue> ring, ReadyQueue ready, int turns)
+    {
+        if (ready.Due == 0)
+            ready.IsInRing = false;
+        else if (turns == 0 || ready.Key is { Kind: ReadyKind.Retry, Queue.OwesRetries: true })
+            ring.Enqueue(ready);
+        else if (turns <= Few)
+            _gotFew.Add(ready);
+        else
+            _gotMany.Add(ready);
+    }
+
+    /// <summary>Returns how many tasks of a ready queue have their turn now, and spends their retry budget.</summary>
+    private int TakeTurns(ReadyQueues readyQueues, ReadyQueue ready, int share, long room)
     {
         var count = Math.Min(DueOf(ready), share);
         if (count < DueOf(ready))
@@ -145,27 +163,29 @@ internal sealed class TurnOrder(
             : AllowedByTarget(ready, lane, count, isAlone: ready.Count == readyQueues.Count);
     }
 
+    /// <summary>Applies the limits of a named queue: its pause, its rate, its slots, and its share of memory.</summary>
     private int AllowedByQueue(ReadyQueue ready, QueueTurns turns, long room)
     {
         if (tasks.Queues.Find(turns.Name) is not { Limits.IsPaused: false } queue)
             return 0;
         var due = DueOf(ready);
-        var count = turns.Ready(queue, _since[queue.Shard.Value], out var waitMs);
-        if (count < due)
+        var byRate = turns.AllowedByRate(queue, _ownedSince[queue.Shard.Value], out var waitMs);
+        if (byRate < due)
             Wait(waitMs);
         if (!ready.Key.NeedsSlot)
-            return count;
+            return byRate;
 
-        var slots = turns.FreeSlots(queue, out var isHeldByGone);
-        WaitsForSlots |= slots < due;
+        var bySlots = turns.FreeSlots(queue, out var areHeldByFormerTasks);
+        WaitsForSlots |= bySlots < due;
 
-        // No window limits a ready queue with many targets. It takes no more memory than it leaves for the others.
-        var fitting = (int)Math.Clamp(Math.Max(Few, room) - turns.UnderWay, 0, int.MaxValue);
-        if (fitting < due || (slots < due && isHeldByGone))
+        // No window limits a queue with many targets. So it may take only as much memory as it leaves for the others.
+        var byMemory = (int)Math.Clamp(Math.Max(Few, room) - turns.UnderWay, 0, int.MaxValue);
+        if (byMemory < due || (bySlots < due && areHeldByFormerTasks))
             Wait(PollMs);
-        return Math.Min(count, Math.Min(slots, fitting));
+        return Math.Min(byRate, Math.Min(bySlots, byMemory));
     }
 
+    /// <summary>Limits retries and last attempts by their window and by the retry budget of their endpoint.</summary>
     private int AllowedByBudget(ReadyQueues readyQueues, ReadyQueue ready, Lane lane, int count)
     {
         if (count == 0)
@@ -174,22 +194,23 @@ internal sealed class TurnOrder(
         var window = WindowOfRetries(lane, queue?.Limits.MaxConcurrent ?? 0);
         if (lane.Kind == LaneKind.Retry)
         {
-            // Where first attempts wait for the host, retries have no share, except in a queue with limits.
+            // Each waiting first attempt shrinks the window by two. With 56 slots for retries, the window is 112, and
+            // 56 waiting first attempts close it. Only in a queue with limits do retries keep a share of 8.
             var hasShare = queue is { Limits.AreNone: false };
-            var least = hasShare ? Math.Max(1, window / SharesPerWindow) : 0;
-
-            // The window is twice the slots, so it closes once first attempts wait for all of them.
-            window = Math.Max(least, window - (2 * CountFirstAttempts(readyQueues, ready, lane.Endpoint)));
+            var keptShare = hasShare ? Math.Max(1, window / SharesPerWindow) : 0;
+            window = Math.Max(keptShare, window - (2 * CountFirstAttempts(readyQueues, ready, lane.Endpoint)));
             if (hasShare && ready.Key.NeedsSlot)
                 count = AllowedByShare(readyQueues, ready.Key.Queue!, queue!, count);
         }
 
         var allowed = Endpoints.TakeRetries(lane, count, window, out var waitMs);
+        var mustPoll = lane.Kind == LaneKind.Last || window == 0;
         if (allowed < count)
-            Wait(lane.Kind == LaneKind.Last || window == 0 ? RetriesPollMs : waitMs);
+            Wait(mustPoll ? RetriesPollMs : waitMs);
         return allowed;
     }
 
+    /// <summary>Limits retries to their share of a named queue, so that its other runs go on.</summary>
     private int AllowedByShare(ReadyQueues readyQueues, QueueTurns turns, TaskQueue queue, int count)
     {
         var share = turns.ShareOfRetries(queue, readyQueues.Find(ReadyKey.OfQueue(turns, needsSlot: true)));
@@ -213,23 +234,29 @@ internal sealed class TurnOrder(
             return 2 * slots;
 
         // Last attempts do not wait for the share of retries. But if they hang, they must not fill their queue.
-        return maxConcurrent > 0 && lane.Kind == LaneKind.Last ? Math.Min(RetrySlots.QuarterOf(maxConcurrent), slots) : slots;
+        var mayFillQueue = maxConcurrent > 0 && lane.Kind == LaneKind.Last;
+        return mayFillQueue ? Math.Min(RetrySlots.QuarterOf(maxConcurrent), slots) : slots;
     }
 
     /// <summary>The first attempts that wait for the endpoint, and go before the retries of this ready queue.</summary>
     private static int CountFirstAttempts(ReadyQueues readyQueues, ReadyQueue retries, CallbackEndpoint endpoint)
     {
-        var unclaimed = readyQueues.DueOf(new ReadyKey(retries.Key.Queue, endpoint.Id, NeedsSlot: true, ReadyKind.First));
-        return unclaimed + endpoint.First.Turns + Math.Max(0, endpoint.First.Open - endpoint.First.InFlight);
+        var due = readyQueues.DueOf(new ReadyKey(retries.Key.Queue, endpoint.Id, NeedsSlot: true, ReadyKind.First));
+        var beingClaimed = endpoint.First.Turns;
+        var waitingForSlot = Math.Max(0, endpoint.First.Open - endpoint.First.InFlight);
+        return due + beingClaimed + waitingForSlot;
     }
 
+    /// <summary>Limits the attempts that need no budget by their <see cref="TargetWindow"/>.</summary>
     private int AllowedByTarget(ReadyQueue ready, Lane lane, int count, bool isAlone)
     {
         var lowMark = ready.Window?.LowMark ?? options.MaxPerHost;
         var open = Endpoints.OpenOf(lane, wakeAt: lowMark - ready.Turns);
-        if (ready.Window is null && open + ready.Turns + ready.Due <= options.MaxPerHost)
+        var allFit = open + ready.Turns + ready.Due <= options.MaxPerHost;
+        if (ready.Window is null && allFit)
             return count;
-        var window = ready.Window ??= new TargetWindow(options.MaxPerHost);
+        ready.Window ??= new TargetWindow(options.MaxPerHost);
+        var window = ready.Window;
         count = window.Take(count, open, ready.Turns, isAlone, time.GetUtcNow().ToUnixTimeMilliseconds());
 
         // The window has shrunk, so the target must wake the loop at another number.
@@ -238,5 +265,6 @@ internal sealed class TurnOrder(
         return count;
     }
 
+    /// <summary>Makes the timing loop come back after this time at the latest.</summary>
     private void Wait(int waitMs) => WaitMs = Math.Min(WaitMs, waitMs);
 }

@@ -4,11 +4,14 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Node.Firing.Claiming;
 
 /// <summary>
-/// The tasks of this session that wait, by the task that holds them back. Only for the thread of the timing loop.
+/// Remembers which tasks of this session wait because of in_order, by their <i>holder</i>: the task whose unsettled
+/// time holds them back. <see cref="TaskAgenda"/> arms them again when the holder changes. Only for the thread of the
+/// timing loop.
 /// </summary>
 /// <remarks>
-/// The applier names a holder after it has changed it. So the loop has either seen that change when it noted the wait,
-/// or gets the name in a later turn. A task that no longer waits stays here until then, which does no harm.
+/// No wake-up is lost, because the applier reports a holder after it has changed it. So the loop has either seen that
+/// change when it noted the wait, or gets the report in a later turn. A task that no longer waits stays here until its
+/// holder changes, which does no harm.
 /// </remarks>
 internal sealed class Waiters
 {
@@ -22,19 +25,37 @@ internal sealed class Waiters
     {
         var holder = hold.Task?.Id ?? Hold.Missing;
         if (!_byHolder.TryGetValue(holder, out var waiters))
-            _byHolder[holder] = waiters = [];
+        {
+            waiters = [];
+            _byHolder[holder] = waiters;
+        }
+
         waiters.Add(waiter);
     }
 
-    /// <summary>Wakes those that wait for this task. Null for all.</summary>
+    /// <summary>Wakes the tasks that wait for this holder. Null wakes all.</summary>
     public void Wake(TaskId? holder)
     {
-        foreach (var one in holder is { } only ? [only] : _byHolder.Keys.ToArray())
+        if (holder is { } only)
         {
-            foreach (var waiter in _byHolder.Remove(one, out var waiters) ? waiters.Where(_isWoken.Add) : [])
-                _woken.Enqueue(waiter);
+            WakeWaitersOf(only);
+            return;
         }
+
+        foreach (var each in _byHolder.Keys.ToArray())
+            WakeWaitersOf(each);
     }
 
     public bool TryTakeWoken(out TaskId waiter) => _woken.TryDequeue(out waiter) && _isWoken.Remove(waiter);
+
+    private void WakeWaitersOf(TaskId holder)
+    {
+        if (!_byHolder.Remove(holder, out var waiters))
+            return;
+        foreach (var waiter in waiters)
+        {
+            if (_isWoken.Add(waiter))
+                _woken.Enqueue(waiter);
+        }
+    }
 }

@@ -12,10 +12,15 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Pipeline;
 
 /// <summary>
-/// Runs the tasks in the shards of this session. The timing loop finds due tasks, claims are proposed, granted attempts
-/// are sent, and their results are recorded. Register this as an observer of the state before starting it. A
-/// simulation calls <see cref="TurnTiming"/> instead of <see cref="StartTiming"/>, and then there is no thread.
+/// Connects the parts that run the tasks of this session, and passes the changes of the state on to them.
 /// </summary>
+/// <remarks>
+/// A run goes one way: <see cref="TimingLoop"/> finds it due, <see cref="ClaimBatcher"/> claims it,
+/// <see cref="AttemptDispatcher"/> sends it, and <see cref="ResultBatcher"/> records its result. Claiming learns from
+/// the shared <see cref="FiringLoad"/> how much sending can take. Register this as an observer of the state before
+/// starting it. A simulation calls <see cref="TurnTiming"/> instead of <see cref="StartTiming"/>, and then there is no
+/// thread.
+/// </remarks>
 internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDisposable
 {
     /// <summary>How long to wait for the recording of results after the deadline for callbacks.</summary>
@@ -47,18 +52,11 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     // Written by the applier, taken by the alerts.
     private long _lateAtStartMs;
 
-    /// <param name="tasks">The state.</param>
-    /// <param name="replica">Where claims and results go.</param>
-    /// <param name="maySend">Whether this session may send callbacks now.</param>
-    /// <param name="self">This process.</param>
-    /// <param name="options">The limits.</param>
-    /// <param name="time">The clock for due times and waits.</param>
-    /// <param name="metrics">Where figures go.</param>
-    /// <param name="logger">Where traces go.</param>
-    /// <param name="seed">The seed for the jitter and the order of retries.</param>
-    /// <param name="handler">What sends the requests; by default the one for real targets. Disposed with this.</param>
-    /// <param name="start">Starts background work and returns its task; by default on the thread pool.</param>
-    /// <param name="longestSleepMs">See <see cref="TimingLoop.LongestSleepMs"/>.</param>
+    /// <remarks>
+    /// <paramref name="maySend"/> says whether this session may send callbacks now. The seed is for the jitter and the
+    /// order of retries. The handler sends the requests, by default to real targets, and is disposed with the pipeline.
+    /// <paramref name="start"/> starts background work, by default on the thread pool.
+    /// </remarks>
     public FiringPipeline(
         ITaskReader tasks,
         IReplica replica,
@@ -163,8 +161,9 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     public bool IsShort => Dispatcher.WasShort || ShortageException.OfNow() is not null || WhyNotAllRun is not null;
 
     /// <summary>
-    /// How late the runs were that this process has made up for since the last call, right after its start. After an
-    /// outage they can be hours late, and still be sent before anybody has looked at <see cref="OldestOverdueMs"/>.
+    /// Returns the greatest lateness of the runs that this process has caught up on since the last call, right after
+    /// its start. After an outage, runs can be hours late, and still be sent before anybody reads
+    /// <see cref="OldestOverdueMs"/>.
     /// </summary>
     public long TakeLateAtStartMs() => Interlocked.Exchange(ref _lateAtStartMs, 0);
 
@@ -267,7 +266,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         Dispose();
     }
 
-    /// <summary>Only if this was not started, or has stopped.</summary>
+    /// <summary>Call this only if the pipeline was not started, or has stopped.</summary>
     public void Dispose()
     {
         _sender.Dispose();
@@ -295,24 +294,18 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
 
     public void AttemptGranted(OwnerSession session, TaskRecord record)
     {
-        const long CatchingUpMs = 60_000;
         var run = record.Run!;
         _rewind.Gaps.NoteClaim(run.ClaimedMs);
         if (session != _self)
             return;
 
         Attempts.Offer(record, run);
-
-        // A run that has waited for a pause or for another run is not late because of the outage.
-        var lateMs = _startMs - Math.Max(Math.Max(run.NotBeforeMs, record.CreateTimeMs), Timing.FirstMissedMs);
-        if (lateMs > Volatile.Read(ref _lateAtStartMs) && run is { Attempt: 1, IsFromSchedule: true }
-            && run.ClaimedMs - _startMs < CatchingUpMs && record.Queue is not { Limits.AreNone: false })
-            Volatile.Write(ref _lateAtStartMs, lateMs);
+        NoteLateAtStart(record, run);
     }
 
     /// <summary>
-    /// All nodes see this at the same point in the log. The sender reports it, or else the owner of the task. While the
-    /// last node stops, there is no owner.
+    /// All nodes see the end of a run at the same point in the log, but only one logs and traces it: the sender if it
+    /// is alive, or else the owner of the task. While the last node stops, there is no owner.
     /// </summary>
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
@@ -320,7 +313,8 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         var open = before.Runs.Find(run.Sequence);
         if (open is not null)
             _outcomes.RunEnded(before, open, run);
-        if ((open is not null && owners.IsAlive(open.ClaimedBy) ? open.ClaimedBy : owners.Of(before)) != _self)
+        var reporter = open is not null && owners.IsAlive(open.ClaimedBy) ? open.ClaimedBy : owners.Of(before);
+        if (reporter != _self)
             return;
         if (_logsRuns)
             RunTrace.Log(before, run, _logger);
@@ -355,7 +349,22 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         Dispatcher.CheckSoon();
     }
 
-    /// <summary>Not with CancelAsync, which uses the thread pool also in a simulation.</summary>
+    private void NoteLateAtStart(TaskRecord record, OpenRun run)
+    {
+        const long CatchingUpMs = 60_000;
+        var isCatchingUp = run is { Attempt: 1, IsFromSchedule: true } && run.ClaimedMs - _startMs < CatchingUpMs;
+        var mayHaveWaitedForQueue = record.Queue is { Limits.AreNone: false };
+        if (!isCatchingUp || mayHaveWaitedForQueue)
+            return;
+
+        // A run that has waited for a pause or for another run is not late because of the outage.
+        var dueMs = Math.Max(Math.Max(run.NotBeforeMs, record.CreateTimeMs), Timing.FirstMissedMs);
+        var lateMs = _startMs - dueMs;
+        if (lateMs > Volatile.Read(ref _lateAtStartMs))
+            Volatile.Write(ref _lateAtStartMs, lateMs);
+    }
+
+    /// <summary>This avoids CancelAsync, which would use the thread pool even in a simulation.</summary>
     private void EndLoops()
     {
         _stopping.Cancel();
@@ -389,7 +398,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         catch (OperationCanceledException)
             when (_stopping.IsCancellationRequested || _aborting.IsCancellationRequested)
         {
-            // The normal end. If there is no time left, abort first.
+            // This is how a loop ends when the node stops.
         }
         catch (Exception exception)
         {

@@ -52,7 +52,9 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         foreach (var ids in FindTasks().Chunk(MaxProposals))
         {
             stopping.ThrowIfCancellationRequested();
-            areMoved &= !(await Task.WhenAll(ids.Select(TryMoveAsync))).Contains(false);
+            var results = await Task.WhenAll(ids.Select(TryMoveAsync));
+            if (results.Contains(false))
+                areMoved = false;
         }
 
         if (areMoved)
@@ -67,40 +69,49 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         while (scan.MoveNext())
         {
             var task = new TaskFrame(scan.Frame);
-            if (task.NextDueMs != 0 && task.Definition.Type == TaskType.Periodic
-                && _changed.TryGetValue(task.Definition.Terms.Timezone, out var change)
-                && change.Old.At(task.NextDueMs / 1000).Offset != change.Zone.Clock.At(task.NextDueMs / 1000).Offset)
-            {
+            if (task.NextDueMs == 0 || task.Definition.Type != TaskType.Periodic)
+                continue;
+            if (!_changed.TryGetValue(task.Definition.Terms.Timezone, out var change))
+                continue;
+            var dueSeconds = task.NextDueMs / 1000;
+            if (change.Old.At(dueSeconds).Offset != change.Zone.Clock.At(dueSeconds).Offset)
                 found.Add(task.Id);
-            }
         }
 
         return found;
     }
 
-    private async Task<bool> TryMoveAsync(TaskId id) =>
-        tasks.Find(id) is not { } record || MoveOf(record) is not { } move
-        || await replica.ProposeAsync(TaskCommands.EncodeUpdate(move))
-            is ProposeOutcome.Applied { Result.Code: not ResultCode.Changed };
+    /// <summary>Returns false if the task must be tried again.</summary>
+    private async Task<bool> TryMoveAsync(TaskId id)
+    {
+        if (tasks.Find(id) is not { } record || MoveOf(record) is not { } move)
+            return true;
+        var outcome = await replica.ProposeAsync(TaskCommands.EncodeUpdate(move));
+        return outcome is ProposeOutcome.Applied { Result.Code: not ResultCode.Changed };
+    }
 
     private UpdateTask? MoveOf(TaskRecord record)
     {
         var terms = record.Definition.Terms;
-        if (record.NextDueMs == 0 || ScheduleParser.CountsFromStart(terms.Format)
-            || !_changed.TryGetValue(terms.Timezone, out var change)
-            || new ScheduleCache().Find(terms, record.NextDueMs) is not { } schedule
-            || schedule.NextAfter(record.NextDueMs - 1) == record.NextDueMs)
-        {
+        if (record.NextDueMs == 0 || ScheduleParser.CountsFromStart(terms.Format))
             return null;
-        }
+        if (!_changed.TryGetValue(terms.Timezone, out var change))
+            return null;
+        if (new ScheduleCache().Find(terms, record.NextDueMs) is not { } schedule)
+            return null;
+        var fitsNewRules = schedule.NextAfter(record.NextDueMs - 1) == record.NextDueMs;
+        if (fitsNewRules)
+            return null;
 
         var planned = record.NextDueMs / 1000;
         var sameLocalTime = change.Zone.FirstReached(planned + change.Old.At(planned).Offset);
         var due = new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
         var (dueMs, delayMs) = due.NextRunAfter(sameLocalTime * 1000 - 1);
 
-        // If the right time has passed, the run is better late than never.
-        return dueMs <= time.GetUtcNow().ToUnixTimeMilliseconds() ? null : new UpdateTask
+        // If the right time has already passed, the task keeps its old time. It then runs late, but it runs.
+        if (dueMs <= time.GetUtcNow().ToUnixTimeMilliseconds())
+            return null;
+        return new UpdateTask
         {
             TaskId = record.Id.Value,
             Revision = record.Revision,

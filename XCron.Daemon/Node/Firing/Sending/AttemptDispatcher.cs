@@ -7,8 +7,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Starts granted attempts when their target has a slot for them. A runner makes one attempt after another for as long
-/// as there are any, so that a burst does not need a new task for each.
+/// Starts granted attempts when their target has a slot for them, and tries postponed attempts again. A <i>runner</i>
+/// is a loop that makes one attempt after another for as long as there are any, so that a burst does not need a new
+/// Task for each attempt.
 /// </summary>
 internal sealed class AttemptDispatcher(
     ITaskReader tasks,
@@ -21,13 +22,13 @@ internal sealed class AttemptDispatcher(
     Func<Func<Task>, Task> start) : IDisposable
 {
     /// <summary>
-    /// If this machine lacks something, only this many attempts are tried at each check, because most of them will
+    /// If this machine lacks a resource, only this many attempts are tried at each check, because most of them will
     /// fail.
     /// </summary>
     private const int MaxTriesPerCheck = 4096;
 
     private readonly PostponedAttempts _postponed = new(time, logger);
-    private readonly CancellationTokenSource _cut = new();
+    private readonly CancellationTokenSource _abort = new();
     private readonly Lock _gate = new();
 
     // Guarded by _gate. Invariant: there is one runner for each attempt in flight, and the other runners are idle.
@@ -84,8 +85,9 @@ internal sealed class AttemptDispatcher(
                 || run.Attempt != ticket.Attempt)
                 continue;
 
-            // These count for runs_retrying.
-            if (ticket.Lane.HasRetries || (run.Failures > 0 && record.Definition.Type == TaskType.OneShot))
+            // Late retries count for the alert runs_retrying, and not for runs_late.
+            var isRetry = ticket.Lane.HasRetries || (run.Failures > 0 && record.Definition.Type == TaskType.OneShot);
+            if (isRetry)
                 continue;
 
             // If its queue held it back, the time counts from its turn.
@@ -165,23 +167,25 @@ internal sealed class AttemptDispatcher(
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
         {
             var cutOff = InFlight;
-            await _cut.CancelAsync();
+            await _abort.CancelAsync();
             await running;
             return cutOff;
         }
     }
 
-    public void Dispose() => _cut.Dispose();
+    public void Dispose() => _abort.Dispose();
 
     private void AddWaiting(in AttemptTicket ticket, int definitionBytes)
     {
-        // An attempt holds its definition, and the connection needs buffers to send it.
+        // An attempt needs about twice the size of its definition, because the connection needs buffers. It takes an
+        // extra slot for each share of the memory that it fills.
         var slots = ticket.QueueSlots > 0 ? options.Slots.All : options.MaxConcurrent;
         var extraSlots = 2L * definitionBytes * slots / options.MaxConcurrentBytes;
         lock (_gate)
             _slots.Add(ticket with { ExtraSlots = ushort.CreateSaturating(extraSlots) });
     }
 
+    /// <summary>Decides for each postponed attempt whether to try it, give it back, drop it, or keep it.</summary>
     private void CheckPostponed()
     {
         _isCheckDue = false;
@@ -203,7 +207,11 @@ internal sealed class AttemptDispatcher(
                 case SendVerdict.Clear when ticket.WasShort && !check.IsOwned(record!):
                     _ending.Add((ticket, new SendOutcome.GivenBack()));
                     break;
-                case SendVerdict.Clear when !ticket.WasShort || tries-- > 0:
+                case SendVerdict.Clear when !ticket.WasShort:
+                    AddWaiting(ticket, record!.DefinitionBytes.Length);
+                    break;
+                case SendVerdict.Clear when tries > 0:
+                    tries--;
                     AddWaiting(ticket, record!.DefinitionBytes.Length);
                     break;
                 case SendVerdict.Gone:
@@ -237,10 +245,10 @@ internal sealed class AttemptDispatcher(
         {
             try
             {
-                if (await maker.MakeAsync(ticket, _cut.Token) is SendOutcome.Postponed postponed)
+                if (await maker.MakeAsync(ticket, _abort.Token) is SendOutcome.Postponed postponed)
                     _postponed.Add(ticket with { Request = null }, postponed.IsShortage);
             }
-            catch (OperationCanceledException) when (_cut.IsCancellationRequested)
+            catch (OperationCanceledException) when (_abort.IsCancellationRequested)
             {
                 // The result is not recorded, so the next owner makes the attempt again.
             }

@@ -70,6 +70,9 @@ internal sealed class AttemptMaker(
         };
     }
 
+    /// <summary>
+    /// Frees what the attempt holds at its queue and its endpoint, and passes its result on to the log.
+    /// </summary>
     private ValueTask SettleAsync(SendPermit permit, SendOutcome outcome, CancellationToken stopping)
     {
         permit.Close(outcome);
@@ -84,7 +87,8 @@ internal sealed class AttemptMaker(
                 Measure(permit.Record, made);
                 Watch?.AttemptEnded(ticket.Lane.Endpoint.Id.Target, permit.Definition, made.Answer);
                 var result = results.Of(permit.Record, permit.Definition, made);
-                return Watch is not null && result is { Work: (int)Work.NotStarted, RetryAtMs: 0 }
+                var failsWithoutReachingService = result is { Work: (int)Work.NotStarted, RetryAtMs: 0 };
+                return Watch is not null && failsWithoutReachingService
                     ? FailOrGiveBackAsync(permit, result, stopping)
                     : batcher.AddAsync(result, stopping);
             case SendOutcome.PastDeadline:
@@ -101,6 +105,9 @@ internal sealed class AttemptMaker(
         }
     }
 
+    /// <summary>
+    /// If only this node cannot reach the service, another node gets the attempt, and the run goes on.
+    /// </summary>
     private async ValueTask FailOrGiveBackAsync(SendPermit permit, FinishAttempt failure, CancellationToken stopping)
     {
         var handsOver = await Watch!.HandsOverAsync(permit.Definition, stopping);
@@ -111,9 +118,10 @@ internal sealed class AttemptMaker(
     {
         // An attempt that is gone has no record.
         var queue = permit.Record?.Queue?.Name ?? "";
-        if (inbox.Endpoints.End(permit.Ticket.Lane, request, ReplyOf(permit, outcome), queue) is not { } isDown
-            || outcome is not SendOutcome.Made made)
+        var change = inbox.Endpoints.End(permit.Ticket.Lane, request, ReplyOf(permit, outcome), queue);
+        if (change == EndpointChange.None || outcome is not SendOutcome.Made made)
             return;
+        var isDown = change == EndpointChange.WentDown;
         var endpoint = PlainText.Of(EndpointUrl.Of(Encoding.UTF8.GetBytes(permit.Definition.Url)));
         if (!_notes.MaySay($"{isDown} {endpoint}"))
             return;
@@ -141,7 +149,8 @@ internal sealed class AttemptMaker(
     {
         // If its queue held the run back, the lateness counts from its turn. With if_past, it counts from the create.
         var run = record.Run!;
-        var dueMs = record.Queue is null && run.AfterRun.Length == 0 ? run.ScheduledMs + run.DelayMs : run.ClaimedMs;
+        var followsOnlyClock = record.Queue is null && run.AfterRun.Length == 0;
+        var dueMs = followsOnlyClock ? run.ScheduledMs + run.DelayMs : run.ClaimedMs;
         if (run.Attempt == 1)
             metrics.Lateness((made.StartMs - Math.Max(dueMs, record.CreateTimeMs)) / 1000.0);
         metrics.AttemptFinished(made.Answer.IsOk, made.Took.TotalSeconds);

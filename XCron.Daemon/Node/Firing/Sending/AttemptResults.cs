@@ -12,8 +12,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Writes the result of an attempt as the log records it, with all that the state may not compute itself: the time, the
-/// next retry, the next due time. A record has the run of the attempt as its <see cref="TaskRecord.Run"/>. Thread-safe.
+/// Builds the result of an attempt for the log, with all that the state may not compute itself: the time, the next
+/// retry, and the next due time. Each record that is passed in has the run of the attempt as its
+/// <see cref="TaskRecord.Run"/>. Thread-safe.
 /// </summary>
 internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, FiringOptions options, TimeProvider time)
 {
@@ -37,22 +38,44 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     {
         var answer = made.Answer;
         var job = record.Run!.Job;
-        var outcome = !answer.IsOk ? AttemptOutcome.Failed
-            : job is { IsRevoked: false } && answer.HttpStatus == (int)HttpStatusCode.Accepted ? AttemptOutcome.Accepted
-            : AttemptOutcome.Succeeded;
+        var outcome = OutcomeOf(answer, job);
         var result = EndedNow(record, outcome);
         result.StartMs = made.StartMs;
         result.HttpStatus = answer.HttpStatus;
         result.HungUp = answer.HasHungUp && tasks.Version.Has(Rule.StoredWork);
         if (outcome != AttemptOutcome.Succeeded && tasks.Version.Has(Rule.AddressesOfAttempts))
             result.Address = made.Address?.ToString() ?? "";
-        if (answer.IsOk)
-        {
-            if (answer.Text.Length > 0 && tasks.Version.Has(Rule.RunDetails) && !options.IsSpaceScarce())
-                result.Answer = WithoutSecrets(answer.Text, definition, job);
-            return result;
-        }
+        if (!answer.IsOk)
+            AddFailure(result, record, definition, made);
+        else if (answer.Text.Length > 0 && tasks.Version.Has(Rule.RunDetails) && !options.IsSpaceScarce())
+            result.Answer = WithoutSecrets(answer.Text, definition, job);
+        return result;
+    }
 
+    public FinishAttempt OfSkipped(TaskRecord record)
+    {
+        var run = record.Run!;
+        var latest = tasks.Find(record.Id) ?? record;
+        var terms = latest.Definition.Terms;
+        var schedule = terms.Type == TaskType.Periodic ? new ScheduleCache().Find(terms, run.ScheduledMs) : null;
+        var result = EndedNow(record, AttemptOutcome.Skipped);
+        (result.NextDueMs, result.NextDelayMs) = DuePlanner.Replacement(latest, run, terms, schedule);
+        return result;
+    }
+
+    private static AttemptOutcome OutcomeOf(CallbackAnswer answer, LongJob? job)
+    {
+        if (!answer.IsOk)
+            return AttemptOutcome.Failed;
+        var startsLongJob = job is { IsRevoked: false } && answer.HttpStatus == (int)HttpStatusCode.Accepted;
+        return startsLongJob ? AttemptOutcome.Accepted : AttemptOutcome.Succeeded;
+    }
+
+    /// <summary>Adds the error, what the service may have done, and the time of the retry.</summary>
+    private void AddFailure(FinishAttempt result, TaskRecord record, TaskDefinition definition, SendOutcome.Made made)
+    {
+        var answer = made.Answer;
+        var job = record.Run!.Job;
         result.Work = tasks.Version.Has(Rule.StoredWork) ? (int)WorkOf(made) : 0;
         var isScarce = options.IsSpaceScarce();
         result.Error = isScarce ? RunEnding.Cut(answer.Error, ShortErrorCharacters) : answer.Error;
@@ -74,20 +97,9 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
         var waitsForBudget = definition.RetryForMs != 0 && result.RetryAtMs != 0;
         if (waitsForBudget && result.Answer.Length > 0 && tasks.Counters.Retrying > MaxRetryingWithAnswer)
             result.Answer = "";
-        return result;
     }
 
-    public FinishAttempt OfSkipped(TaskRecord record)
-    {
-        var run = record.Run!;
-        var latest = tasks.Find(record.Id) ?? record;
-        var terms = latest.Definition.Terms;
-        var schedule = terms.Type == TaskType.Periodic ? new ScheduleCache().Find(terms, run.ScheduledMs) : null;
-        var result = EndedNow(record, AttemptOutcome.Skipped);
-        (result.NextDueMs, result.NextDelayMs) = DuePlanner.Replacement(latest, run, terms, schedule);
-        return result;
-    }
-
+    /// <summary>Returns an addition to the error if xcron does not follow the Retry-After of the response.</summary>
     private static string AboutRetryAfter(CallbackAnswer answer, TaskDefinition definition, FinishAttempt result)
     {
         if (answer is { RetryAfterMs: 0 } or { IsFinal: true })
@@ -133,7 +145,9 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
     }
 
     /// <summary>The current record may show that the next due time has come during the attempt.</summary>
-    private TaskRecord Latest(TaskRecord sent) =>
-        tasks.Find(sent.Id)?.WithCurrentRun(sent.Run!.Sequence) is { Run: { } run } latest
-        && run.Attempt == sent.Run.Attempt ? latest : sent;
+    private TaskRecord Latest(TaskRecord sent)
+    {
+        var latest = tasks.Find(sent.Id)?.WithCurrentRun(sent.Run!.Sequence);
+        return latest?.Run is { } run && run.Attempt == sent.Run!.Attempt ? latest : sent;
+    }
 }

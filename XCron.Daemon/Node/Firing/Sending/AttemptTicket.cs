@@ -4,24 +4,22 @@ using XCron.Daemon.State;
 
 namespace XCron.Daemon.Node.Firing.Sending;
 
-/// <summary>A granted attempt that has to be sent.</summary>
-/// <param name="Task">The task.</param>
-/// <param name="RunSequence">The run's number.</param>
-/// <param name="Attempt">The number of the attempt in the run.</param>
-/// <param name="Revision">The revision of the record after the claim was granted.</param>
+/// <summary>
+/// A granted attempt that has to be sent. The revision is that of the record after the claim was granted.
+/// </summary>
 [StructLayout(LayoutKind.Auto)]
 internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int Attempt, long Revision)
 {
-    /// <summary>Whether this machine lacked something when the attempt was last tried.</summary>
+    /// <summary>Whether this machine lacked a resource, such as a file descriptor, at the last try.</summary>
     public bool WasShort { get; init; }
 
-    /// <summary>Where it counts as open: at the endpoint of its task when it was granted.</summary>
+    /// <summary>The lane in which it counts as open. A later change of the task's URL does not move it.</summary>
     public required Lane Lane { get; init; }
 
-    /// <summary>Counts the attempts that come to its target, and wraps around.</summary>
+    /// <summary>Its number in the order in which attempts came to its target. The numbers wrap around.</summary>
     public int Arrival { get; init; }
 
-    /// <summary>Null unless it has a slot.</summary>
+    /// <summary>What the brake knows about its request. Null until it has a slot.</summary>
     public BegunRequest? Request { get; init; }
 
     /// <summary>How many more slots it takes because its body is large.</summary>
@@ -34,8 +32,8 @@ internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int
     public bool HasQueueSlot { get; init; }
 
     /// <summary>
-    /// The rate limiter of the queue in which it was claimed; null for the default queue. A ticket has one holder at a
-    /// time. It counts for the rate limiter until its last <see cref="SendPermit"/> is closed.
+    /// The rate limiter of the queue in which it was claimed; null for the default queue. The attempt counts there
+    /// until its last <see cref="SendPermit"/> is closed.
     /// </summary>
     public QueueLimiter? Limiter { get; init; }
 }

@@ -3,8 +3,9 @@ using XCron.Daemon.Node.Firing.Throttling;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// The attempts to one host and port. A free slot goes to the lane that has the fewest, so a slow endpoint cannot take
-/// the slots of a quick one. The lanes whose requests time out get half of the slots together, and retries have a
+/// Decides which waiting attempt to one <i>target</i>, a host and port, gets the next free slot. The slot goes to the
+/// <see cref="Lane"/> with the fewest requests in flight, so a slow endpoint cannot take the slots of a quick one. The
+/// lanes whose requests time out get half of the slots together, and retries have a
 /// <see cref="Lane.SlotsForRetries">limit of their own</see>. Not thread-safe.
 /// </summary>
 internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
@@ -12,7 +13,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     // Invariant: each has attempts that wait or are in flight. The one that was served last comes last.
     private readonly List<LaneAttempts> _lanes = new(capacity: 1);
 
-    // Those in flight that are in no queue with a max_concurrent. max_per_host always limits these.
+    // The attempts in flight that are in no queue with a max_concurrent. max_per_host always limits these.
     private int _unqueued;
     private int _arrivals;
 
@@ -22,7 +23,9 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
 
     public int InFlight { get; private set; }
 
-    /// <summary>Those in flight that have none of the further slots for queues.</summary>
+    /// <summary>
+    /// The attempts in flight on the node's own slots, and not on <see cref="SlotLimits.ForQueues"/>.
+    /// </summary>
     public int OnOwnSlots { get; private set; }
 
     /// <summary>How many may be in flight. It follows the largest queue that has attempts here.</summary>
@@ -35,7 +38,8 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     {
         if (Find(ticket) is not { } lane)
         {
-            _lanes.Insert(0, lane = new LaneAttempts(ticket.Lane, ticket.QueueSlots));
+            lane = new LaneAttempts(ticket.Lane, ticket.QueueSlots);
+            _lanes.Insert(0, lane);
             CountSlots();
         }
 
@@ -54,7 +58,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     }
 
     /// <summary>Takes the attempt that gets a free slot, if its endpoint allows any.</summary>
-    /// <param name="endpoints">Is told of the request.</param>
+    /// <param name="endpoints">Is notified that the request begins.</param>
     /// <param name="hasOwnSlot">Whether the node has a slot for this target.</param>
     /// <param name="hasQueueSlot">Whether one of the further slots for queues is free.</param>
     /// <param name="ticket">The attempt.</param>
@@ -88,7 +92,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     {
         var lane = Find(ticket)!;
         CountInFlight(lane, ticket, -1);
-        if (lane is not { InFlight: 0, Waiting.Count: 0 })
+        if (lane.InFlight != 0 || lane.Waiting.Count > 0)
             return;
         _lanes.Remove(lane);
         CountSlots();
@@ -112,6 +116,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         CountSlots();
     }
 
+    /// <summary>Of the lanes that may begin a request, returns the one with the fewest in flight.</summary>
     private LaneAttempts? FindNext(bool takesQueued, bool takesUnqueued, bool brakes)
     {
         LaneAttempts? next = null;
@@ -119,14 +124,24 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         foreach (var attempts in _lanes)
         {
             var lane = attempts.Lane;
-            var canGo = attempts.Waiting.Count > 0 && (attempts.QueueSlots > 0 ? takesQueued : takesUnqueued);
-            if (!canGo || attempts.InFlight >= next?.InFlight || (brakes && lane.Endpoint.IsBraking(lane)))
+            var hasSlot = attempts.QueueSlots > 0 ? takesQueued : takesUnqueued;
+            if (attempts.Waiting.Count == 0 || !hasSlot)
+                continue;
+            if (next is not null && attempts.InFlight >= next.InFlight)
+                continue;
+            if (brakes && lane.Endpoint.IsBraking(lane))
                 continue;
             if (lane.Kind == LaneKind.Retry && attempts.QueueSlots == 0 && WouldOvertakeFirstAttempt(attempts))
                 continue;
             var mayUseAllSlots = !lane.Hangs && !lane.HasRetries;
-            if (mayUseAllSlots || (taken ??= CountTaken()).LeavesSlotFor(lane, Slots))
-                next = attempts;
+            if (!mayUseAllSlots)
+            {
+                taken ??= CountTaken();
+                if (!taken.Value.LeavesSlotFor(lane, Slots))
+                    continue;
+            }
+
+            next = attempts;
         }
 
         return next;
@@ -195,10 +210,12 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     {
         public bool LeavesSlotFor(Lane lane, int slots)
         {
-            if (lane.HasRetries && (lane.Hangs ? HangingRetries : Retries) >= lane.SlotsForRetries(slots))
+            var rivalRetries = lane.Hangs ? HangingRetries : Retries;
+            if (lane.HasRetries && rivalRetries >= lane.SlotsForRetries(slots))
                 return false;
 
-            // Retries can hold more than their quarter if they began before the first timeout. Others do not pay.
+            // Retries can hold more than their quarter if they began before the first timeout. That excess does not
+            // count against other lanes.
             var hanging = HangingOthers + Math.Min(HangingRetries, slots / 4);
             return !lane.Hangs || hanging < Math.Max(1, slots / 2);
         }

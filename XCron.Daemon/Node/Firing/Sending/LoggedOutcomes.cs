@@ -8,8 +8,8 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Tells endpoints and queues how attempts have ended according to the log. Only the log has the ends of long jobs, and
-/// the attempts of other nodes. For the thread of the applier.
+/// Reports to the retry budgets and brakes how attempts have ended according to the log. Only the log has the ends of
+/// long jobs, and the attempts of other nodes. For the thread of the applier.
 /// </summary>
 internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, FiringLoad load)
 {
@@ -21,8 +21,9 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Firin
         if (run.Status != RunStatus.Ok && !HasFinalAnswer(before, open, run))
             return;
         load.Endpoints.NoteAnswered(before, open, run, isOwned: tasks.Ownership.Of(before) == self);
-        if (open.RetrySinceMs != 0 && before.Queue is { Limits.MaxConcurrent: > 0 and var slots } queue)
-            load.LimiterOf(queue.Name).RetrySlots.Earn(slots);
+        var wasRetry = open.RetrySinceMs != 0;
+        if (wasRetry && before.Queue is { Limits.MaxConcurrent: > 0 } queue)
+            load.LimiterOf(queue.Name).RetrySlots.Earn(queue.Limits.MaxConcurrent);
     }
 
     public void AttemptFailed(TaskId id, FinishedRun attempt)
@@ -32,7 +33,9 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Firin
             load.LimiterOf(queue.Name).RetrySlots.NoteSlowFailure(tookMs, wasRetry: attempt.Attempt > 1);
     }
 
-    /// <summary>Only the service or its worker can make an attempt the last one while retry.for has time left.
+    /// <summary>
+    /// Whether the service or its worker has forbidden a retry. The log does not say so, but nothing else lets a run
+    /// fail at an attempt while retry.for has time left.
     /// </summary>
     private static bool HasFinalAnswer(TaskRecord task, OpenRun open, FinishedRun run)
     {

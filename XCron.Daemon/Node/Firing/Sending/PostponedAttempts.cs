@@ -8,7 +8,7 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(1);
 
-    /// <summary>For this long after a shortage, the machine counts as short.</summary>
+    /// <summary>For this long after a shortage of file descriptors, ports or threads, it counts as recent.</summary>
     private static readonly TimeSpan ShortFor = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
@@ -25,7 +25,7 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
         }
     }
 
-    /// <summary>Whether recent attempts could not be sent because this machine lacked something.</summary>
+    /// <summary>Whether recent attempts could not be sent because this machine lacked a resource.</summary>
     public bool WasShort
     {
         get

@@ -69,9 +69,10 @@ internal sealed class ResultBatcher(
 
     public async Task RunAsync(CancellationToken aborting)
     {
-        while (!IsOver())
+        while (!IsDrained())
         {
-            if (await RunOnceAsync() is var wait && wait > TimeSpan.Zero)
+            var wait = await RunOnceAsync();
+            if (wait > TimeSpan.Zero)
                 await Task.Delay(wait, time, aborting);
             else if (!HasMore())
                 await _signal.WaitAsync(aborting);
@@ -101,7 +102,11 @@ internal sealed class ResultBatcher(
         lock (_gate)
         {
             if (_load.UnrecordedResults >= options.MaxResultsWaiting)
-                return (_room ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task;
+            {
+                _room ??= new(TaskCreationOptions.RunContinuationsAsynchronously);
+                return _room.Task;
+            }
+
             _load.UnrecordedResults++;
             _waiting.Enqueue(result);
             if (_waiting.Count > 1)
@@ -112,7 +117,7 @@ internal sealed class ResultBatcher(
         return null;
     }
 
-    private bool IsOver()
+    private bool IsDrained()
     {
         lock (_gate)
             return _isComplete && _load.UnrecordedResults == 0;
@@ -164,13 +169,13 @@ internal sealed class ResultBatcher(
         var again = new List<FinishAttempt>();
         foreach (var result in command.Attempts)
         {
-            if (isApplied || IsOver(result))
+            if (isApplied || IsObsolete(result))
                 attempts.Forget(result.TaskId, result.RunSequence, result.Attempt);
             else
                 again.Add(result);
         }
 
-        Returned(again, command.Attempts.Count - again.Count, wait);
+        EndCommand(again, command.Attempts.Count - again.Count, wait);
     }
 
     /// <summary>Whether enough attempts are still to be made to fill a command that is not full yet.</summary>
@@ -179,12 +184,14 @@ internal sealed class ResultBatcher(
         var open = _load.OpenAttempts + _load.OverdueTasks;
         lock (_gate)
         {
-            return recorded >= ManyResults && _waiting.Count < options.MaxResultsPerCommand
-                && open - _load.UnrecordedResults >= options.MaxResultsPerCommand && !_isComplete;
+            var isBurst = recorded >= ManyResults;
+            var hasRoomInCommand = _waiting.Count < options.MaxResultsPerCommand;
+            var areManyToCome = open - _load.UnrecordedResults >= options.MaxResultsPerCommand;
+            return isBurst && hasRoomInCommand && areManyToCome && !_isComplete;
         }
     }
 
-    private void Returned(List<FinishAttempt> again, int ended, TimeSpan wait)
+    private void EndCommand(List<FinishAttempt> again, int ended, TimeSpan wait)
     {
         lock (_gate)
         {
@@ -203,7 +210,7 @@ internal sealed class ResultBatcher(
     }
 
     /// <summary>Whether the state shows that the attempt has ended, or belongs to another session.</summary>
-    private bool IsOver(FinishAttempt result) =>
+    private bool IsObsolete(FinishAttempt result) =>
         tasks.Find(new TaskId(result.TaskId))?.Runs.Find(result.RunSequence) is not { } run
         || run.Attempt != result.Attempt || run.ClaimedBy != self;
 }

@@ -24,25 +24,14 @@ internal sealed class RetryPolicy(Random random)
 
     private readonly Lock _gate = new();
 
-    /// <param name="definition">The task's.</param>
-    /// <param name="record">The current record of the task, with the open run.</param>
-    /// <param name="answer">The result of the failed attempt.</param>
-    /// <param name="startMs">When it began.</param>
-    /// <param name="endMs">When it ended.</param>
-    /// <param name="version">The version of the cluster.</param>
+    /// <summary>The record is the current one, with the open run. The times are those of the failed attempt.</summary>
     /// <returns>The time of the next attempt, or 0 if there is none.</returns>
     public long RetryAtMs(
         TaskDefinition definition, TaskRecord record, CallbackAnswer answer, long startMs, long endMs,
         ClusterVersion version)
     {
         var run = record.Run!;
-
-        // Each such attempt may have done the work, so a run in order must not repeat it for ever.
-        var isLast = answer.IsUnreported && (definition.RetryForMs != 0
-            ? run.Unreported + 1 >= RetryWindow.MaxUnreported
-            : run.Failures + 1 >= definition.MaxAttempts);
-        if (answer.IsFinal || isLast || RunEnding.HasNextCome(record, run, version)
-            || (!version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, endMs)))
+        if (answer.IsFinal || IsLastUnreported(definition, run, answer) || IsOvertaken(record, run, endMs, version))
             return 0;
         if (definition.RetryForMs == 0)
             return RetryTime.Of(definition, record, run, new(startMs, endMs, answer.RetryAfterMs), Chance());
@@ -50,7 +39,32 @@ internal sealed class RetryPolicy(Random random)
         var failed = new RetryTime.Attempt(startMs, endMs, Math.Min(answer.RetryAfterMs, MaxRetryAfterMs));
         var usualMs = RetryTime.Of(definition, record, run, failed, Chance());
         var lastMs = LastAttempt.DueAfterMs(record, run, failed);
-        return lastMs != LastAttempt.None && (usualMs == 0 || lastMs < usualMs) ? lastMs : usualMs;
+        if (lastMs == LastAttempt.None)
+            return usualMs;
+
+        // No retry is planned later than the last attempt.
+        return usualMs == 0 ? lastMs : Math.Min(usualMs, lastMs);
+    }
+
+    /// <summary>
+    /// Each attempt whose worker has not reported may have done the work. So their number is limited, even for a run
+    /// in order, which is otherwise retried for ever.
+    /// </summary>
+    private static bool IsLastUnreported(TaskDefinition definition, OpenRun run, CallbackAnswer answer)
+    {
+        if (!answer.IsUnreported)
+            return false;
+        return definition.RetryForMs != 0
+            ? run.Unreported + 1 >= RetryWindow.MaxUnreported
+            : run.Failures + 1 >= definition.MaxAttempts;
+    }
+
+    /// <summary>Monday's run is not retried once Tuesday's time has come.</summary>
+    private static bool IsOvertaken(TaskRecord record, OpenRun run, long nowMs, ClusterVersion version)
+    {
+        if (RunEnding.HasNextCome(record, run, version))
+            return true;
+        return !version.Has(Rule.OvertakenRuns) && ShowsLaterDueTime(record, run, nowMs);
     }
 
     /// <summary>Stands in for <see cref="OpenRun.IsOvertaken"/>, which a cluster of 0.3 does not store.</summary>

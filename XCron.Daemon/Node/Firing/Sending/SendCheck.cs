@@ -12,17 +12,12 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// longer owns. The state of this node can be outdated. But as long as its session may send, no other session can have
 /// taken over its runs.
 /// </summary>
-/// <param name="tasks">The state.</param>
-/// <param name="replica">Where announcements go.</param>
-/// <param name="maySend">Whether this session may send now.</param>
-/// <param name="self">This session.</param>
-/// <param name="time">The clock, so that nothing is sent early.</param>
 internal sealed class SendCheck(
     ITaskReader tasks, IReplica replica, Func<bool> maySend, OwnerSession self, TimeProvider time)
 {
-    /// <inheritdoc cref="Ownership.IsLeaving"/>
     public ClusterVersion Version => tasks.Version;
 
+    /// <inheritdoc cref="Ownership.IsLeaving"/>
     public bool IsLeaving => tasks.Ownership.IsLeaving(self);
 
     /// <summary>Whether this session still owns the task, so that it would also make the next claim.</summary>
@@ -42,6 +37,8 @@ internal sealed class SendCheck(
         record = tasks.Find(ticket.Task);
         if (record is null)
             return SendVerdict.Gone;
+
+        // The state does not show the claim yet.
         if (record.Revision < ticket.Revision)
             return SendVerdict.Unsure;
         record = record.WithCurrentRun(ticket.RunSequence);
@@ -68,7 +65,7 @@ internal sealed class SendCheck(
         };
         var outcome = await replica.ProposeAsync(TaskCommands.EncodeFinish(self, [sending]));
 
-        // This took some time, so check again.
+        // The code counts the accepted entries. The write took some time, so check again.
         return outcome is ProposeOutcome.Applied { Result.Code: 1 } && Check(ticket, out _) == SendVerdict.Clear;
     }
 }

@@ -20,9 +20,16 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     // The rate limiter from which this permit has taken a token, or null.
     private QueueLimiter? _tokenFrom;
 
-    // Null until the first byte is about to be written.
-    private bool? _isWithinRate;
+    // Decided once, when the first byte is about to be written.
+    private RateVerdict _rate = RateVerdict.NotAsked;
     private bool _isClosed;
+
+    private enum RateVerdict
+    {
+        NotAsked,
+        Allowed,
+        Refused,
+    }
 
     public AttemptTicket Ticket => ticket;
 
@@ -35,10 +42,11 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     public TaskDefinition Definition { get; private set; } = null!;
 
     /// <summary>Whether the connection got as far as the first byte of the request.</summary>
-    public bool HasWritten => _isWithinRate == true;
+    public bool HasWritten => _rate == RateVerdict.Allowed;
 
     /// <summary>The outcome of an attempt for which <see cref="MayWrite"/> returned false.</summary>
-    public SendOutcome Withheld => _isWithinRate == false ? new SendOutcome.GivenBack() : new SendOutcome.Postponed();
+    public SendOutcome Withheld =>
+        _rate == RateVerdict.Refused ? new SendOutcome.GivenBack() : new SendOutcome.Postponed();
 
     /// <returns>Null if the request may be sent. Otherwise the outcome of the attempt.</returns>
     public async ValueTask<SendOutcome?> AcquireAsync(CancellationToken stopping) =>
@@ -49,7 +57,14 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     /// Looking up a name and connecting can take seconds, so the connection asks again. If the target responds early,
     /// it asks once more before the body. The request counts only once towards the rate.
     /// </summary>
-    public bool MayWrite() => IsStillClear(out var latest) && (_isWithinRate ??= IsWithinRate(latest));
+    public bool MayWrite()
+    {
+        if (!IsStillClear(out var latest))
+            return false;
+        if (_rate == RateVerdict.NotAsked)
+            _rate = IsWithinRate(latest) ? RateVerdict.Allowed : RateVerdict.Refused;
+        return _rate == RateVerdict.Allowed;
+    }
 
     /// <summary>
     /// Returns an unused token. Unless the attempt is postponed, it stops counting towards the limits of its queue at
@@ -62,7 +77,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
         _isClosed = true;
 
         // The token of a request that was refused for the rate is spent too. Otherwise the next one is refused as well.
-        var isSpent = outcome is SendOutcome.Made or SendOutcome.CutOff || _isWithinRate == false;
+        var isSpent = outcome is SendOutcome.Made or SendOutcome.CutOff || _rate == RateVerdict.Refused;
         if (!isSpent)
             _tokenFrom?.ReturnToken();
         if (outcome is not SendOutcome.Postponed)
@@ -110,7 +125,10 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
         }
     }
 
-    /// <summary>With retry.for, the owner lets a run fail that is too late, and a pause holds it.</summary>
+    /// <summary>
+    /// A run with retry.for is given back if its time is over or a pause holds it. The owner then ends it, or lets it
+    /// wait.
+    /// </summary>
     private SendOutcome.GivenBack? CheckWindow() =>
         Definition.RetryForMs != 0 && !IsInWindow(Record) ? new SendOutcome.GivenBack() : null;
 
@@ -128,14 +146,22 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     private SendOutcome.PastDeadline? CheckDeadline()
     {
         var run = Record.Run!;
-        var isPast = Definition.DeadlineMs != 0 && !run.IsReopened && (run.Attempt == 1 || run.IsUnsent)
-            && !run.IsOfBackfill && !Record.IsDelayedByBackfill(run.ScheduledMs)
-            && time.GetUtcNow().ToUnixTimeMilliseconds() - run.ScheduledMs - run.DelayMs > Definition.DeadlineMs;
-        return isPast ? new SendOutcome.PastDeadline() : null;
+        var isFirstRequest = !run.IsReopened && (run.Attempt == 1 || run.IsUnsent);
+        if (Definition.DeadlineMs == 0 || !isFirstRequest)
+            return null;
+        if (run.IsOfBackfill || Record.IsDelayedByBackfill(run.ScheduledMs))
+            return null;
+        var lateMs = time.GetUtcNow().ToUnixTimeMilliseconds() - run.ScheduledMs - run.DelayMs;
+        return lateMs > Definition.DeadlineMs ? new SendOutcome.PastDeadline() : null;
     }
 
-    private async ValueTask<SendOutcome?> AnnounceAsync() =>
-        !Record.Run!.IsUnsent || await check.AnnounceAsync(ticket) ? null : new SendOutcome.Postponed();
+    /// <inheritdoc cref="SendCheck.AnnounceAsync" path="/summary"/>
+    private async ValueTask<SendOutcome?> AnnounceAsync()
+    {
+        if (!Record.Run!.IsUnsent)
+            return null;
+        return await check.AnnounceAsync(ticket) ? null : new SendOutcome.Postponed();
+    }
 
     /// <summary>Comes last, so that attempts which waited for a slow disk do not go out all at once.</summary>
     private async ValueTask<SendOutcome?> TakeTokenAsync(CancellationToken stopping)
@@ -160,12 +186,18 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
         return IsStillClear(out _) ? null : new SendOutcome.Postponed();
     }
 
-    private bool IsStillClear([NotNullWhen(true)] out TaskRecord? latest) =>
-        check.Check(ticket, out latest) == SendVerdict.Clear && latest!.Queue is not { Limits.IsPaused: true }
-        && (Definition.RetryForMs == 0 || IsInWindow(latest));
+    private bool IsStillClear([NotNullWhen(true)] out TaskRecord? latest)
+    {
+        if (check.Check(ticket, out latest) != SendVerdict.Clear || latest!.Queue is { Limits.IsPaused: true })
+            return false;
+        return Definition.RetryForMs == 0 || IsInWindow(latest);
+    }
 
     /// <summary>If a queue with a rate has a new owner, only that one may send.</summary>
-    private bool IsWithinRate(TaskRecord latest) =>
-        _tokenFrom is null || latest.Queue is not { Limits.MaxPerSecond: > 0 }
-        || (check.IsOwned(latest) && _tokenFrom.TryWrite());
+    private bool IsWithinRate(TaskRecord latest)
+    {
+        if (_tokenFrom is null || latest.Queue is not { Limits.MaxPerSecond: > 0 })
+            return true;
+        return check.IsOwned(latest) && _tokenFrom.TryWrite();
+    }
 }

@@ -4,12 +4,15 @@ using XCron.Daemon.Node.Firing.Throttling;
 namespace XCron.Daemon.Node.Firing.Sending;
 
 /// <summary>
-/// Distributes the slots for concurrent attempts among targets, which take turns. A target can use only a limited
-/// number of slots, and never more than are still free, so that stuck targets leave room for others (the dynamic
-/// threshold of Choudhury and Hahne, 1998, with factor 1). A quarter of the slots is reserved for targets that have
-/// none yet, one for each, so that dozens of stuck targets do not delay others. The attempts of a queue with a
-/// max_concurrent take the further slots for queues first. Not thread-safe.
+/// Distributes the slots for concurrent attempts among targets, which take turns. A target is a host and port. Not
+/// thread-safe.
 /// </summary>
+/// <remarks>
+/// A target never takes more slots than it leaves free, so that stuck targets leave room for others (the dynamic
+/// threshold of Choudhury and Hahne, 1998, with factor 1). A quarter of the slots is reserved for targets that have
+/// none yet, one for each. So of 256 slots, a single target can get at most half of 192. The attempts of a queue with a
+/// max_concurrent first take the further slots of <see cref="SlotLimits.ForQueues"/>.
+/// </remarks>
 internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
 {
     private readonly Dictionary<TargetId, CallbackTarget> _targets = [];
@@ -38,10 +41,14 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
     {
         var id = ticket.Lane.Endpoint.Id.Target;
         if (!_targets.TryGetValue(id, out var target))
-            _targets.Add(id, target = new CallbackTarget(id, limits));
+        {
+            target = new CallbackTarget(id, limits);
+            _targets.Add(id, target);
+        }
+
         target.Add(ticket);
         Waiting++;
-        Enter(target);
+        EnterRing(target);
     }
 
     /// <inheritdoc cref="CallbackTarget.AddFirst"/>
@@ -54,22 +61,24 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
     /// <summary>Takes the next attempt that has a slot. <see cref="Done"/> returns the slot.</summary>
     public bool TryTake(out AttemptTicket ticket, out CallbackTarget target)
     {
-        for (var left = _free > 0 || _freeForQueues > 0 ? _ring.Count : 0; left > 0; left--)
+        var hasFreeSlot = _free > 0 || _freeForQueues > 0;
+        for (var unvisited = hasFreeSlot ? _ring.Count : 0; unvisited > 0; unvisited--)
         {
             target = _ring.Dequeue();
             Debug.Assert(target is { IsInRing: true, Waiting: > 0 });
             target.IsInRing = false;
-            var hasOwnSlot = _free > 0 && (target.InFlight == 0 || target.OnOwnSlots < _free - limits.Kept);
+            var isWithinShare = target.InFlight == 0 || target.OnOwnSlots < _free - limits.Kept;
+            var hasOwnSlot = _free > 0 && isWithinShare;
             if (target.TryTake(endpoints, hasOwnSlot, hasQueueSlot: _freeForQueues > 0, out ticket))
             {
                 InFlight++;
                 FreeOf(ticket) -= 1 + ticket.ExtraSlots;
                 Waiting--;
-                Enter(target);
+                EnterRing(target);
                 return true;
             }
 
-            Enter(target);
+            EnterRing(target);
         }
 
         ticket = default;
@@ -102,7 +111,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
         if (target is { InFlight: 0, Waiting: 0 })
             _targets.Remove(target.Id);
         else
-            Enter(target);
+            EnterRing(target);
     }
 
     private ref int FreeOf(in AttemptTicket ticket) => ref ticket.HasQueueSlot ? ref _freeForQueues : ref _free;
@@ -114,7 +123,7 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
         Waiting -= before - target.Waiting;
     }
 
-    private void Enter(CallbackTarget target)
+    private void EnterRing(CallbackTarget target)
     {
         if (target.IsInRing || target.Waiting == 0 || target.InFlight >= target.Slots)
             return;

@@ -1,10 +1,14 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// How many requests may go at once to a service that queues them. Such a service refuses nothing. Once its requests
-/// time out, it works for nobody, so the limit must fall before that. Only a slow success can apply the brake. Times
-/// are the caller's milliseconds since its start, and never go back. Not thread-safe.
+/// Limits how many requests go at once to a service that queues them. Such a service refuses nothing. Once its queue is
+/// so long that requests time out, all its work is wasted, so the limit must fall before that. Only a slow success can
+/// apply the brake. Times are the caller's milliseconds since its start, and never go back. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// The timeout is 10 s. A request that used to take 1 s takes 5 s, and 20 requests succeed in that time. So the service
+/// answers 40 within one timeout. If at least 20 are in flight, the limit falls to three quarters of 40.
+/// </remarks>
 /// <param name="maxAtOnce">The slots of the host, until a request brings another number.</param>
 internal sealed class Brake(int maxAtOnce)
 {
@@ -33,7 +37,9 @@ internal sealed class Brake(int maxAtOnce)
     /// <summary>From 1 to the slots of the host.</summary>
     public int Limit { get; private set; } = maxAtOnce;
 
-    /// <summary>The same, but the maximum while it limits nothing, because the slots of a host can rise.</summary>
+    /// <summary>
+    /// <see cref="Limit"/>, or int.MaxValue while that limits nothing, because a host can gain slots.
+    /// </summary>
     public int Allowed => Limit < _maxAtOnce ? Limit : int.MaxValue;
 
     public bool LimitsAt(double nowMs) => IsApplied(nowMs) && Limit < _maxAtOnce;
@@ -43,7 +49,7 @@ internal sealed class Brake(int maxAtOnce)
     /// <summary>Whether a later request has succeeded.</summary>
     public bool IsOvertaken(in BegunRequest request) => request.Number <= _newestSuccess;
 
-    /// <param name="slots">Those of the host. A queue can raise them.</param>
+    /// <param name="slots">The slots of the host. A queue can raise them.</param>
     /// <param name="atOnce">How many requests are in flight, with this one.</param>
     /// <param name="nowMs">When it begins.</param>
     public BegunRequest Begin(int slots, int atOnce, double nowMs)
@@ -67,8 +73,8 @@ internal sealed class Brake(int maxAtOnce)
         _newestSuccess = Math.Max(_newestSuccess, request.Number);
         _fastestMs = Math.Min(_fastestMs, tookMs);
 
-        var hasWaited = tookMs > timeoutMs / 4.0 && IsMuchSlowerThanFastest(tookMs)
-            && !_steady.Explains(request, tookMs, isBraked: LimitsAt(nowMs));
+        var isSlow = tookMs > timeoutMs / 4.0 && IsMuchSlowerThanFastest(tookMs);
+        var hasWaited = isSlow && !_steady.Explains(request, tookMs, isBraked: LimitsAt(nowMs));
         if (!hasWaited || tookMs < ShareOfTimeout * timeoutMs)
             Limit = Math.Min(Limit + 1, _maxAtOnce);
 
@@ -84,8 +90,8 @@ internal sealed class Brake(int maxAtOnce)
     }
 
     /// <summary>
-    /// A request that has timed out in a queue is still ahead of all later ones, so it still takes a slot. If a later
-    /// one has succeeded, it had a reason of its own.
+    /// The service still has a request in its queue that has timed out there, so the limit falls by one. But if a later
+    /// request has succeeded, the timeout had another cause.
     /// </summary>
     public void TimedOut(in BegunRequest request, double nowMs)
     {

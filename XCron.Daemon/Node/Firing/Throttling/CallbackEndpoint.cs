@@ -1,15 +1,19 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// One path of a target, with ids replaced, and what this node has learned about it. Only <see cref="Endpoints"/>
-/// changes it, under its lock. The dispatcher and the timing loop read single values without that lock. Whoever has
-/// just missed a change checks again when the request that caused it gives up its slot.
+/// An endpoint is one path of a target, with ids replaced: /orders/17 and /orders/18 are the same endpoint. This has
+/// what the node has learned about it: its brakes, its retry budgets, and whether it hangs or is down.
 /// </summary>
+/// <remarks>
+/// Only <see cref="Endpoints"/> changes it, under its lock. The dispatcher and the timing loop read single values
+/// without that lock. If they just miss a change, they check again when the request that caused it frees its slot.
+/// </remarks>
 internal sealed class CallbackEndpoint
 {
     /// <summary>Retries count as held back for this long after one had to wait. They ask once a second.</summary>
     private const int HeldForMs = 2000;
 
+    /// <summary>An endpoint does not count as down for this long after a success.</summary>
     private const int WorksForMs = 10_000;
 
     // By the name of their queue, which is empty for none.
@@ -43,19 +47,19 @@ internal sealed class CallbackEndpoint
 
     public TimeoutWatch AllRequests { get; } = new();
 
-    /// <summary>A run that hangs again and again says nothing about those that were never tried.</summary>
+    /// <summary>
+    /// Ignores the timeouts of retries. A run that hangs again and again says nothing about new runs.
+    /// </summary>
     public TimeoutWatch WithoutRetries { get; } = new();
 
     /// <summary>Whether retries were held back while nothing succeeded. A success ends that. It limits nothing.
     /// </summary>
     public bool IsDown { get; private set; }
 
-    /// <summary>Its ready queues and its open attempts.</summary>
+    /// <summary>How many ready queues and open attempts use this endpoint.</summary>
     public int Users { get; set; }
 
-    /// <summary>Its node in the list of the endpoints without users, with the time since when. Null until it has had
-    /// none.
-    /// </summary>
+    /// <summary>Its node in the list of endpoints without users. Null until it first loses all users.</summary>
     public LinkedListNode<(CallbackEndpoint Endpoint, double SinceMs)>? Idle { get; set; }
 
     private int InFlight => Plain.InFlight + First.InFlight + _retriesInFlight;
@@ -70,7 +74,9 @@ internal sealed class CallbackEndpoint
         LaneKind.Retry => Math.Min(Brake.Allowed, _gateway.Brake.Allowed),
     };
 
-    /// <summary>First attempts do not wait for the retries in flight, because those may hang.</summary>
+    /// <summary>
+    /// Whether an attempt of this lane must wait. First attempts do not wait for retries, which may hang.
+    /// </summary>
     public bool IsBraking(Lane lane) => First.InFlight + (lane.HasRetries ? _retriesInFlight : 0) >= LimitOf(lane);
 
     public void NoteHeldBack(double nowMs) => _heldUntilMs = nowMs + HeldForMs;
@@ -115,8 +121,12 @@ internal sealed class CallbackEndpoint
                 WithoutRetries.TimedOut(reply.TimeoutMs, nowMs);
         }
 
-        if (reply.Kind is ReplyKind.Failure or ReplyKind.Refusal or ReplyKind.GatewayError or ReplyKind.Timeout)
-            IsDown |= nowMs < _heldUntilMs && nowMs >= _worksUntilMs;
+        var hasFailed =
+            reply.Kind is ReplyKind.Failure or ReplyKind.Refusal or ReplyKind.GatewayError or ReplyKind.Timeout;
+        var holdsRetriesBack = nowMs < _heldUntilMs;
+        var hasRecentSuccess = nowMs < _worksUntilMs;
+        if (hasFailed && holdsRetriesBack && !hasRecentSuccess)
+            IsDown = true;
     }
 
     public Retries RetriesOf(string queue, double nowMs)
@@ -130,7 +140,8 @@ internal sealed class CallbackEndpoint
                     _retries.Remove(name);
             }
 
-            _retries[queue] = retries = new Retries(this);
+            retries = new Retries(this);
+            _retries[queue] = retries;
         }
 
         retries.UsedMs = nowMs;
@@ -164,7 +175,9 @@ internal sealed class Retries
 
     public double UsedMs { get; set; }
 
-    /// <summary>Those that are being claimed, wait for a slot, or are in flight. Only for the timing loop.</summary>
+    /// <summary>
+    /// The retries that are being claimed, wait for a slot, or are in flight. Only for the timing loop.
+    /// </summary>
     public int UnderWay => Ordinary.Turns + Ordinary.Open + Last.Turns + Last.Open;
 
     /// <summary>Whether the timing loop wants to know when the budget has earned, or a retry has ended.</summary>
@@ -172,5 +185,5 @@ internal sealed class Retries
 }
 
 /// <param name="Target">The origin and the account.</param>
-/// <param name="Hash">One of those of <c>EndpointUrl</c>.</param>
+/// <param name="Hash">The hash that <c>EndpointUrl</c> gives the URL, or only its origin for a shared endpoint.</param>
 internal readonly record struct EndpointId(TargetId Target, uint Hash);

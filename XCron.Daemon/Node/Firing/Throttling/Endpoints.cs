@@ -8,13 +8,17 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// The endpoints that this node sends to, with their budgets and their open attempts. An endpoint is kept while it has
-/// users, and for a while afterwards. Thread-safe. The dispatcher calls it under its own lock, so it calls nobody under
-/// this one.
+/// All <see cref="CallbackEndpoint">endpoints</see> that this node sends to, with their budgets and their open
+/// attempts. An endpoint is kept while a ready queue or an attempt uses it, and for a while afterwards.
 /// </summary>
+/// <remarks>
+/// Thread-safe. The dispatcher calls this under its own lock, so this calls nobody while it holds its lock.
+/// </remarks>
 internal sealed class Endpoints(int maxPerHost, TimeProvider time)
 {
-    /// <summary>So many endpoints of one target can be in use. Further paths share one more.</summary>
+    /// <summary>
+    /// So many endpoints of one target can be in use. All further paths use one <i>shared</i> endpoint.
+    /// </summary>
     public const int MaxPerTarget = 64;
 
     public const int MaxIdle = 1024;
@@ -83,7 +87,12 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     public void NoteSharedTurn(long task, bool isClaiming)
     {
         lock (_gate)
-            _ = isClaiming ? _sharedTurns.Add(task) : _sharedTurns.Remove(task);
+        {
+            if (isClaiming)
+                _sharedTurns.Add(task);
+            else
+                _sharedTurns.Remove(task);
+        }
     }
 
     /// <summary>An attempt was granted. <see cref="Close"/> must follow.</summary>
@@ -105,8 +114,10 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         bool hasRoom;
         lock (_gate)
         {
-            hasRoom = --lane.Open == lane.WakeAt || EndsWait(lane.Retries);
-            lane.WakeAt = lane.Open == 0 ? -1 : lane.WakeAt;
+            lane.Open--;
+            hasRoom = lane.Open == lane.WakeAt || EndsWait(lane.Retries);
+            if (lane.Open == 0)
+                lane.WakeAt = -1;
             Leave(lane);
         }
 
@@ -114,9 +125,10 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
             Listener?.CapacityFreed();
     }
 
-    /// <summary>The number of attempts that are waiting or in progress.</summary>
-    /// <param name="lane">Theirs.</param>
-    /// <param name="wakeAt">At this number, the <see cref="Listener"/> is notified. It replaces an earlier one.</param>
+    /// <summary>
+    /// Returns how many attempts of a lane wait or are in flight. The <see cref="Listener"/> is notified when that
+    /// number falls to <paramref name="wakeAt"/>, which replaces an earlier value.
+    /// </summary>
     public int OpenOf(Lane lane, int wakeAt)
     {
         lock (_gate)
@@ -126,11 +138,11 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         }
     }
 
-    /// <summary>Spends the budget of a lane of retries, and returns how many runs may be claimed now.</summary>
-    /// <param name="lane">The lane.</param>
-    /// <param name="wanted">At most this many.</param>
-    /// <param name="window">How many may be claimed and not yet ended.</param>
-    /// <param name="waitMs">When to ask again, unless the <see cref="Listener"/> is notified.</param>
+    /// <summary>
+    /// Spends the budget of a lane of retries, and returns how many of the wanted runs may be claimed now. The window
+    /// says how many may be claimed and not yet ended. The wait says when to ask again, unless the
+    /// <see cref="Listener"/> is notified before.
+    /// </summary>
     public int TakeRetries(Lane lane, int wanted, int window, out int waitMs)
     {
         lock (_gate)
@@ -139,9 +151,12 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
             var nowMs = NowMs;
             var fitting = Math.Clamp(window - lane.Open - lane.Turns, 0, wanted);
             retries.Budget.RefundUnsent(retries.UnderWay);
-            var taken = !SparesServices ? fitting
-                : lane.Kind == LaneKind.Last ? retries.Budget.TakeForLastAttempts(fitting, nowMs)
-                : retries.Budget.Take(fitting, nowMs);
+            var taken = lane.Kind switch
+            {
+                _ when !SparesServices => fitting,
+                LaneKind.Last => retries.Budget.TakeForLastAttempts(fitting, nowMs),
+                _ => retries.Budget.Take(fitting, nowMs),
+            };
             if (taken < wanted)
             {
                 retries.IsAwaited = true;
@@ -154,16 +169,14 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     }
 
     /// <summary>An open attempt has got a slot. <see cref="End"/> must follow, before <see cref="Close"/>.</summary>
-    /// <param name="lane">Its lane.</param>
-    /// <param name="slots">How many its host has at present.</param>
     public BegunRequest Begin(Lane lane, int slots)
     {
         lock (_gate)
             return lane.Endpoint.Begin(lane, slots, NowMs);
     }
 
-    /// <returns>Whether the endpoint is down, if this request has changed that. Otherwise null.</returns>
-    public bool? End(Lane lane, in BegunRequest request, in Reply reply, string queue)
+    /// <summary>A request has ended. Returns whether its endpoint has gone down or come back because of it.</summary>
+    public EndpointChange End(Lane lane, in BegunRequest request, in Reply reply, string queue)
     {
         var endpoint = lane.Endpoint;
         bool wasDown, isDown, hasRoom;
@@ -178,18 +191,20 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
 
         if (hasRoom)
             Listener?.CapacityFreed();
-        return isDown == wasDown ? null : isDown;
+        if (isDown == wasDown)
+            return EndpointChange.None;
+        return isDown ? EndpointChange.WentDown : EndpointChange.CameBack;
     }
 
     /// <summary>
-    /// The log has a success or a final answer, which another node may have got. A long job earns for its owner.
-    /// A response that came close to its timeout shows a queue, in which the requests of this node wait too.
+    /// The log has a success or a final answer, which another node may have got. A long job now earns retries for its
+    /// owner. A response that came close to its timeout shows that the service queues, so this node brakes too.
     /// </summary>
     public void NoteAnswered(TaskRecord task, OpenRun open, FinishedRun run, bool isOwned)
     {
         var definition = task.Definition;
 
-        // A final response has earned when its request ended.
+        // If a long job ended with a final response to its request, End has already earned for it.
         var earns = open.Job is not null && isOwned && (run.Status == RunStatus.Ok || run.HttpStatus == 0);
         var wasSlow = open.Job is null && run.EndMs - run.StartMs > Brake.ShareOfTimeout * definition.TimeoutMs;
         if (!earns && !wasSlow)
@@ -245,7 +260,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     {
         var id = IdOf(definition);
         var own = _all.GetValueOrDefault(id);
-        return own is { Users: > 0 } || HasRoomFor(id) ? own : _all.GetValueOrDefault(SharedIdOf(id, definition));
+        var usesOwn = own is { Users: > 0 } || HasRoomFor(id);
+        return usesOwn ? own : _all.GetValueOrDefault(SharedIdOf(id, definition));
     }
 
     private bool HasRoomFor(EndpointId id) => _used.GetValueOrDefault(id.Target) < MaxPerTarget;
@@ -265,9 +281,14 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
             isShared = true;
         }
 
-        var endpoint = CollectionsMarshal.GetValueRefOrAddDefault(_all, id, out _) ??= new(id, isShared, maxPerHost);
-        if (endpoint.Users++ > 0)
+        ref var entry = ref CollectionsMarshal.GetValueRefOrAddDefault(_all, id, out _);
+        entry ??= new CallbackEndpoint(id, isShared, maxPerHost);
+        var endpoint = entry;
+        endpoint.Users++;
+        if (endpoint.Users > 1)
             return endpoint;
+
+        // This is its first user.
         if (endpoint.Idle is { List: not null } idle)
             _idle.Remove(idle);
         if (!endpoint.IsShared)
@@ -292,11 +313,13 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     {
         var endpoint = lane.Endpoint;
         lane.Retries?.Users -= 1;
-        if (--endpoint.Users > 0)
+        endpoint.Users--;
+        if (endpoint.Users > 0)
             return;
         if (!endpoint.IsShared && --_used[endpoint.Id.Target] == 0)
             _used.Remove(endpoint.Id.Target);
-        (endpoint.Idle ??= new(default)).Value = (endpoint, NowMs);
+        endpoint.Idle ??= new(default);
+        endpoint.Idle.Value = (endpoint, NowMs);
         _idle.AddLast(endpoint.Idle);
         ForgetOld();
     }
@@ -316,4 +339,11 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
         _all.TrimExcess();
         _used.TrimExcess();
     }
+}
+
+internal enum EndpointChange
+{
+    None,
+    WentDown,
+    CameBack,
 }

@@ -1,9 +1,10 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// The <see cref="Brake"/> for retries to a service that queues behind a gateway. The gateway gives up with 502
-/// or 504 long before the timeout of the task, and the service works on for nobody. The budget alone would keep it
-/// that way. This learns the time limit of the gateway from such a response. Not thread-safe.
+/// A second <see cref="Brake"/>, for retries to a service that queues behind a gateway. The gateway gives up with 502
+/// or 504 long before the timeout of the task, while the service still works on the request. More retries would keep
+/// the service overloaded. So this learns the time limit of the gateway from such a response, and brakes by that limit.
+/// Not thread-safe.
 /// </summary>
 internal sealed class GatewayBrake(int maxAtOnce)
 {
@@ -20,6 +21,8 @@ internal sealed class GatewayBrake(int maxAtOnce)
     public void Succeeded(in BegunRequest request, int inFlight, double nowMs)
     {
         _latestSuccess = (nowMs - request.StartMs, nowMs);
+
+        // A success that took much longer than the limit shows that the limit was wrong.
         if (_latestSuccess.TookMs * Brake.ShareOfTimeout > _limitMs)
             _limitMs = NoLimit;
         Brake.Succeeded(request, _limitMs, inFlight, nowMs);
@@ -33,11 +36,17 @@ internal sealed class GatewayBrake(int maxAtOnce)
         if (tookMs < MinLimitMs)
             return false;
 
-        // In a queue, those before it have only just made it. A bad item fails among quick successes.
-        var hasWaited = _latestSuccess.EndMs >= request.StartMs && 2 * _latestSuccess.TookMs >= tookMs
-            && Brake.IsMuchSlowerThanFastest(_latestSuccess.TookMs) && !Brake.IsOvertaken(request);
+        // A 504 after 3 s shows a queue if a success has just taken 2 s. If successes are quick, the item was bad.
+        var followsSlowSuccess = _latestSuccess.EndMs >= request.StartMs
+            && 2 * _latestSuccess.TookMs >= tookMs
+            && Brake.IsMuchSlowerThanFastest(_latestSuccess.TookMs);
+        var hasWaited = followsSlowSuccess && !Brake.IsOvertaken(request);
         if (hasWaited)
-            Brake.Apply(_limitMs = tookMs, nowMs);
+        {
+            _limitMs = tookMs;
+            Brake.Apply(_limitMs, nowMs);
+        }
+
         Brake.TimedOut(request, nowMs);
         return hasWaited;
     }

@@ -6,8 +6,9 @@ using XCron.Daemon.State.Store;
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// A run with retry.for gets an attempt in the final tenth of its time, whatever its budget or Retry-After say. The
-/// time of that attempt follows from the record, so every owner computes the same. Pure functions.
+/// Computes when a run with retry.for gets its last attempt: in the final tenth of its time, whatever its budget or
+/// Retry-After say. If a run may be retried from 0:00 to 10:00, that attempt is due between 9:00 and 9:30. The time
+/// follows from the record, so every owner computes the same.
 /// </summary>
 internal static class LastAttempt
 {
@@ -34,7 +35,7 @@ internal static class LastAttempt
         if (latestStartMs >= endMs - tenthMs)
             return None;
 
-        // They are spread over the first half of the tenth. The second half is for those that must wait for a turn.
+        // Last attempts are spread over the first half of the tenth. The second half leaves time to wait for a turn.
         return endMs - tenthMs + Jitter.DelayMs(task.Id.Value, endMs, tenthMs / 2);
     }
 }

@@ -38,7 +38,7 @@ internal sealed class QueueLimiter(TimeProvider time)
     // Claimed, and not yet sent.
     private int _unsent;
 
-    // How many of those wait for a slow host: one for each token that did not fit into the bucket while they waited.
+    // How many unsent attempts wait for a slow host: one for each token that overflowed the bucket while they waited.
     // They reserve no tokens, so they do not delay runs for other hosts. Invariant: at most _unsent, after Accrue.
     private double _stuck;
 
@@ -83,6 +83,7 @@ internal sealed class QueueLimiter(TimeProvider time)
                 return int.MaxValue;
             }
 
+            // The bucket begins empty for a new owner, and for a queue that had no limit until now.
             if (_since != since || _perSecond == 0)
             {
                 _since = since;
@@ -93,7 +94,10 @@ internal sealed class QueueLimiter(TimeProvider time)
 
             Accrue();
             _perSecond = perSecond;
-            _mostAheadSeconds = Math.Max(_aheadSeconds, _unsent + turns == 0 ? 0 : _mostAheadSeconds);
+            var isIdle = _unsent + turns == 0;
+            _mostAheadSeconds = isIdle ? _aheadSeconds : Math.Max(_aheadSeconds, _mostAheadSeconds);
+
+            // Count the tokens that will exist when the claims are written, less those that other runs will take.
             var ready = _tokens + (perSecond * _aheadSeconds) - Reserved - turns;
             var wanted = Math.Min(waiting, Math.Max(1, Math.Floor(perSecond * TurnSeconds)));
             if (ready >= wanted)
@@ -125,13 +129,14 @@ internal sealed class QueueLimiter(TimeProvider time)
         }
     }
 
+    /// <summary>An attempt of this queue was granted. <see cref="Ended"/> must follow.</summary>
     public void Claimed()
     {
         lock (_lock)
         {
             Accrue();
-            _open = _open + 1;
-            _unsent = _unsent + 1;
+            _open++;
+            _unsent++;
         }
     }
 
@@ -140,8 +145,9 @@ internal sealed class QueueLimiter(TimeProvider time)
     {
         lock (_lock)
         {
-            _open = _open - 1;
-            _unsent = hasToken ? _unsent : _unsent - 1;
+            _open--;
+            if (!hasToken)
+                _unsent--;
         }
     }
 
@@ -191,6 +197,7 @@ internal sealed class QueueLimiter(TimeProvider time)
 
     private static double BurstOf(double perSecond) => perSecond < LeastForBursts ? 1 : 1 + (perSecond * BurstSeconds);
 
+    /// <summary>Adds the tokens for the time that has passed since the last call.</summary>
     private void Accrue()
     {
         var now = time.GetTimestamp();

@@ -1,10 +1,9 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
-/// <summary>What the end of a request says about its endpoint.</summary>
-/// <param name="Kind">How it has ended.</param>
-/// <param name="TimeoutMs">Its time limit.</param>
+/// <summary>What the end of a request says about its endpoint, together with the timeout of that request.</summary>
 internal readonly record struct Reply(ReplyKind Kind, long TimeoutMs)
 {
+    /// <summary>Whether the service had room for the request, whatever the result was.</summary>
     public bool WasTaken => Kind is ReplyKind.Success or ReplyKind.JobTaken or ReplyKind.Failure;
 }
 

@@ -1,10 +1,14 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// How many retries may go to an endpoint. It only has to spare a service that is dead or says that it is full. So a
-/// success earns many retries, and only those that the service could not take are expensive. Times are the caller's
-/// milliseconds since its start, and never go back. Not thread-safe.
+/// Decides how many retries may go to an endpoint. It only has to spare a service that is dead or says that it is full.
+/// So a success earns many retries, and only the retries that the service could not take are expensive. Times are the
+/// caller's milliseconds since its start, and never go back. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// A success earns 50. A retry pays 20 in advance, and gets 19 back if the service takes it, whatever the result. One
+/// retry in each second is free. So a dead service gets what was saved, and then one retry a second.
+/// </remarks>
 internal sealed class RetryBudget
 {
     /// <summary>So many last attempts are free in any second.</summary>
@@ -37,13 +41,14 @@ internal sealed class RetryBudget
     // The latest second whose free retry was taken.
     private long _second = -1;
 
-    // The retries that have left their ready queues and have no response yet. Each paid one has left the higher cost.
+    // The retries that were allowed and have no response yet. Each paid one has paid CostIfNotTaken in advance.
     private int _paid;
     private int _free;
 
     // How many of the next retries that are not taken have only the usual cost.
     private int _excuses;
 
+    /// <summary>When the next retry may be paid from the reserve.</summary>
     private double ReserveFromMs => _lastPaidMs + (_paid > 0 ? ReserveGapIfBusyMs : ReserveGapMs);
 
     /// <summary>How long it is until it allows another retry, if it earns nothing.</summary>
@@ -61,11 +66,16 @@ internal sealed class RetryBudget
     public int Take(int wanted, double nowMs)
     {
         var second = (long)(nowMs / SecondMs);
-        var free = wanted > 0 && second > _second ? 1 : 0;
-        if (free > 0)
+        var free = 0;
+        if (wanted > 0 && second > _second)
+        {
+            free = 1;
             _second = second;
+        }
+
+        var aboveReserve = (_balance - Reserve) / CostIfNotTaken;
         var fromReserve = nowMs >= ReserveFromMs && _balance >= CostIfNotTaken ? 1 : 0;
-        var paid = Math.Min(wanted - free, Math.Max(fromReserve, (_balance - Reserve) / CostIfNotTaken));
+        var paid = Math.Min(wanted - free, Math.Max(fromReserve, aboveReserve));
         if (paid > 0)
             _lastPaidMs = nowMs;
         _balance -= paid * CostIfNotTaken;
@@ -91,13 +101,15 @@ internal sealed class RetryBudget
     public void Settle(bool wasTaken)
     {
         var isExcused = !wasTaken && _excuses > 0;
-        _excuses -= isExcused ? 1 : 0;
+        if (isExcused)
+            _excuses--;
         End(wasTaken || isExcused ? UsualCost : CostIfNotTaken);
     }
 
     /// <summary>
-    /// The service had room for a retry, which has failed and so earns nothing. That excuses one that it cannot take.
-    /// Otherwise, bad items and a bad instance together would use up what the good items earn.
+    /// The service has taken a retry, which has failed and so earns nothing. In return, one later retry that the
+    /// service cannot take is cheap. Otherwise, bad items and a bad instance together would use up what good items
+    /// earn.
     /// </summary>
     public void NoteFailure() => _excuses = Math.Min(_excuses + 1, MaxExcuses);
 

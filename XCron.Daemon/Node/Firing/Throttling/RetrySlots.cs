@@ -1,12 +1,13 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// How many slots of a queue its retries may hold. They have a quarter, and earn the others by succeeding. This learns
-/// from the log, so it also sees long jobs. Thread-safe.
+/// Decides how many slots of a named queue its retries may hold. They always have a quarter, and earn more by
+/// succeeding. With 16 slots, they begin with 4, and have all 16 after three successes. This learns from the log, so it
+/// also sees long jobs. Thread-safe.
 /// </summary>
 internal sealed class RetrySlots(TimeProvider time)
 {
-    /// <summary>A failure that takes less leaves its slot before anybody misses it.</summary>
+    /// <summary>A quicker failure frees its slot so soon that it delays no other run.</summary>
     public const long SlowMs = 200;
 
     /// <summary>A slow failure costs one slot. So a backlog keeps them all while a fifth of it succeeds.</summary>
@@ -25,7 +26,7 @@ internal sealed class RetrySlots(TimeProvider time)
     public static int QuarterOf(int slots) => Math.Max(1, slots / 4);
 
     /// <param name="slots">The queue's max_concurrent.</param>
-    /// <param name="hasFirstAttempts">Whether some are due, or will be within seconds.</param>
+    /// <param name="hasFirstAttempts">Whether first attempts are due, or will be within seconds.</param>
     public int Limit(int slots, bool hasFirstAttempts)
     {
         lock (_lock)
@@ -33,7 +34,8 @@ internal sealed class RetrySlots(TimeProvider time)
             // A single slot cannot be divided, so slow retries get a quarter of its time.
             if (hasFirstAttempts && slots == 1 && NowMs < _restsUntilMs)
                 return 0;
-            return QuarterOf(slots) + (hasFirstAttempts && NowMs < _failsSlowlyUntilMs ? 0 : _earned);
+            var wouldDelayFirstAttempts = hasFirstAttempts && NowMs < _failsSlowlyUntilMs;
+            return wouldDelayFirstAttempts ? QuarterOf(slots) : QuarterOf(slots) + _earned;
         }
     }
 

@@ -1,9 +1,13 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
 /// <summary>
-/// Tells a service that is slow from one that queues. With half as many requests at once, a queue is half as long. If
-/// responses take as long as before, the <see cref="Brake"/> does not help. Not thread-safe.
+/// Helps the <see cref="Brake"/> to distinguish a service that is always slow from one that queues requests. With half
+/// as many requests at once, a queue is half as long. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// With 64 requests at once, a response takes 8 s. The brake lowers the limit to 32. If responses now take 4 s, there
+/// was a queue. If four in a row still take about 8 s, the service is just slow, and braking does not help.
+/// </remarks>
 internal sealed class SteadySlowness
 {
     private const int EnoughInRow = 4;
@@ -13,6 +17,8 @@ internal sealed class SteadySlowness
 
     // The slow success with the most requests beside it since the brake was applied.
     private (int AtOnce, double TookMs) _busiest;
+
+    // The successes in a row that were no faster than the busiest one, although they had half as many beside them.
     private int _inRow;
     private double _longestInRowMs;
 
@@ -28,10 +34,12 @@ internal sealed class SteadySlowness
         if (!isBraked || request.AtOnce >= _busiest.AtOnce)
             _busiest = (request.AtOnce, tookMs);
 
-        var isNoFaster = 2 * request.AtOnce <= _busiest.AtOnce && tookMs * Tolerance >= _busiest.TookMs;
-        if (isNoFaster && request.StartMs >= _trustedFromMs)
+        var hadHalfTheLoad = 2 * request.AtOnce <= _busiest.AtOnce;
+        var wasNoFaster = tookMs * Tolerance >= _busiest.TookMs;
+        var isTrusted = request.StartMs >= _trustedFromMs;
+        if (hadHalfTheLoad && wasNoFaster && isTrusted)
         {
-            _inRow = _inRow + 1;
+            _inRow++;
             _longestInRowMs = Math.Max(_longestInRowMs, tookMs);
         }
         else
@@ -45,11 +53,14 @@ internal sealed class SteadySlowness
         return tookMs <= Tolerance * _steadyMs;
     }
 
-    /// <summary>A request has timed out, so there is a queue after all. It may be that of other senders.</summary>
+    /// <summary>A request has timed out, so there is a queue after all. Other senders may have filled it.</summary>
     public void Forget(in BegunRequest request, double nowMs)
     {
         _steadyMs = 0;
         _inRow = 0;
-        _trustedFromMs = nowMs + (2 * (nowMs - request.StartMs));
+
+        // Give the service twice the duration of this request to work off its queue.
+        var tookMs = nowMs - request.StartMs;
+        _trustedFromMs = nowMs + (2 * tookMs);
     }
 }

@@ -1,6 +1,9 @@
 namespace XCron.Daemon.Node.Firing.Throttling;
 
-/// <summary>Says whether requests time out. That ends with a success long after the last timeout.</summary>
+/// <summary>
+/// Says whether an endpoint <i>hangs</i>, which means that its requests time out. It hangs from a timeout until a
+/// success that comes at least 10 s, and two timeouts, after the last timeout. Not thread-safe.
+/// </summary>
 internal sealed class TimeoutWatch
 {
     private const int MinQuietMs = 10_000;
@@ -15,5 +18,9 @@ internal sealed class TimeoutWatch
         _quietFromMs = nowMs + Math.Max(MinQuietMs, 2 * timeoutMs);
     }
 
-    public void Succeeded(double nowMs) => Hangs &= nowMs < _quietFromMs;
+    public void Succeeded(double nowMs)
+    {
+        if (nowMs >= _quietFromMs)
+            Hangs = false;
+    }
 }
