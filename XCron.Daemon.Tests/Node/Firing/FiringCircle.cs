@@ -295,7 +295,8 @@ internal sealed class FiringCircle
             };
             var target = new FakeTarget((request, _) => Task.FromResult(circle.Answer(this, request)));
             Node = new SteppedNode(
-                id, Replica, Proposer, circle._clock, circle._seed + (int)id, target, () => MaySend(circle));
+                id, Replica, Proposer, circle._clock, circle._seed + (int)id, target, () => MaySend(circle),
+                announcesSeparately: true);
         }
 
         public MemoryReplica Replica { get; }

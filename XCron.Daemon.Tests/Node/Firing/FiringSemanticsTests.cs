@@ -39,7 +39,7 @@ internal sealed class FiringSemanticsTests : IDisposable
         });
         _replica = new MemoryReplica(_log);
         _proposer = new MemoryProposer(_log, _replica);
-        _node = new SteppedNode(1, _replica, _proposer, _clock, 1, target, () => _maySend);
+        _node = new SteppedNode(1, _replica, _proposer, _clock, 1, target, () => _maySend, announcesSeparately: true);
         _log.AssignAll(_node.Self);
     }
 

@@ -20,11 +20,18 @@ internal sealed class SteppedNode : IDisposable
 
     public SteppedNode(
         ulong node, MemoryReplica replica, MemoryProposer proposer, ManualClock clock, int seed, FakeTarget target,
-        Func<bool>? maySend = null)
+        Func<bool>? maySend = null, bool announcesSeparately = false)
     {
         _replica = replica;
         Self = new OwnerSession(new NodeId(node), node);
-        var options = new FiringOptions { MaxClaimsPerCommand = 7, MaxResultsPerCommand = 5 };
+        var options = new FiringOptions
+        {
+            MaxClaimsPerCommand = 7,
+            MaxResultsPerCommand = 5,
+
+            // With so few slots, no claim can say that its attempt is sent at once. A second write says so.
+            MaxConcurrent = announcesSeparately ? 1 : SlotLimits.DefaultConcurrent,
+        };
         _firing = new FiringPipeline(
             replica.Tasks, proposer, maySend ?? (static () => true), Self, options, clock, new CountingMetrics(),
             NullLogger.Instance, seed, target);
