@@ -18,7 +18,7 @@ internal sealed record Identity(string Id, ApiRole Role, NamePrefix? Prefix)
     /// <summary>What the log calls the caller.</summary>
     public required string LogName { get; init; }
 
-    /// <summary>Whether this has all rights of the other.</summary>
+    /// <summary>Whether this is the same caller as the other, with the same prefix and at least its role.</summary>
     public bool Covers(Identity other) => Id == other.Id && Prefix == other.Prefix && Role >= other.Role;
 }
 

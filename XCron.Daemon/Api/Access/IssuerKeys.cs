@@ -7,8 +7,8 @@ using XCron.Daemon.Node.Diagnostics;
 namespace XCron.Daemon.Api.Access;
 
 /// <summary>
-/// What the issuer has published: its signing keys and its addresses. The last good answer stays in use while the
-/// issuer is down, also across a restart. At most one fetch runs at a time. Thread-safe.
+/// Fetches and caches the signing keys and the addresses of the OpenID Connect issuer. The last good answer stays in
+/// use while the issuer is down, also across a restart. At most one fetch runs at a time. Thread-safe.
 /// </summary>
 /// <remarks>
 /// The library's ConfigurationManager does not limit its fetches until one has succeeded. Anybody could then make this
@@ -51,7 +51,7 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
             return HasPassed(_fetchedAt, _failure is null ? MaxAge : AfterFailure) ? Begin() : _fetch;
     }
 
-    /// <summary>For a caller that misses something. It fetches at most once a minute, and never fails.</summary>
+    /// <summary>Fetches early, because a key or an address is missing. At most once a minute. It never fails.</summary>
     public Task DemandAsync()
     {
         lock (_gate)
@@ -59,7 +59,7 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
             if (!_fetch.IsCompleted || !HasPassed(_demandedAt, BetweenDemands))
                 return _fetch;
 
-            // The first fetch was due anyway.
+            // The first fetch was due anyway, so it does not count towards the limit.
             if (_fetchedAt is not null)
                 _demandedAt = time.GetTimestamp();
             return Begin();
@@ -71,7 +71,9 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
     private Task Begin()
     {
         _fetchedAt = time.GetTimestamp();
-        return _fetch.IsCompleted ? _fetch = Task.Run(FetchAsync) : _fetch;
+        if (_fetch.IsCompleted)
+            _fetch = Task.Run(FetchAsync);
+        return _fetch;
     }
 
     private async Task FetchAsync()
@@ -83,7 +85,7 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
         }
         catch (Exception error)
         {
-            // Nobody awaits a reason. The library fails in many ways for a document that is wrong.
+            // The fetch must not throw, and the library has many types of exceptions for a malformed document.
             failure = error switch
             {
                 OperationCanceledException => $"no response within {http.Timeout.TotalSeconds} s",
@@ -138,7 +140,7 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
 
     private Published Parse(string discovery, string keySet)
     {
-        // Casdoor reports errors with HTTP 200. Only a list withdraws keys, also an empty one.
+        // Casdoor reports errors with HTTP 200. So only a list of keys, even an empty list, replaces the known keys.
         if (JsonNode.Parse(keySet)?["keys"] is not JsonArray)
             throw new InvalidDataException("the response of its jwks_uri has no list of keys");
         var found = ParseDiscovery(discovery);

@@ -18,7 +18,7 @@ internal sealed record OidcOptions(string Issuer, string Audience)
     /// <summary>Empty for the first of the usual claims.</summary>
     public string NameClaim { get; init; } = "";
 
-    /// <summary>Whoever can change what comes from the issuer can sign in as anybody.</summary>
+    /// <summary>Requires https or loopback. Whoever can change the issuer's responses can sign in as anybody.</summary>
     public static bool IsSafe(string? address) => Uri.TryCreate(address, UriKind.Absolute, out var url)
         && url is { UserInfo: "", Fragment: "" } and ({ Scheme: "https" } or { Scheme: "http", IsLoopback: true });
 }

@@ -1,8 +1,8 @@
 namespace XCron.Daemon.Api.Access;
 
-/// <summary>[auth.oidc] in force. A reload makes a new one. Thread-safe.</summary>
-/// <param name="Tokens">Checks tokens.</param>
-/// <param name="Roles">Gives them their rights.</param>
+/// <summary>
+/// The current [auth.oidc]: the check of tokens, and the rules that give them roles. A reload replaces it. Thread-safe.
+/// </summary>
 internal sealed record SignIn(TokenCheck Tokens, IReadOnlyList<RoleRule> Roles)
 {
     /// <summary>Whether a token that was checked earlier still has all that it was given.</summary>

@@ -20,7 +20,7 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
 
     private static readonly string[] UsualNames = ["preferred_username", "email", "name"];
 
-    /// <summary>Where providers say what a token is for. Casdoor can have the first two, and they can differ.</summary>
+    /// <summary>The claims that say what a token is for. In Casdoor, the first two can differ.</summary>
     private static readonly string[] KindClaims = ["tokenType", "TokenType", "token_type", "token_use", "typ"];
 
     private readonly JsonWebTokenHandler _handler = new();
@@ -64,17 +64,23 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
     }
 
     /// <summary>A name with dots is also a path, such as Keycloak's realm_access.roles.</summary>
-    private static JsonElement? Find(JsonElement claims, string name) =>
-        claims.ValueKind != JsonValueKind.Object ? null
-        : claims.TryGetProperty(name, out var value) ? value
-        : name.Split('.', 2) is [var first, var rest] && claims.TryGetProperty(first, out value) ? Find(value, rest)
-        : null;
+    private static JsonElement? Find(JsonElement claims, string name)
+    {
+        if (claims.ValueKind != JsonValueKind.Object)
+            return null;
+        if (claims.TryGetProperty(name, out var value))
+            return value;
+        if (name.Split('.', 2) is [var first, var rest] && claims.TryGetProperty(first, out var inner))
+            return Find(inner, rest);
+        return null;
+    }
 
     private static string[] TextsOf(JsonElement claims, string name)
     {
-        JsonElement[] values = Find(claims, name) is not { } found ? []
-            : found.ValueKind == JsonValueKind.Array ? [.. found.EnumerateArray()]
-            : [found];
+        if (Find(claims, name) is not { } found)
+            return [];
+
+        JsonElement[] values = found.ValueKind == JsonValueKind.Array ? [.. found.EnumerateArray()] : [found];
         return [.. from one in values where one.ValueKind == JsonValueKind.String select one.GetString()];
     }
 
@@ -92,9 +98,15 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
         IgnoreTrailingSlashWhenValidatingAudience = false,
         ValidAlgorithms = Algorithms,
         IssuerSigningKeys = keys.Known?.Keys ?? [],
-        LifetimeValidator = (from, until, _, _) =>
-            time.GetUtcNow().UtcDateTime is var now && now < until && !(from > now + MaxEarly),
+        LifetimeValidator = (from, until, _, _) => IsValidNow(from, until),
     });
+
+    /// <summary>A token must have an end, but it needs no start.</summary>
+    private bool IsValidNow(DateTime? from, DateTime? until)
+    {
+        var now = time.GetUtcNow().UtcDateTime;
+        return until is not null && now < until && (from is null || from <= now + MaxEarly);
+    }
 
     private Wording FaultOf(JsonWebToken token, Exception cause) => cause switch
     {

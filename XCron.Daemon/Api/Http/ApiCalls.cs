@@ -582,7 +582,7 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
     /// <summary>Whether the body or the response has no limit, so that the call can last long.</summary>
     public bool IsStream => TakesLines || Lines is not null || AnswersEvents;
 
-    /// <summary>Whether the response is another JSON object.</summary>
+    /// <summary>Whether the response is a JSON object without the envelope.</summary>
     public bool AnswersBare { get; init; }
 
     /// <summary>Whether the call computes times of runs from the current time.</summary>

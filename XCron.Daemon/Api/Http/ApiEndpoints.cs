@@ -29,7 +29,7 @@ internal sealed class ApiEndpoints
     private readonly ApiParts _parts;
     private readonly Dictionary<string, Route> _routes;
 
-    // Made for the first request with a prefix, because a reload can bring new ones.
+    // The routes for keys with a prefix. They are made on first use, because a reload can bring new prefixes.
     private readonly ConcurrentDictionary<NamePrefix, Dictionary<string, Route>> _limitedRoutes = new();
     private readonly StatsOperation _stats;
     private readonly Authors _authors;
@@ -41,7 +41,8 @@ internal sealed class ApiEndpoints
         ArgumentNullException.ThrowIfNull(parts);
         _authors = new Authors(parts.State, parts.Keys, parts.Budget);
         _requestIds = new RequestIds(parts.State.Time);
-        _parts = parts = parts with { State = parts.State with { Replica = _authors } };
+        parts = parts with { State = parts.State with { Replica = _authors } };
+        _parts = parts;
         _stats = new StatsOperation(parts.State, parts.Settings, parts.Runs, parts.Cluster, parts.Rates);
         Reports = new ReportThrottle(parts.State.Replica, parts.State.Time);
         Events = new EventFeed(
@@ -89,8 +90,7 @@ internal sealed class ApiEndpoints
                 await ResponseWriter.ErrorAsync(context, requestId, refusal);
             else if (route.Call.NeedsTime && !_parts.TimeSettled.IsCompleted && !await TimeSettlesAsync())
                 await ResponseWriter.ErrorAsync(context, requestId, NoTime);
-            else if (_parts.Observers.Audit is { } audit && route.Call.Role >= ApiRole.Operate
-                && HttpMethods.IsPost(request.Method))
+            else if (_parts.Observers.Audit is { } audit && IsAudited(route.Call, request))
                 await audit.HandleAsync(context, requestId, route.Call, route.Endpoint);
             else if (await route.Endpoint.HandleAsync(context, requestId) is { } error)
                 await ResponseWriter.ErrorAsync(context, requestId, error);
@@ -156,6 +156,9 @@ internal sealed class ApiEndpoints
         return _parts.TimeSettled.IsCompleted;
     }
 
+    private static bool IsAudited(ApiCall call, HttpRequest request) =>
+        call.Role >= ApiRole.Operate && HttpMethods.IsPost(request.Method);
+
     private static bool IsClientGone(HttpContext context, Exception exception) => exception switch
     {
         ConnectionResetException or ConnectionAbortedException => true,
@@ -202,13 +205,17 @@ internal sealed class ApiEndpoints
             return other;
         if (prefix is not null)
             route = _limitedRoutes.GetOrAdd(prefix, static (team, api) => api.RoutesOf(team), this)[route.Call.Path];
-        return route.Refusal
-            ?? (_parts.RefuseAll() is { } refusal && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null);
+        if (route.Refusal is not null)
+            return route.Refusal;
+
+        // The calls that can fail for lack of a leader are the calls that need the cluster.
+        return _parts.RefuseAll() is { } refusal && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null;
     }
 
     private IEnumerable<string> NamesUnderPrefix() => _routes.Keys
         .Where(static path => path.StartsWith(Prefix, StringComparison.Ordinal))
         .Select(static path => path[Prefix.Length..]);
 
+    /// <summary>The refusal is set if the key has a prefix and the call is about the whole cluster.</summary>
     private sealed record Route(ApiCall Call, IApiEndpoint Endpoint, ApiError? Refusal);
 }

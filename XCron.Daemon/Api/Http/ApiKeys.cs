@@ -65,17 +65,18 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
     }
 
     /// <summary>Gives the request the current keys, and checks its token. Await this before all other calls.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="needed">The role of the call.</param>
     public ValueTask PrepareAsync(HttpRequest request, ApiRole needed)
     {
         var replaced = _replaced;
         if (replaced is not null)
             request.HttpContext.Features.Set(replaced);
-        return (replaced ?? _first) is { SignIn: { } current } keys && needed != ApiRole.None
-            && Find(request, keys.Valid) is null && TokenOf(request.Headers) is { } token
-            ? CheckAsync(request, current, token)
-            : default;
+        var keys = replaced ?? _first;
+        if (keys.SignIn is null || needed == ApiRole.None)
+            return default;
+        // A valid API key takes precedence over a token.
+        if (Find(request, keys.Valid) is not null)
+            return default;
+        return TokenOf(request.Headers) is { } token ? CheckAsync(request, keys.SignIn, token) : default;
     }
 
     /// <summary>Returns the error if this request may not make a call with the given role, or null.</summary>
@@ -116,9 +117,13 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         KeysOf(request).IsOpen ? ApiRole.Admin : Find(request)?.Role ?? ApiRole.None;
 
     /// <summary>Who has sent a valid key or token, or null.</summary>
-    public Identity? Find(HttpRequest request) => KeysOf(request) is var keys && Find(request, keys.Valid) is { } key
-        ? key.Holder
-        : keys.SignIn is null ? null : request.HttpContext.Features.Get<CheckedToken>()?.Holder;
+    public Identity? Find(HttpRequest request)
+    {
+        var keys = KeysOf(request);
+        if (Find(request, keys.Valid) is { } key)
+            return key.Holder;
+        return keys.SignIn is null ? null : request.HttpContext.Features.Get<CheckedToken>()?.Holder;
+    }
 
     private static async ValueTask CheckAsync(HttpRequest request, SignIn current, string text)
     {
@@ -139,13 +144,16 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
             return new ApiError(ApiCode.NoKey, NodeRefusals.TokenRefused(fault));
         }
 
-        // The console first asks without a key, so only a key that was sent is worth a line.
+        // The console first asks without a key, so a request is logged only if it has a key.
         if (BearerOf(request.Headers) is not null || request.Headers.ContainsKey(KeyHeader))
             Refusals?.Write(request, Find(request, keys.Removed)?.Label);
         return NoneFits;
     }
 
-    /// <summary>A request with the first keys is not marked, so a node that never reloads pays nothing.</summary>
+    /// <summary>
+    /// The keys that were current when the request began. <see cref="PrepareAsync"/> stores them in the request only
+    /// after a reload, so a node that never reloads saves that work.
+    /// </summary>
     private KeySet KeysOf(HttpRequest request) =>
         _replaced is null ? _first : request.HttpContext.Features.Get<KeySet>() ?? _first;
 
@@ -189,7 +197,9 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         ApiKeyHash? found = null;
         foreach (var known in keys)
         {
-            if (CryptographicOperations.FixedTimeEquals(hash, known.Bytes) && !(known.Role <= found?.Role))
+            // If a key is listed twice, its highest role counts.
+            var matches = CryptographicOperations.FixedTimeEquals(hash, known.Bytes);
+            if (matches && (found is null || known.Role > found.Role))
                 found = known;
         }
 

@@ -51,7 +51,7 @@ internal sealed record ApiParts
     public required ApiObservers Observers { get; init; }
 }
 
-/// <summary>Who is told what happens in the API.</summary>
+/// <summary>The logs and callbacks to which the API reports what happens.</summary>
 internal sealed record ApiObservers
 {
     /// <summary>The audit log, or null.</summary>
@@ -59,10 +59,10 @@ internal sealed record ApiObservers
 
     public required WarningLog Warnings { get; init; }
 
-    /// <summary>Told of every exception that ended a request, with the request's uuid. Must not throw.</summary>
+    /// <summary>Called for every exception that ended a request, with the request's uuid. Must not throw.</summary>
     public required Action<Guid, string, Exception> ReportDefect { get; init; }
 
-    /// <summary>Called when the log has not taken the report of a worker, whose silence then proves nothing.</summary>
+    /// <summary>Called when a worker's report could not be written, so that its silence does not count.</summary>
     public required Action NoteOutage { get; init; }
 
     /// <summary>Called for every response with the path, or "other" for unknown paths, and the code.</summary>

@@ -86,7 +86,7 @@ internal sealed class AuditFields
             _fields.Add(name, fields);
     }
 
-    /// <summary>Those of the whole response, with its envelope.</summary>
+    /// <summary>The fields of the call's whole response, including the envelope.</summary>
     public static AuditFields Of(ApiCall call) =>
         new("uuid code reason", ("data", call.Data is { } type ? OfData.GetValueOrDefault(type, None) : None));
 

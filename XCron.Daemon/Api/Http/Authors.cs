@@ -1,3 +1,4 @@
+using System.Net;
 using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
@@ -22,7 +23,7 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
 {
     private readonly AsyncLocal<Author?> _current = new();
 
-    // Interlocked: all requests take a number. It starts at another one on each node.
+    // Numbers the calls. All requests increment it with Interlocked. The clock gives each node a different start.
     private long _calls = state.Time.GetTimestamp() & uint.MaxValue;
 
     /// <summary>Whether the current call has a note.</summary>
@@ -35,16 +36,17 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
         var caller = keys.Find(context.Request);
         var user = caller?.Token is null ? context.Request.Headers[ApiLimits.UserHeader].ToString() : "";
         AuditTrail.NotesOf(context)?.Note = note;
-        return _current.Value = new Author
+        var author = new Author
         {
             TimeMs = state.NowMs,
-            By = NameOf(caller)
-                ?? (address is { IsIPv4MappedToIPv6: true } ? address.MapToIPv4() : address)?.ToString() ?? "",
+            By = NameOf(caller) ?? NameOf(address),
             User = RunEnding.Cut(user, ApiLimits.MaxUserCharacters),
             Note = note,
             Call = Interlocked.Increment(ref _calls),
             IsBulk = isBulk,
         };
+        _current.Value = author;
+        return author;
     }
 
     public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
@@ -68,7 +70,10 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
         _ => caller?.Label,
     };
 
-    /// <summary>Long subjects often differ only in their end. The hash tells apart those that differ within.</summary>
+    private static string NameOf(IPAddress? address) =>
+        address is { IsIPv4MappedToIPv6: true } ? $"{address.MapToIPv4()}" : $"{address}";
+
+    /// <summary>Keeps both ends of a long name. A hash tells apart names that differ only in the middle.</summary>
     private static string Shorten(string name)
     {
         const int KeptAtEachEnd = 26;
@@ -99,8 +104,8 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     }
 
     /// <summary>
-    /// Each task that a command pauses keeps the user and the note, if they fit. Those of many tasks leave a fifth of
-    /// the memory free for other teams. The journal has them in any case.
+    /// Whether there is memory to store the user and the note in each task that the command pauses. A command for
+    /// several tasks must leave a fifth of the memory free for other teams. The journal gets the note in any case.
     /// </summary>
     private bool HasRoomForNotes(ReadOnlySpan<byte> command, Author author)
     {

@@ -10,12 +10,11 @@ using XCron.Daemon.Planning.Proposals;
 
 namespace XCron.Daemon.Api.Http;
 
-/// <summary>What the operations for one prefix, or for the whole cluster, are created from.</summary>
-/// <param name="Parts">Its state and its runs are limited to the prefix, if there is one.</param>
-/// <param name="Stats">Shared by all scopes.</param>
-/// <param name="Reports">Shared by all scopes.</param>
-/// <param name="Events">Shared by all scopes.</param>
-/// <param name="Authors">Shared by all scopes.</param>
+/// <summary>
+/// The dependencies from which <see cref="ApiCalls"/> creates operations. There is one scope for the whole cluster, and
+/// one for each prefix of a key. All scopes share Stats, Reports, Events and Authors. In the scope of a prefix, the
+/// state and the runs in Parts are limited to that prefix.
+/// </summary>
 internal sealed record CallScope(
     ApiParts Parts, StatsOperation Stats, ReportThrottle Reports, EventFeed Events, Authors Authors)
 {

@@ -20,14 +20,18 @@ internal static class ChangeNote
         };
 
     private static readonly ObjectReader<StrongBox<string>> Reader = new ObjectReader<StrongBox<string>>()
-        .CheckedText(Field, static (box, note) => Fits(box.Value = note));
+        .CheckedText(Field, static (box, note) =>
+        {
+            box.Value = note;
+            return Fits(note);
+        });
 
     public static bool Fits(string note) => note.EnumerateRunes().Count() <= ApiLimits.MaxNoteCharacters;
 
     public static FieldTable AddTo(FieldTable body) =>
         new(body.Prefix, [.. body.Fields, Field]) { Schema = body.Schema };
 
-    /// <summary>Returns the error, or null.</summary>
+    /// <summary>Takes the note out of a body. Returns the error, or null.</summary>
     /// <param name="body">If it has a note, it is replaced by a copy that has spaces there.</param>
     /// <param name="note">Empty if there is none.</param>
     public static ApiError? Take(ref ReadOnlyMemory<byte> body, out string note)
@@ -40,7 +44,7 @@ internal static class ChangeNote
         var box = new StrongBox<string>("");
         var error = Reader.ReadDocument((byte[])[(byte)'{', .. body.Span[member], (byte)'}'], box);
 
-        // One comma goes with it: the next one, or else the one before it.
+        // Blank out the note and one comma: the comma after the note, or else the comma before it.
         var rest = body.ToArray();
         var start = member.Start.Value;
         var end = member.End.Value;
@@ -55,7 +59,10 @@ internal static class ChangeNote
         return error ?? (Find(rest, out _) is null ? null : Reader.Fields.Duplicate(0));
     }
 
-    /// <summary>The call itself says what is wrong before a note. It would take the note for a mistake.</summary>
+    /// <summary>
+    /// Finds the first field "note" at the top level. Invalid JSON before the note is left for the call to report.
+    /// Invalid JSON after it is reported here, because the call would first complain that "note" is an unknown field.
+    /// </summary>
     private static Range? Find(ReadOnlySpan<byte> body, out ApiError? errorAfterNote)
     {
         errorAfterNote = null;
@@ -63,7 +70,8 @@ internal static class ChangeNote
         var json = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = ResponseJson.MaxDepth });
         try
         {
-            for (json.Read(); json.Read() && json is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 };)
+            json.Read();
+            while (json.Read() && json is { TokenType: JsonTokenType.PropertyName, CurrentDepth: 1 })
             {
                 var start = (int)json.TokenStartIndex;
                 var isNote = json.ValueSpan.SequenceEqual(Field.Utf8Name);

@@ -25,11 +25,18 @@ internal static class ChineseJson
             if (property.Name.EndsWith("error_text", StringComparison.Ordinal))
             {
                 var stored = type.Properties.Single(other => $"{other.Name}_text" == property.Name).Get!;
-                property.Get = response =>
-                    stored(response) is string error && StoredErrors.InChinese(error) is var text && text != error
-                        ? text
-                        : null;
+                property.Get = response => TranslationOf(stored(response) as string);
             }
         }
+    }
+
+    /// <summary>Null if there is no error, or if it has no translation.</summary>
+    private static string? TranslationOf(string? error)
+    {
+        if (error is null)
+            return null;
+
+        var chinese = StoredErrors.InChinese(error);
+        return chinese == error ? null : chinese;
     }
 }

@@ -37,6 +37,7 @@ internal sealed class CreateTaskEndpoint(
                 return error;
             if (!_flow.TryRead(json, batch))
             {
+                // The request has dry_run. A dry run does not go through the log, so this node must catch up first.
                 if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
                     return WriteOutcome.OfBarrier;
                 isDryRun = true;

@@ -18,9 +18,9 @@ using XCron.Daemon.State.Tables;
 namespace XCron.Daemon.Api.Http;
 
 /// <summary>
-/// Collects changes and sends them to all readers twice a second. Readers without a filter get the same bytes. Collects
-/// nothing while there are no readers. If a reader is too slow, it misses events and is told to load its data again.
-/// Thread-safe.
+/// Feeds GET /xcron/events. It collects changes of the state, and sends them to all readers twice a second. Readers
+/// without a filter get the same bytes. It collects nothing while there are no readers. A reader that is too slow
+/// misses events and gets a reset, which is an event that asks it to load its data again. Thread-safe.
 /// </summary>
 internal sealed class EventFeed(
     StateAccess state, IClusterView clusterView, ApiSettings settings, ApiKeys keys, Func<StatsResponse> readStats,
@@ -30,18 +30,18 @@ internal sealed class EventFeed(
     public const int MostReaders = 300;
 
     /// <summary>How many messages can wait for a reader. This is about 10 seconds.</summary>
-    private const int MostWaiting = 20;
+    private const int MaxWaiting = 20;
 
     /// <summary>
     /// The highest number of runs and of tasks in a message. If there are more, it has the newest runs and the first
     /// tasks, and ends with a reset.
     /// </summary>
-    private const int MostTold = 25;
+    private const int MaxPerMessage = 25;
 
     /// <summary>How many of each are collected for a message before the filters of the readers are applied.</summary>
-    private const int MostGathered = 1000;
+    private const int MaxGathered = 1000;
 
-    private const int MostGatheredBytes = 8 << 20;
+    private const int MaxGatheredBytes = 8 << 20;
 
     private const int InitialBytes = 4096;
 
@@ -66,7 +66,7 @@ internal sealed class EventFeed(
     // any reader yet.
     private volatile bool _isWatched;
 
-    // Those of the readers, each once. Written and read like _isWatched.
+    // The distinct prefixes of the readers. Written and read like _isWatched.
     private volatile NamePrefix[] _prefixes = [];
 
     public TimeProvider Time => state.Time;
@@ -75,7 +75,7 @@ internal sealed class EventFeed(
 
     /// <summary>Adds a reader. Null if its key has too many, or if this node is stopping.</summary>
     /// <param name="filter">Selects the tasks, or null for all.</param>
-    /// <param name="prefix">That of the reader's key, or null.</param>
+    /// <param name="prefix">The prefix of the reader's key, or null.</param>
     /// <param name="key">Identifies the reader's key. Null if the API has no keys.</param>
     public ChannelReader<ReadOnlyMemory<byte>>? TryOpen(
         TaskFilter? filter = null, NamePrefix? prefix = null, string? key = null)
@@ -84,7 +84,7 @@ internal sealed class EventFeed(
         {
             if (_isStopped || _readers.Count(reader => reader.Key == key) == MostReaders)
                 return null;
-            var reader = new Reader(Channel.CreateBounded<ReadOnlyMemory<byte>>(MostWaiting), filter, prefix, key);
+            var reader = new Reader(Channel.CreateBounded<ReadOnlyMemory<byte>>(MaxWaiting), filter, prefix, key);
             _readers.Add(reader);
             NotePrefixes();
             _hasNewReader = true;
@@ -123,7 +123,7 @@ internal sealed class EventFeed(
             return;
         lock (_lock)
         {
-            if ((_tasks.Count < MostGathered || _tasks.ContainsKey(id)) && Fits(record))
+            if ((_tasks.Count < MaxGathered || _tasks.ContainsKey(id)) && TryCountBytes(record))
                 _tasks[id] = record;
         }
     }
@@ -136,7 +136,7 @@ internal sealed class EventFeed(
         {
             foreach (var prefix in _prefixes)
             {
-                if (prefix.Covers(name) && (_tasks.Count < MostGathered || _tasks.ContainsKey(id)))
+                if (prefix.Covers(name) && (_tasks.Count < MaxGathered || _tasks.ContainsKey(id)))
                     _left.Add((id, prefix));
             }
         }
@@ -148,9 +148,9 @@ internal sealed class EventFeed(
             return;
         lock (_lock)
         {
-            if (_ended.Count == MostGathered)
+            if (_ended.Count == MaxGathered)
                 _gatheredBytes -= _ended.Dequeue().Before.EstimateBytes();
-            if (Fits(before))
+            if (TryCountBytes(before))
                 _ended.Enqueue((before, run));
         }
     }
@@ -167,7 +167,12 @@ internal sealed class EventFeed(
     private void NotePrefixes() =>
         _prefixes = [.. _readers.Select(static reader => reader.Prefix).OfType<NamePrefix>().Distinct()];
 
-    private bool Fits(TaskRecord? record) => (_gatheredBytes += record?.EstimateBytes() ?? 0) <= MostGatheredBytes;
+    /// <summary>Counts the record's bytes even if they exceed the limit, so that the turn ends with a reset.</summary>
+    private bool TryCountBytes(TaskRecord? record)
+    {
+        _gatheredBytes += record?.EstimateBytes() ?? 0;
+        return _gatheredBytes <= MaxGatheredBytes;
+    }
 
     /// <summary>Runs as long as there are readers.</summary>
     private async Task TurnAsync(Task before)
@@ -176,12 +181,15 @@ internal sealed class EventFeed(
         await before.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
-            var members = "";
+            var lastSummary = "";
             for (var turn = 0L; TakeChanges() is { } changes; turn++)
             {
                 var common = new ArrayBufferWriter<byte>(InitialBytes);
                 var cluster = clusterView.Read();
-                if (members != (members = SignOf(cluster)) || changes.HasNewReader)
+                var summary = SummaryOf(cluster);
+                var hasClusterChanged = summary != lastSummary;
+                lastSummary = summary;
+                if (hasClusterChanged || changes.HasNewReader)
                 {
                     cluster = await clusterView.AskAsync(CancellationToken.None);
                     Write(common, "cluster", ClusterOperation.ResponseOf(cluster));
@@ -208,7 +216,7 @@ internal sealed class EventFeed(
         {
             if (_isStopped || _readers.Count == 0)
                 return null;
-            var isCut = _gatheredBytes > MostGatheredBytes || Math.Max(_ended.Count, _tasks.Count) == MostGathered;
+            var isCut = _gatheredBytes > MaxGatheredBytes || Math.Max(_ended.Count, _tasks.Count) == MaxGathered;
             var changes = new Changes(_tasks, _ended, _left, [.. _readers], _hasNewReader, isCut);
             _tasks = [];
             _ended = [];
@@ -220,9 +228,9 @@ internal sealed class EventFeed(
     }
 
     /// <summary>Readers with the same prefix and without a filter get the same bytes.</summary>
-    /// <param name="changes">Those of this turn.</param>
+    /// <param name="changes">The changes of this turn.</param>
     /// <param name="common">The events about the whole cluster.</param>
-    /// <param name="alive">Replaces them for readers with a prefix.</param>
+    /// <param name="alive">What readers with a prefix get instead of the common events.</param>
     private void SendEach(Changes changes, ReadOnlySpan<byte> common, ReadOnlySpan<byte> alive)
     {
         foreach (var team in changes.Readers.GroupBy(static reader => reader.Prefix))
@@ -232,9 +240,9 @@ internal sealed class EventFeed(
             ReadOnlyMemory<byte>? toAll = null;
             foreach (var reader in team)
             {
-                var message = reader.Filter is null
-                    ? toAll ??= Encode(visible, null, ending)
-                    : Encode(visible, reader.Filter, ending);
+                if (reader.Filter is null)
+                    toAll ??= Encode(visible, filter: null, ending);
+                var message = reader.Filter is null ? toAll!.Value : Encode(visible, reader.Filter, ending);
                 if (!message.IsEmpty)
                     reader.Send(message);
             }
@@ -249,12 +257,12 @@ internal sealed class EventFeed(
 
         var message = new ArrayBufferWriter<byte>(InitialBytes);
         var runs = changes.Ended.Where(ended => IsWanted(ended.Before)).ToList();
-        foreach (var (before, run) in runs.TakeLast(MostTold))
+        foreach (var (before, run) in runs.TakeLast(MaxPerMessage))
             Write(message, "run", _runPresenter.Of(TaskRun.Of(before, run)));
 
         // A deleted task has no data that could be filtered.
         var tasks = changes.Tasks.Where(task => task.Value is null || IsWanted(task.Value)).ToList();
-        foreach (var task in tasks.Take(MostTold))
+        foreach (var task in tasks.Take(MaxPerMessage))
         {
             if (task.Value is { } record)
             {
@@ -266,7 +274,7 @@ internal sealed class EventFeed(
         }
 
         message.Write(common);
-        if (Math.Max(runs.Count, tasks.Count) > MostTold || changes.IsCut)
+        if (Math.Max(runs.Count, tasks.Count) > MaxPerMessage || changes.IsCut)
             message.Write(changes.IsCut ? BusyReset(changes) : Reset);
         return message.WrittenMemory;
 
@@ -290,7 +298,8 @@ internal sealed class EventFeed(
         return message.WrittenSpan.ToArray();
     }
 
-    private static string SignOf(ClusterFigures cluster) =>
+    /// <summary>A text that changes whenever readers need a new cluster event.</summary>
+    private static string SummaryOf(ClusterFigures cluster) =>
         $"{cluster.Leader} {cluster.CanLose} {cluster.BrokenLinks.Count} " + string.Join(' ', cluster.Members.Select(
             static member => $"{member.Id} {member.Host} {member.Role} {member.IsUp} {member.IsDrained} "
                 + $"{member.NotReady is null} {member.OddSettings.Count}"));
@@ -320,6 +329,10 @@ internal sealed class EventFeed(
         }
     }
 
+    /// <summary>
+    /// What one turn has collected. A null in Tasks is a deleted task. Left has the tasks that have given up a name
+    /// under a reader's prefix. IsCut means that a limit was reached, so changes may be missing.
+    /// </summary>
     private sealed record Changes(
         Dictionary<TaskId, TaskRecord?> Tasks,
         Queue<(TaskRecord Before, FinishedRun Run)> Ended,

@@ -49,8 +49,8 @@ internal sealed class ExportEndpoint(
 
     private async Task WriteAsync(HttpContext context, Guid requestId, bool isStale)
     {
-        if (context.Features.Get<IHttpMinResponseDataRateFeature>() is { } pace)
-            pace.MinDataRate = MinRate;
+        if (context.Features.Get<IHttpMinResponseDataRateFeature>() is { } rate)
+            rate.MinDataRate = MinRate;
         using var view = state.Tasks.View();
         await ResponseWriter.BeginLinesAsync(context, requestId);
         var header = isBackup ? StateLines.HeaderOf(view, state.NowMs, settings.Version, cluster.Read().Lost) : null;

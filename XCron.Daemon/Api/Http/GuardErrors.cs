@@ -6,7 +6,10 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Api.Http;
 
-/// <summary>The guards of the log and of a prefix refuse a request with an exception, wherever it has got to.</summary>
+/// <summary>
+/// Two guards can throw at any point of an operation: one if a command needs an upgrade of the cluster, and one if a
+/// key reaches outside its prefix. This class turns their exceptions into errors of the API.
+/// </summary>
 internal static class GuardErrors
 {
     /// <summary>The error if a guard has thrown this exception. Otherwise null.</summary>

@@ -51,16 +51,19 @@ internal sealed class ImportEndpoint(
 
     public async ValueTask<ApiError?> HandleAsync(HttpContext context, Guid requestId, QueryValues query)
     {
-        if (Array.Find(
-            [DryRun, Paused, Replace, Part], flag => query[flag] is not (null or "true" or "false")) is { } wrong)
+        var wrong = Array.Find([DryRun, Paused, Replace, Part], flag => query[flag] is not (null or "true" or "false"));
+        if (wrong is not null)
             return query.Refuse(wrong, query[wrong]!);
         var note = query[ChangeNote.Field.Name] ?? "";
         var isPaused = query[Paused] == "true";
         if (!ChangeNote.Fits(note))
             return query.Refuse(ChangeNote.Field.Name, note);
-        if ((isPaused || note.Length > 0) && await state.RefuseUntilUpgradedAsync(
-            Rule.Journal, isPaused ? Paused : ChangeNote.Field.Name, context.RequestAborted) is { } tooOld)
-            return tooOld;
+        if (isPaused || note.Length > 0)
+        {
+            var parameter = isPaused ? Paused : ChangeNote.Field.Name;
+            if (await state.RefuseUntilUpgradedAsync(Rule.Journal, parameter, context.RequestAborted) is { } tooOld)
+                return tooOld;
+        }
         var replaces = query[Replace] == "true";
         if (replaces
             && await state.RefuseUntilUpgradedAsync(Rule.ReplacingRestores, Replace, context.RequestAborted) is { } old)

@@ -39,7 +39,7 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
             new("traceparent", FieldType.Text, "") { Doc = "The trace context (W3C).", IsRequired = true },
         ]);
 
-    /// <param name="version">That of xcron.</param>
+    /// <param name="version">The version of xcron.</param>
     /// <param name="isExact">True for v2.json. v1.json keeps its types, so generated programs still compile.</param>
     public static byte[] Write(string version, bool isExact = false) =>
         new OpenApiDocument(new(isExact)).WriteDocument(version);
@@ -160,14 +160,14 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         json.WriteEndObject();
     }
 
-    private void WriteParameters(Utf8JsonWriter json, FieldTable table, string place)
+    private void WriteParameters(Utf8JsonWriter json, FieldTable table, string location)
     {
         json.WriteStartArray("parameters"u8);
         foreach (var field in table.Fields)
         {
             json.WriteStartObject();
             json.WriteString("name"u8, field.Name);
-            json.WriteString("in"u8, place);
+            json.WriteString("in"u8, location);
             json.WriteBoolean("required"u8, field.IsRequired);
             json.WriteString("description"u8, OpenApiSchema.DescriptionOf(field));
             json.WritePropertyName("schema"u8);

@@ -123,7 +123,10 @@ internal sealed class OpenApiSchema(bool isExact)
         json.WriteEndObject();
     }
 
-    /// <summary>A response has no limits, so that a generated client can read later versions.</summary>
+    /// <summary>
+    /// Only the fields of requests have an expected text. Responses get no limits, so that a generated client can read
+    /// later versions.
+    /// </summary>
     private bool IsExact(Field field) => isExact && field.Expected.English.Length > 0;
 
     private void WriteForms(Utf8JsonWriter json, Field field)
@@ -148,9 +151,7 @@ internal sealed class OpenApiSchema(bool isExact)
         json.WriteEndArray();
     }
 
-    /// <param name="json">Stands in the schema of one value.</param>
-    /// <param name="type">That of this value, which is one form of the field or an element of it.</param>
-    /// <param name="field">Has the limits.</param>
+    /// <summary>Writes the field's limits for one of its types, or for the type of its elements.</summary>
     private void WriteLimits(Utf8JsonWriter json, FieldType type, Field field)
     {
         if (!IsExact(field))

@@ -60,6 +60,7 @@ internal static class Pipeline
                 {
                     if (Read(body, context, out request) is { } error)
                         return error;
+                    // A request that refers to the bytes of the body must run before the body is released.
                     if (_rules.IsKept)
                         return await RunAsync(operation, request!, context, requestId, _parts.Keys);
                 }
@@ -79,7 +80,9 @@ internal static class Pipeline
             var queryError = QueryParameters.ReadNone(context.Request.QueryString);
             if (!_rules.ToleratesQuery)
                 return bodyError ?? queryError ?? Read(body.Json, context, out request);
-            return (bodyError ?? Read(body.Json, context, out request)) is { } error ? queryError ?? error : null;
+            // A tolerated query is reported only if the body is wrong too.
+            var error = bodyError ?? Read(body.Json, context, out request);
+            return error is null ? null : queryError ?? error;
         }
 
         private ApiError? Read(ReadOnlyMemory<byte> json, HttpContext context, out TRequest? request)

@@ -11,31 +11,28 @@ internal static class QueryParameters
 {
     private const int MaxRepeats = 16;
 
-    /// <param name="query">With or without its question mark.</param>
-    /// <param name="table">The allowed parameters.</param>
-    /// <param name="values">The values.</param>
-    /// <returns>The error, or null.</returns>
+    /// <summary>Reads the parameters that the table allows. Returns the error, or null.</summary>
     public static ApiError? Read(QueryString query, FieldTable table, out QueryValues values)
     {
         values = new QueryValues(table);
         foreach (var pair in new QueryStringEnumerable(query.Value))
         {
             var name = pair.DecodeName().ToString();
-            var place = Array.IndexOf(table.Names, name);
-            if (place < 0)
+            var index = Array.IndexOf(table.Names, name);
+            if (index < 0)
                 return Unknown(name, table.Names);
             var count = values.All(name).Count;
-            if (count > 0 && !table.Fields[place].IsRepeated)
+            if (count > 0 && !table.Fields[index].IsRepeated)
                 return ApiError.BadRequest($"query parameter \"{name}\" is given twice");
             if (count == MaxRepeats)
                 return ApiError.BadRequest($"query parameter \"{name}\" is given more than {MaxRepeats} times");
             values.Add(name, pair.DecodeValue().ToString());
         }
 
-        for (var place = 0; place < table.Fields.Count; place++)
+        for (var index = 0; index < table.Fields.Count; index++)
         {
-            if (table.Fields[place].IsRequired && values[table.Names[place]] is null)
-                return Missing(table, place);
+            if (table.Fields[index].IsRequired && values[table.Names[index]] is null)
+                return Missing(table, index);
         }
 
         return null;

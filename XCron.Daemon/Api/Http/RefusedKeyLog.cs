@@ -12,8 +12,7 @@ internal sealed class RefusedKeyLog(ILogger logger, TimeProvider time)
     private readonly LogThrottle _unknown = new(time);
     private readonly LogThrottle _removed = new(time);
 
-    /// <param name="request">Its path is that of a call.</param>
-    /// <param name="removedLabel">The label of the key, if it was valid earlier.</param>
+    /// <summary>Logs a refused key. It has a label only if it was valid earlier.</summary>
     public void Write(HttpRequest request, string? removedLabel)
     {
         var address = AddressOf(request);
@@ -23,14 +22,16 @@ internal sealed class RefusedKeyLog(ILogger logger, TimeProvider time)
             logger.RemovedKeyRefused(request.Path, address, removedLabel);
     }
 
-    /// <param name="request">Its path is that of a call.</param>
-    /// <param name="fault">Why its token is refused.</param>
     public void WriteToken(HttpRequest request, string fault)
     {
-        if (AddressOf(request) is var address && _unknown.MaySay($"{address} {fault}"))
+        var address = AddressOf(request);
+        if (_unknown.MaySay($"{address} {fault}"))
             logger.TokenRefused(request.Path, address, fault);
     }
 
-    private static string AddressOf(HttpRequest request) => request.HttpContext.Connection.RemoteIpAddress is var client
-        && client is { IsIPv4MappedToIPv6: true } ? $"{client.MapToIPv4()}" : $"{client}";
+    private static string AddressOf(HttpRequest request)
+    {
+        var client = request.HttpContext.Connection.RemoteIpAddress;
+        return client is { IsIPv4MappedToIPv6: true } ? $"{client.MapToIPv4()}" : $"{client}";
+    }
 }

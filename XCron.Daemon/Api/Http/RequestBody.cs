@@ -90,8 +90,11 @@ internal readonly struct RequestBody : IDisposable
             while (true)
             {
                 var read = await reader.ReadAsync();
-                var error = read.Buffer.Length > maxBytes ? TooLarge(maxBytes)
-                    : ClientMemory.TryHold(read.Buffer.Length - heldBytes) ? null : ClientMemory.Refusal;
+                ApiError? error = null;
+                if (read.Buffer.Length > maxBytes)
+                    error = TooLarge(maxBytes);
+                else if (!ClientMemory.TryHold(read.Buffer.Length - heldBytes))
+                    error = ClientMemory.Refusal;
                 if (error is not null)
                 {
                     reader.AdvanceTo(read.Buffer.End);

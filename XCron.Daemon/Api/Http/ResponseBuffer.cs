@@ -22,7 +22,7 @@ internal sealed class ResponseBuffer(bool mayRefuse) : IBufferWriter<byte>, IDis
 
     private byte[] Bytes => _latest ?? _first;
 
-    /// <summary>They are valid until this buffer is disposed.</summary>
+    /// <summary>The parts are valid until this buffer is disposed.</summary>
     public ReadOnlyMemory<byte>[] ToParts() => [.. _full, Bytes.AsMemory(0, _written)];
 
     public void Advance(int count) => _written += count;
@@ -44,6 +44,7 @@ internal sealed class ResponseBuffer(bool mayRefuse) : IBufferWriter<byte>, IDis
 
     private void AddPart(int bytes)
     {
+        // The first bytes of a response are not counted, so a small response is never refused.
         var more = Math.Max(0, _size + bytes - (2 * ClientMemory.UncountedBytes)) - _held;
         if (!mayRefuse)
             ClientMemory.Hold(more);

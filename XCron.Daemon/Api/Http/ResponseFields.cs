@@ -16,13 +16,16 @@ internal static class ResponseFields
     private const string Reason = "reason";
 
     /// <summary>The envelope of the errors of a call.</summary>
-    public static FieldTable RefusalOf(ApiCall call) => call.Data == typeof(PreviewResponse)
-        ? Refusal("PreviewRefusal", typeof(PreviewResponse), "Only for an ambiguous expression: its readings.")
-        : call.Data == typeof(ApplyResponse)
-        ? Refusal("ApplyRefusal", typeof(ApplyResponse), "Only if items are wrong: all their errors.")
-        : call.Data == typeof(ChangeTasksResponse)
-        ? Refusal("ChangeTasksRefusal", typeof(ChangeTasksResponse), "Only if it had begun: what was done so far.")
-        : Refusal("Refusal", typeof(ImportResponse), "Only for an import: what happened to its lines.");
+    public static FieldTable RefusalOf(ApiCall call)
+    {
+        if (call.Data == typeof(PreviewResponse))
+            return Refusal("PreviewRefusal", call.Data, "Only for an ambiguous expression: its readings.");
+        if (call.Data == typeof(ApplyResponse))
+            return Refusal("ApplyRefusal", call.Data, "Only if items are wrong: all their errors.");
+        if (call.Data == typeof(ChangeTasksResponse))
+            return Refusal("ChangeTasksRefusal", call.Data, "Only if it had begun: what was done so far.");
+        return Refusal("Refusal", typeof(ImportResponse), "Only for an import: what happened to its lines.");
+    }
 
     /// <summary>The envelope of a success with this record as its data.</summary>
     public static FieldTable Success(Type data) => new(

@@ -24,14 +24,11 @@ internal static class ResponseWriter
         return WriteAsync(context, httpStatus, EnvelopeOf(context, requestId, error, data: null));
     }
 
-    /// <summary>Success.</summary>
-    /// <param name="context">The request's.</param>
-    /// <param name="requestId">The id of the request.</param>
-    /// <param name="data">
-    /// The record that <see cref="ApiCall.Data"/> names. Give a long list as a query that has not run yet, so that only
-    /// one of its records is in memory at a time.
-    /// </param>
-    /// <param name="error">The error of a response that nevertheless has data.</param>
+    /// <summary>
+    /// Writes a response with data, which is the record that <see cref="ApiCall.Data"/> names. It is a success unless
+    /// an error is given. Give a long list as a query that has not run yet, so that only one of its records is in
+    /// memory at a time.
+    /// </summary>
     /// <exception cref="InsufficientMemoryException">It is a GET, and clients use all their memory.</exception>
     public static Task DataAsync(HttpContext context, Guid requestId, object data, ApiError? error = null)
     {
@@ -121,7 +118,8 @@ internal static class ResponseWriter
             context.Response.Headers.RetryAfter = RetryAfterSeconds;
 
         // A POST has already made its change. If its response were refused, the client would make the change again.
-        using var buffer = new ResponseBuffer(envelope.Data is not null && HttpMethods.IsGet(context.Request.Method));
+        var mayRefuse = envelope.Data is not null && HttpMethods.IsGet(context.Request.Method);
+        using var buffer = new ResponseBuffer(mayRefuse);
         using (var json = new Utf8JsonWriter(buffer, ResponseJson.WriterOptions))
         {
             if (HttpCaller.LanguageOf(context.Request) == Language.Chinese)

@@ -14,16 +14,16 @@ namespace XCron.Daemon.Api.Pauses;
 /// in memory, and the log refuses the resume of a task that was paused anew. So any node can take over at any time.
 /// </summary>
 /// <remarks>
-/// A dismissal does not end a run whose attempt is in progress, and during a pause the log does not let the owner end
-/// it. Released versions have that rule, so it cannot change. So this loop also dismisses such a run again when its
-/// attempt has ended.
+/// This loop also finishes dismissals in paused tasks. Example: Monday's run is dismissed during an attempt, so it
+/// stays open. The attempt fails while the task is paused, and during a pause the log does not let the owner end the
+/// run. Released versions have that rule, so it cannot change. So this loop dismisses Monday's run again.
 /// </remarks>
 /// <param name="state">Must see all tasks, so it has no prefix.</param>
 /// <param name="settings">Has the misfire threshold, and says how long finished tasks are kept.</param>
 /// <param name="hasTurn">Whether this node is the one that ends pauses.</param>
 internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<bool> hasTurn)
 {
-    /// <summary>One small command follows another, so that claims and results pass between them.</summary>
+    /// <summary>Commands are small and written one at a time, so that claims and results pass between them.</summary>
     private const int MaxTasks = 500;
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
