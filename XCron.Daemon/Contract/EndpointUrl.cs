@@ -11,7 +11,7 @@ internal static class EndpointUrl
     public static string Of(ReadOnlySpan<byte> url) =>
         Encoding.UTF8.GetString(Write(url, stackalloc byte[Family.MaxBytes]));
 
-    /// <summary>The same in every process, and stored.</summary>
+    /// <summary>The hash of the endpoint. It is stored, so it must be the same in every process.</summary>
     public static uint HashOf(ReadOnlySpan<byte> url) => Hash(Write(url, stackalloc byte[Family.MaxBytes]));
 
     /// <summary>Stands for all paths of a host that has too many to tell them apart.</summary>

@@ -32,6 +32,7 @@ internal static class Family
     public static ReadOnlySpan<byte> Of(ReadOnlySpan<byte> name, ReadOnlySpan<byte> url, Span<byte> buffer)
     {
         var text = name.IsEmpty ? url : name;
+        // A long URL is cut after its last whole word, and a * stands for the rest.
         var isCut = name.IsEmpty && url.Length >= MaxBytes;
         if (isCut)
             text = text[..(text[..(MaxBytes - 1)].LastIndexOfAny(WordEnds) + 1)];
@@ -40,7 +41,9 @@ internal static class Family
         for (text = text[length..]; !text.IsEmpty;)
         {
             var isUuid = BeginsWithUuid(text);
-            var end = isUuid ? UuidBytes : text.IndexOfAny(WordEnds) is >= 0 and var found ? found : text.Length;
+            var end = isUuid ? UuidBytes : text.IndexOfAny(WordEnds);
+            if (end < 0)
+                end = text.Length;
             var word = isUuid || IsId(text[..end]) ? "*"u8 : text[..end];
             word.CopyTo(buffer[length..]);
             length += word.Length;
@@ -61,6 +64,7 @@ internal static class Family
         return url[host..].IndexOfAny("/?#"u8) is >= 0 and var end ? host + end : url.Length;
     }
 
+    /// <summary>A long word is an id if it has a digit, and a short word if it has only digits.</summary>
     private static bool IsId(ReadOnlySpan<byte> word) => word.Length >= ShortestCode
         ? word.ContainsAnyInRange((byte)'0', (byte)'9')
         : !word.IsEmpty && !word.ContainsAnyExceptInRange((byte)'0', (byte)'9');

@@ -3,8 +3,8 @@ using System.Text;
 namespace XCron.Daemon.Contract;
 
 /// <summary>
-/// The filter match: * stands for any text without a slash. A task without a name goes by its URL, whose query counts
-/// only if the pattern has one.
+/// Matches names against the pattern of the filter <c>match</c>, in which * stands for any text without a slash. A task
+/// without a name is matched by its URL. The query of the URL counts only if the pattern has a query.
 /// </summary>
 internal static class NamePattern
 {
@@ -45,10 +45,10 @@ internal static class NamePattern
         var middle = pattern[firstStar..lastStar];
         foreach (var word in middle.Split((byte)'*'))
         {
-            var place = text.IndexOf(middle[word]);
-            if (place < 0)
+            var index = text.IndexOf(middle[word]);
+            if (index < 0)
                 return false;
-            text = text[(place + middle[word].Length)..];
+            text = text[(index + middle[word].Length)..];
         }
 
         return text.EndsWith(pattern[(lastStar + 1)..]);

@@ -103,11 +103,10 @@ internal sealed record Finding
     [Description("For backfill_stopped: that backfill.")]
     public BackfillProgress? Backfill { get; init; }
 
-    /// <summary>Of several problems of the kind that causes this one, it is the one about this task.</summary>
+    /// <summary>If several problems have the kind in CausedBy, the cause is the problem about this task.</summary>
     internal string? CauseTaskId { get; init; }
 
-    /// <summary>The family, also while only one of its tasks is concerned. So a second one is the same incident.
-    /// </summary>
+    /// <summary>The family, even if only one task is concerned, so that a second task joins the incident.</summary>
     internal string? FamilyKey { get; init; }
 }
 
@@ -210,8 +209,8 @@ internal sealed record FoundTask
 }
 
 /// <summary>
-/// Scripts use these, so they never change. An incident of a node or a calendar has the kind of the incident, with
-/// name, detail and since.
+/// The values of <see cref="Finding.Kind"/>, each with the fields that it fills. Scripts use these, so they never
+/// change. An incident of a node or a calendar has the kind of the incident, with name, detail and since.
 /// </summary>
 internal static class FindingKinds
 {

@@ -4,13 +4,16 @@ using System.Text;
 
 namespace XCron.Daemon.Contract.Input;
 
-/// <summary>Turns bodies that are packed with gzip or written in UTF-16 into UTF-8. Their first bytes tell.</summary>
+/// <summary>Turns a body in gzip or UTF-16 into plain UTF-8. The first bytes show the format.</summary>
 internal static class BodyDecoding
 {
     private const int StepBytes = 16 * 1024;
 
-    private static readonly Encoding LittleEndian = new UnicodeEncoding(false, false, throwOnInvalidBytes: true);
-    private static readonly Encoding BigEndian = new UnicodeEncoding(true, false, throwOnInvalidBytes: true);
+    private static readonly Encoding LittleEndian =
+        new UnicodeEncoding(bigEndian: false, byteOrderMark: false, throwOnInvalidBytes: true);
+
+    private static readonly Encoding BigEndian =
+        new UnicodeEncoding(bigEndian: true, byteOrderMark: false, throwOnInvalidBytes: true);
 
     private static readonly ApiError Damaged =
         ApiError.BadRequest("the body begins like gzip, but it is damaged or cut off");
@@ -56,7 +59,7 @@ internal static class BodyDecoding
             return Damaged;
         }
 
-        // GZipStream does not report a missing end. There, gzip has the unpacked size of its last part.
+        // GZipStream does not notice a body that is cut off. A whole body ends with the unpacked size of its last part.
         if (body.Length < sizeof(uint) || BinaryPrimitives.ReadUInt32LittleEndian(body.AsSpan(^4)) > unpacked.Length)
             return Damaged;
         body = unpacked.ToArray();

@@ -9,7 +9,6 @@ internal static class ClientMemory
     private const int ShareOfMemory = 16;
     private const long LeastBytes = 8 * 1024 * 1024;
 
-    // The instance for the whole process.
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
     public static readonly long Most = Math.Max(LeastBytes, Available / ShareOfMemory);

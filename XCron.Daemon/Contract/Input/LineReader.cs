@@ -32,16 +32,19 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
         var search = new EndSearch();
         var length = 0;
         var isTooLong = false;
-        bool hasEnded;
-        while (!(hasEnded = search.Advance(Unread, ref length)) && !_isAtEnd)
+        var hasEnded = search.Advance(Unread, ref length);
+        while (!hasEnded && !_isAtEnd)
         {
-            if (isTooLong |= length > maxLineBytes)
+            // The bytes of a value that is too long are dropped, and the search for its end goes on.
+            isTooLong |= length > maxLineBytes;
+            if (isTooLong)
             {
                 _start = _end;
                 length = 0;
             }
 
             await FillAsync(cancellationToken);
+            hasEnded = search.Advance(Unread, ref length);
         }
 
         var line = new Line(_lineBreaks + 1, _buffer.AsMemory(_start, length))
@@ -112,7 +115,8 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
     {
         private long _depth;
 
-        // The depth around the expect that is being read, or 0. 0.4 wrote it with the line breaks of its user.
+        // The depth around the field "expect" while its value is read, or 0. Version 0.4 wrote that value with the
+        // user's line breaks, so a brace that begins a line there does not begin a new value.
         private long _expectDepth;
         private bool _isInString;
         private bool _isEscaped;
@@ -147,15 +151,19 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
         }
 
         /// <summary>An object that begins a line is a new value, because nested objects are indented.</summary>
-        private bool EndsBefore(byte next) => next == '\n'
-            ? _isInString || _depth <= 0
-            : next == '{' && !_isInString && _expectDepth == 0
-                && (_previous == '\n' || (_previous == '}' && _depth == 0));
+        private bool EndsBefore(byte next)
+        {
+            if (next == '\n')
+                return _isInString || _depth <= 0;
+            if (next != '{' || _isInString || _expectDepth != 0)
+                return false;
+            return _previous == '\n' || (_previous == '}' && _depth == 0);
+        }
 
         private void Pass(byte next)
         {
             _isInString = next == '"';
-            _depth += next is (byte)'{' or (byte)'[' ? 1 : next is (byte)'}' or (byte)']' ? -1 : 0;
+            _depth += (char)next switch { '{' or '[' => 1, '}' or ']' => -1, _ => 0 };
             LineBreaks += next == '\n' ? 1 : 0;
             if (_depth > 0 || next is not ((byte)' ' or (byte)'\t' or (byte)'\r'))
                 _previous = next;

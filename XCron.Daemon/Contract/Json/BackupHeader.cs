@@ -35,7 +35,7 @@ internal sealed class BackupHeader
 
     public bool IsStale => _isStale || Release.EndsWith(StaleRelease, StringComparison.Ordinal);
 
-    /// <summary>Older releases refuse fields that they do not know, so their formats say it in a text.</summary>
+    /// <summary>Older releases refuse unknown fields, so their formats append " (stale)" to the release.</summary>
     public void MarkStale()
     {
         if (Version > BackupLines.VersionOf04)

@@ -8,14 +8,23 @@ internal static partial class JsonEscapes
 {
     private const int EscapeBytes = 6;
 
-    /// <summary>At least so many characters of a string in JSON. Only those that cannot be seen stay escaped.</summary>
+    /// <summary>
+    /// Unescapes the beginning of a JSON string, at least the given number of characters. Quotes, backslashes and
+    /// invisible characters stay escaped.
+    /// </summary>
     public static byte[] Readable(ReadOnlySpan<byte> written, int characters)
     {
         var text = Encoding.UTF8.GetString(written[..Math.Min(written.Length, characters * EscapeBytes)]);
-        return Encoding.UTF8.GetBytes(Escape().Replace(text, static escape =>
-            escape.Length == EscapeBytes && (char)Convert.ToInt32(escape.Value[2..], 16) is var sign && IsPlain(sign)
-                ? $"{sign}"
-                : escape.Value));
+        return Encoding.UTF8.GetBytes(Escape().Replace(text, Unescape));
+    }
+
+    private static string Unescape(Match escape)
+    {
+        if (escape.Length != EscapeBytes)
+            return escape.Value;
+
+        var sign = (char)Convert.ToInt32(escape.Value[2..], 16);
+        return IsPlain(sign) ? $"{sign}" : escape.Value;
     }
 
     private static bool IsPlain(char sign) =>

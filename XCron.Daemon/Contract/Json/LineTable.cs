@@ -4,8 +4,9 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.Contract.Json;
 
 /// <summary>
-/// The fields of an object in a line. Each is declared once, and is written, read, checked and described in OpenAPI
-/// from that. A field with the value 0, false or "" is not written, unless it is <see cref="Always"/> written.
+/// The fields of an object in a line of a backup or an export. Each field is declared once, and is written, read,
+/// checked and described in OpenAPI from that. A field with the value 0, false or "" is not written, unless it is
+/// <see cref="Always"/> written.
 /// </summary>
 /// <param name="prefix">The prefix of field names in messages, such as "open_runs.", or empty.</param>
 internal sealed class LineTable<T>(string prefix)
@@ -187,7 +188,11 @@ internal sealed class LineTable<T>(string prefix)
         return this;
     }
 
-    private bool Read(ref StrictJson json, out T target) => Reader.ReadObject(ref json, target = new T());
+    private bool Read(ref StrictJson json, out T target)
+    {
+        target = new T();
+        return Reader.ReadObject(ref json, target);
+    }
 
     private bool ReadList(ref StrictJson json, FieldTable outer, int field, int most, IList<T> items)
     {

@@ -17,11 +17,19 @@ internal static partial class LooseJson
         List<(string Name, string Value)> fields = [];
         var rest = text.AsSpan().Trim();
         var isOpen = TryPass(ref rest, '{');
-        while (isOpen && rest is ['"', ..] && StringLength(rest) is > 0 and var nameLength)
+        while (isOpen && rest is ['"', ..])
         {
+            var nameLength = StringLength(rest);
+            if (nameLength < 0)
+                break;
+
             var name = Unescape(rest[..nameLength].ToString());
             rest = rest[nameLength..].TrimStart();
-            if (!TryPass(ref rest, ':') || ValueLength(rest) is not (>= 0 and var valueLength))
+            if (!TryPass(ref rest, ':'))
+                break;
+
+            var valueLength = ValueLength(rest);
+            if (valueLength < 0)
                 break;
             fields.Add((name, rest[..valueLength].TrimEnd().ToString()));
             rest = rest[valueLength..].TrimStart();
@@ -66,7 +74,7 @@ internal static partial class LooseJson
         return -1;
     }
 
-    /// <summary>Any but a string lasts until the next comma or brace of the object. -1 if none comes.</summary>
+    /// <summary>Except for a string, a value ends at the object's next comma or brace. -1 if it has no end.</summary>
     private static int ValueLength(ReadOnlySpan<char> text)
     {
         if (text is ['"', ..])

@@ -29,7 +29,7 @@ internal ref struct StrictJson
 
     private const decimal MsPerSecond = 1000;
 
-    /// <summary>The bits in which <see cref="NextField"/> remembers fields.</summary>
+    /// <summary><see cref="NextField"/> remembers each field in one bit of a ulong.</summary>
     private const int MaxFields = 64;
 
     private readonly ReadOnlyMemory<byte> _json;
@@ -343,7 +343,6 @@ internal ref struct StrictJson
         var around = _reader.CurrentDepth;
         do
         {
-            // The depth of the current token.
             if (_reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray &&
                 _reader.CurrentDepth - around == MaxObjectDepth)
                 return false;

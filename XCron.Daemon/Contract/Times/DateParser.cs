@@ -42,6 +42,7 @@ internal static partial class DateParser
         if (!parts["hour"].Success)
             return ParsedTime.Wrong(FieldRefusals.NoTimeOfDay);
 
+        // In 12/24/2030 or 24/12/2030, the larger number is the day. 03/04/2030 is ambiguous, and is refused.
         var either = Number(parts["either"]);
         var other = Number(parts["other"]);
         if (either != other && Math.Max(either, other) <= 12)
@@ -73,7 +74,11 @@ internal static partial class DateParser
             ? decimal.Parse(second.Replace(',', '.'), CultureInfo.InvariantCulture)
             : 0;
         if (parts["half"] is { Success: true, Value: [var half, _] })
-            hour = hour is < 1 or > 12 ? int.MaxValue : (hour % 12) + (half is 'P' or 'p' ? 12 : 0);
+        {
+            if (hour is < 1 or > 12)
+                return null;
+            hour = (hour % 12) + (half is 'P' or 'p' ? 12 : 0);
+        }
         var exists = year >= 1 && month is >= 1 and <= 12 && day >= 1 && day <= DateTime.DaysInMonth(year, month)
             && hour < 24 && minute < 60 && seconds < 60;
         return exists

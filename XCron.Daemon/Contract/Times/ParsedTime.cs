@@ -4,7 +4,7 @@ using XCron.Daemon.Text.Errors;
 
 namespace XCron.Daemon.Contract.Times;
 
-/// <summary>A time that a request gave, or the reason why the text is none.</summary>
+/// <summary>A time that a request gave, or the reason why the text is not a time.</summary>
 internal readonly record struct ParsedTime
 {
     private const long MsPerSecond = 1000;
@@ -20,7 +20,7 @@ internal readonly record struct ParsedTime
     /// <summary>The offset from UTC that the text has, or null.</summary>
     public TimeSpan? Offset { get; init; }
 
-    /// <summary>What is wrong and what to do, as a text after "which". Null if the text is like no time.</summary>
+    /// <summary>What is wrong and what to do, as a text after "which". Null if there is no specific advice.</summary>
     public Wording? Problem { get; private init; }
 
     /// <summary>The error if a time zone is unknown, or null.</summary>
