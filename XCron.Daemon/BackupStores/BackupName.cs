@@ -29,21 +29,28 @@ internal sealed partial record BackupName(string Prefix, long Number, DateTimeOf
             : null;
 
     /// <summary>Null unless a node with this prefix has made the name.</summary>
-    public static BackupName? Parse(string prefix, string text) =>
-        text.StartsWith(prefix, StringComparison.Ordinal) && text[prefix.Length..].Split('-') is [var digits, var rest]
-        && long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-        && DateTimeOffset.TryParseExact(
-            rest, TimeAndEnding, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time)
-        && new BackupName(prefix, number, time) is var name && name.ToString() == text
-            ? name
-            : null;
+    public static BackupName? Parse(string prefix, string text)
+    {
+        if (!text.StartsWith(prefix, StringComparison.Ordinal))
+            return null;
+        if (text[prefix.Length..].Split('-') is not [var digits, var rest])
+            return null;
+        if (!long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number))
+            return null;
+        if (!DateTimeOffset.TryParseExact(
+            rest, TimeAndEnding, CultureInfo.InvariantCulture, DateTimeStyles.AssumeUniversal, out var time))
+            return null;
+
+        var name = new BackupName(prefix, number, time);
+        return name.ToString() == text ? name : null;
+    }
 
     /// <summary>The numbers say which backup of a node is its newest. Between nodes, only the times can.</summary>
     public static BackupName NewestOf(IEnumerable<BackupName> names) => names
         .GroupBy(static name => name.Prefix, static (_, ofNode) => ofNode.MaxBy(static one => (one.Number, one.Time))!)
         .MaxBy(static name => name.Time)!;
 
-    /// <summary>So an error that repeats has the same text, and is not reported as a new one.</summary>
+    /// <summary>Removes the names of backups, so that an error that repeats is not reported as a new error.</summary>
     public static string WithoutNames(string error) => AnyName().Replace(error, "…");
 
     public override string ToString() => string.Create(

@@ -79,7 +79,7 @@ internal sealed class AwsVariables(Func<string, string?> variable)
 
     public string SessionToken => Read("AWS_SESSION_TOKEN");
 
-    public string Region => Read("AWS_REGION") is not "" and var region ? region : Read("AWS_DEFAULT_REGION");
+    public string Region => Read("AWS_REGION") is { Length: > 0 } region ? region : Read("AWS_DEFAULT_REGION");
 
     private string Read(string name) => variable(name)?.Trim() ?? "";
 }

@@ -74,7 +74,11 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
     /// <summary>The new name must be durable before older backups are deleted. .NET cannot open a directory.</summary>
     private void SyncNames()
     {
-        if (OperatingSystem.IsWindows() || Open(directory, flags: 0) is not (>= 0 and var descriptor))
+        if (OperatingSystem.IsWindows())
+            return;
+
+        var descriptor = Open(directory, flags: 0);
+        if (descriptor < 0)
             return;
         using var handle = new SafeFileHandle(descriptor, ownsHandle: true);
         RandomAccess.FlushToDisk(handle);

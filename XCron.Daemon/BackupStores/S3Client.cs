@@ -87,7 +87,7 @@ internal static class S3Client
             }
             catch (SocketException)
             {
-                // Some sandboxes lack that option. This one also slows down fast uploads over a long distance.
+                // Some sandboxes lack that option. A small send buffer works too, but slows down distant uploads.
                 socket.SendBufferSize = 4 * MaxUnsentBytes;
             }
         }

@@ -15,7 +15,15 @@ internal static class OpenSsl
     // Remembered only once the library was found, because it can still be installed until then.
     private static volatile bool _isThere = !OperatingSystem.IsLinux();
 
-    public static bool IsThere => _isThere || (_isThere = CanLoad("libssl.so.3") || CanLoad("libssl.so.1.1"));
+    public static bool IsThere
+    {
+        get
+        {
+            if (!_isThere && (CanLoad("libssl.so.3") || CanLoad("libssl.so.1.1")))
+                _isThere = true;
+            return _isThere;
+        }
+    }
 
     private static bool CanLoad(string library) => NativeLibrary.TryLoad(library, out _);
 }

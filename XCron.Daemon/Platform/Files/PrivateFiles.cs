@@ -34,7 +34,10 @@ internal static class PrivateFiles
         ? Closed(new DirectorySecurity(), inheritance: "OICI").CreateDirectory(path)
         : Directory.CreateDirectory(path, OwnersFile | UnixFileMode.UserExecute);
 
-    /// <summary>On a share, the owner (OW) is another account than the user of this process.</summary>
+    /// <summary>
+    /// Gives full access only to this user, the owner (OW), the system (SY) and the administrators (BA). On a share,
+    /// the owner is another account than the user of this process.
+    /// </summary>
     [SupportedOSPlatform("windows")]
     private static T Closed<T>(T security, string inheritance)
         where T : FileSystemSecurity

@@ -15,11 +15,9 @@ internal static class AddressRace
     /// <summary>How long an address can be silent before the next one is tried too. A failure does not wait.</summary>
     public static readonly TimeSpan HeadStart = TimeSpan.FromMilliseconds(200);
 
-    /// <param name="addresses">At least one, the preferred one first.</param>
-    /// <param name="preference">Decides another order, as for a retry. Otherwise null.</param>
-    /// <param name="connect">Connects to one address.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="cancellationToken">Ends all tries.</param>
+    /// <summary>
+    /// Takes at least one address, the preferred address first. A preference can choose another order, as for a retry.
+    /// </summary>
     /// <exception cref="SocketException">All addresses have failed.</exception>
     /// <exception cref="IOException">Likewise, and connect has blamed this machine for one of them.</exception>
     public static async Task<Stream> RunAsync(
@@ -81,8 +79,8 @@ internal static class AddressRace
         .Select(static one => one.Item);
 
     /// <summary>
-    /// That this machine has no IPv6 says less than what happened at the IPv4 address. That it lacks a resource says
-    /// most.
+    /// Ranks failures, so that the most useful one is thrown. A missing route, as on a machine without IPv6, ranks
+    /// lowest. A failure at the address ranks higher, and a lack of resources on this machine ranks highest.
     /// </summary>
     private static int Weight(Exception failure) => failure switch
     {

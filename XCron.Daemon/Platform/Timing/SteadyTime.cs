@@ -43,24 +43,24 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
         if (ahead >= LeastStep && !IsCorrection(wall, now))
         {
             // Each further jump has to last too.
-            if (believed.Doubted is not { } doubted || (wall - At(doubted, now)).Duration() >= LeastStep)
+            if (believed.Pending is not { } pending || (wall - At(pending, now)).Duration() >= LeastStep)
             {
-                _believed = believed with { Doubted = new Reading(wall, now) };
+                _believed = believed with { Pending = new Reading(wall, now) };
                 return expected;
             }
 
-            if (machine.GetElapsedTime(doubted.Timestamp, now) < Patience)
+            if (machine.GetElapsedTime(pending.Timestamp, now) < Patience)
                 return expected;
             _beforeSetAhead = new Reading(expected, now);
         }
         else if (ahead <= -LeastStep)
         {
-            // If this jump is itself a correction, a jump back to the wrong time is none.
+            // If this jump corrects an earlier jump forward, a return to the wrong time must not count as a correction.
             var isCorrection = _beforeSetAhead is { } before && (wall - At(before, now)).Duration() < LeastStep;
             _beforeSetBack = isCorrection ? null : new Reading(expected, now);
         }
 
-        if (believed.Doubted is not null || ahead.Duration() > Tolerance)
+        if (believed.Pending is not null || ahead.Duration() > Tolerance)
             _believed = new Reading(wall, now);
         return wall;
     }
@@ -73,11 +73,12 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
     private DateTimeOffset At(Reading reading, long timestamp) =>
         reading.Wall + machine.GetElapsedTime(reading.Timestamp, timestamp);
 
+    /// <summary>Whether a jump forward only undoes a recent jump backward, as from 12:00 to 11:00 and back.</summary>
     private bool IsCorrection(DateTimeOffset wall, long now) => _beforeSetBack is { } before
         && machine.GetElapsedTime(before.Timestamp, now) < Patience && wall - At(before, now) < LeastStep;
 
     /// <param name="Wall">The wall clock.</param>
     /// <param name="Timestamp">The monotonic clock at that moment.</param>
-    /// <param name="Doubted">The first reading after a jump that is not accepted yet.</param>
-    private sealed record Reading(DateTimeOffset Wall, long Timestamp, Reading? Doubted = null);
+    /// <param name="Pending">The first reading after a jump that is not accepted yet.</param>
+    private sealed record Reading(DateTimeOffset Wall, long Timestamp, Reading? Pending = null);
 }

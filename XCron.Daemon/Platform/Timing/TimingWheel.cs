@@ -22,7 +22,7 @@ internal sealed class TimingWheel
     private const int TopShift = TopLevel * LevelBits;
     private const int None = WheelEntries.None;
 
-    /// <summary>The slot after all levels, for entries that the position has reached. They expire or sink.</summary>
+    /// <summary>The slot for entries that the position has reached. They expire, or move to a lower level.</summary>
     private const int Reached = (TopLevel + 1) * SlotsPerLevel;
 
     private readonly WheelEntries _entries;

@@ -3,7 +3,7 @@ using System.Runtime.InteropServices;
 namespace XCron.Daemon.Platform.Timing;
 
 /// <summary>
-/// Stores the timers of a wheel, and the tasks that have left it for a line, and finds them by key. It grows page by
+/// Stores the timers of a wheel, and the due tasks that wait in a ready queue, and finds them by key. It grows page by
 /// page, because doubling a single array means copying it, which takes time and three times its memory. For the same
 /// reason, the buckets are in many parts that grow independently.
 /// </summary>
