@@ -3,8 +3,8 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.Schedules;
 
 /// <summary>"@after pay/settle": no due times. The runs of another task open the runs of this one.</summary>
-/// <param name="Name">The name of that task.</param>
-/// <param name="When">Which of its runs count.</param>
+/// <param name="Name">The name of the other task.</param>
+/// <param name="When">Which runs of the other task count.</param>
 internal sealed record AfterSchedule(string Name, AfterWhen When) : ISchedule
 {
     /// <summary>Reads the words after "@after". Returns null if they are wrong.</summary>

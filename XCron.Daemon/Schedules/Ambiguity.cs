@@ -4,12 +4,12 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Schedules;
 
 /// <summary>
-/// The meanings of six or seven fields without a wrapper, if xcron's is not the only one. xcron never guesses which of
-/// them the author had in mind: it warns or refuses, and says how to write each.
+/// An expression of six or seven fields that other schedulers read differently, and that has no wrapper such as
+/// "quartz(…)". For example, "0 0 9 ? * 2" is Tuesday in xcron, and Monday in Quartz. xcron never guesses which reading
+/// the author had in mind: it warns or refuses, and says how to write each.
 /// </summary>
-/// <param name="Verdict">What happens to the expression.</param>
 /// <param name="Cause">The first sentences of the message.</param>
-/// <param name="Readings">Each has other times. That of xcron is first, if it has one.</param>
+/// <param name="Readings">No two readings have the same times. If xcron has a reading, it is first.</param>
 internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<Reading> Readings)
 {
     public Wording Text => Wording.Sentences([Cause, .. Readings.Select(AdviceFor)]);
@@ -18,8 +18,7 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
 
     public Wording Warning => ScheduleRefusals.OfFormat(Text);
 
-    /// <param name="expression">The expression.</param>
-    /// <param name="zonePrefix">The word before it that names a time zone; empty for none.</param>
+    /// <param name="zonePrefix">The word before the expression that names a time zone; empty for none.</param>
     public static Ambiguity? Of(BareExpression expression, ReadOnlySpan<char> zonePrefix)
     {
         if (expression.Words.Length is not (6 or 7) || Judge(expression) is not { } found)
@@ -86,15 +85,16 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
         List<Reading> readings = [];
         foreach (var dialect in Dialect.Wrapped)
         {
-            // Without a "?", these would read all fields only to refuse them.
-            if ((!dialect.IsLikeQuartz || words.Contains("?"))
-                && CrontabLine.Read(words, dialect, out _)?.Fields is { } fields
-                && own?.Fields.HasTimesOf(fields) != true
-                && !readings.Exists(earlier => earlier.Fields.HasTimesOf(fields))
-                && fields.EverMatch)
-            {
+            // Without a "?", Quartz and AWS would read all fields only to refuse them.
+            if (dialect.IsLikeQuartz && !words.Contains("?"))
+                continue;
+            if (CrontabLine.Read(words, dialect, out _)?.Fields is not { } fields)
+                continue;
+
+            var isKnown = (own is not null && own.Fields.HasTimesOf(fields))
+                || readings.Exists(earlier => earlier.Fields.HasTimesOf(fields));
+            if (!isKnown && fields.EverMatch)
                 readings.Add(new Reading(dialect, dialect.Wrap(words), fields));
-            }
         }
 
         return readings;
@@ -111,6 +111,7 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
         if (!IsClear(words) && CrontabLine.Read(words, Dialect.Spring, out _)?.Fields.HasTimesOf(own.Fields) == true)
             return new Reading(Dialect.Spring, Dialect.Spring.Wrap(words), own.Fields);
 
+        // Try the words as they are, then with named weekdays, and then without the second and the year.
         string[][] forms = [words, With(words, CrontabLine.DayOfWeek, WeekdayNames(own.Fields)), words[1..6]];
         return new Reading(Dialect.Cron, string.Join(' ', forms.FirstOrDefault(IsClear, words)), own.Fields);
 
@@ -148,7 +149,5 @@ internal enum Verdict
 }
 
 /// <summary>One meaning of an ambiguous expression.</summary>
-/// <param name="Dialect">Who reads it so.</param>
-/// <param name="Format">The expression that says so.</param>
-/// <param name="Fields">The times.</param>
+/// <param name="Format">What the user should write to get this meaning.</param>
 internal sealed record Reading(Dialect Dialect, string Format, CrontabFields Fields);

@@ -1,8 +1,8 @@
 namespace XCron.Daemon.Schedules;
 
 /// <summary>
-/// The fields of a cron expression without a wrapper, and what they mean. Thread-safe. The last ones are kept, because
-/// many tasks share few expressions, and comparing all dialects takes longer than the rest of a create.
+/// A parsed cron expression that has no wrapper such as "quartz(…)". Thread-safe. Recent expressions are cached,
+/// because many tasks share few expressions, and comparing all dialects takes longer than the rest of a create.
 /// </summary>
 internal sealed class BareExpression
 {
@@ -41,14 +41,14 @@ internal sealed class BareExpression
     public static BareExpression Of(ReadOnlySpan<char> fields, ReadOnlySpan<char> zonePrefix)
     {
         var hash = (uint)(string.GetHashCode(fields) ^ string.GetHashCode(zonePrefix));
-        ref var place = ref Remembered[hash % RememberedExpressions];
-        if (Volatile.Read(ref place) is { } known
+        ref var entry = ref Remembered[hash % RememberedExpressions];
+        if (Volatile.Read(ref entry) is { } known
             && fields.SequenceEqual(known._fields) && zonePrefix.SequenceEqual(known._zonePrefix))
             return known;
 
         var expression = new BareExpression(fields.ToString(), zonePrefix.ToString());
         if (fields.Length + zonePrefix.Length <= MaxRememberedChars)
-            Volatile.Write(ref place, expression);
+            Volatile.Write(ref entry, expression);
         return expression;
     }
 }

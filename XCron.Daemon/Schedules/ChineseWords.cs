@@ -22,9 +22,9 @@ internal static class ChineseWords
             let outline = new Outline(fields)
             select WithTimes(Days(fields, outline, rule), outline);
         var words = string.Join('；', sentences.Distinct());
-        return rule is null || Outline.AreSaidByDays(lines, rule) ? words
-            : lines.Count == 1 ? words + OnDaysOff(rule.DayOff)
-            : $"{words}；以上各项{OnDaysOff(rule.DayOff)[1..]}";
+        if (rule is null || Outline.AreSaidByDays(lines, rule))
+            return words;
+        return lines.Count == 1 ? words + OnDaysOff(rule.DayOff) : $"{words}；以上各项{OnDaysOff(rule.DayOff)[1..]}";
     }
 
     public static string OnDaysOff(DayOff dayOff) => dayOff switch

@@ -4,7 +4,8 @@ namespace XCron.Daemon.Schedules;
 
 /// <summary>
 /// Finds the times that match a crontab line in the calendar, without time zones. Times are seconds since 1970 in local
-/// time. It searches by fields and not minute by minute.
+/// time ("wall seconds"), and days count from 1970 too. It searches by fields and not minute by minute. The private
+/// searches return -1 if they find nothing.
 /// </summary>
 internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = null)
 {
@@ -31,8 +32,8 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
     private readonly int _lastOfDay = (BitOperations.Log2(fields.Hours) * 60
         + BitOperations.Log2(fields.Minutes)) * 60 + BitOperations.Log2(fields.Seconds);
 
-    // No day from this one on matches. Beside other lines, a line that has ended is asked again and again. Any thread
-    // can write it, because each value is true.
+    // No day from this day on matches. Without this field, a line whose years are over would repeat its search of 400
+    // years for each run of the other lines. Any thread can write the field, because every value written is correct.
     private int _endDay = int.MaxValue;
 
     public CrontabFields Fields => fields;
@@ -101,7 +102,11 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
         ref var entry = ref _knownMonths[month % _knownMonths.Length];
         var known = Volatile.Read(ref entry);
         if (known >> 32 != number)
-            Volatile.Write(ref entry, known = (ulong)number << 32 | rule.RunDays(year, month, DueDaysOf));
+        {
+            known = (ulong)number << 32 | rule.RunDays(year, month, DueDaysOf);
+            Volatile.Write(ref entry, known);
+        }
+
         return (uint)known;
     }
 

@@ -3,10 +3,9 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Schedules;
 
 /// <summary>The words of a cron expression as one dialect reads them.</summary>
-/// <param name="Fields">What they mean.</param>
 /// <param name="Words">Always seven, from the second to the year.</param>
 /// <param name="HasNumberedWeekday">Whether a weekday is written as a number.</param>
-/// <param name="HasNewSyntax">Whether it has a sign or seven fields, which xcron 0.2 did not accept.</param>
+/// <param name="HasNewSyntax">Whether it has L, W, # or seven fields, which xcron 0.2 did not accept.</param>
 internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool HasNumberedWeekday, bool HasNewSyntax)
 {
     // Indexes into Words.

@@ -7,7 +7,8 @@ namespace XCron.Daemon.Schedules;
 /// Crontab lines in a time zone. The rules of cron(8) for daylight saving time apply to every change of a zone's
 /// offset. A line that follows the clock is due whenever the clock shows one of its times. Any other line is due once
 /// for each of its times: when the clock shows that time for the first time, or a later time if the clock skips it.
-/// A moment at which several lines are due is one due time.
+/// A moment at which several lines are due is one due time. For example, if the clock goes back from 03:00 to 02:00,
+/// "30 * * * *" follows the clock and is due at 02:30 twice, but "30 2 * * *" is due only at the first 02:30.
 /// </summary>
 internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
 {

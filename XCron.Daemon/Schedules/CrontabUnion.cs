@@ -106,8 +106,12 @@ internal sealed class CrontabUnion
         return lines;
     }
 
-    private int TimesPerDay(int lines) =>
-        _timesPerDay[lines] is not 0 and var known ? known : _timesPerDay[lines] = TimesBefore(lines, SecondsPerDay);
+    private int TimesPerDay(int lines)
+    {
+        if (_timesPerDay[lines] == 0)
+            _timesPerDay[lines] = TimesBefore(lines, SecondsPerDay);
+        return _timesPerDay[lines];
+    }
 
     /// <summary>Returns how many times of day before the given second any of the lines has.</summary>
     private int TimesBefore(int lines, int secondOfDay)
@@ -143,7 +147,8 @@ internal sealed class CrontabUnion
             var seconds = 0UL;
             for (var line = 0; line < _calendars.Length; line++)
             {
-                if (Has(lines, line) && _calendars[line].Fields is var fields && Has((long)fields.Minutes, minute))
+                var fields = _calendars[line].Fields;
+                if (Has(lines, line) && Has((long)fields.Minutes, minute))
                     seconds |= fields.Seconds;
             }
 

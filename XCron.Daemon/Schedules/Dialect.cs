@@ -1,6 +1,9 @@
 namespace XCron.Daemon.Schedules;
 
-/// <summary>A scheduler's way to read the fields of a cron expression.</summary>
+/// <summary>
+/// A scheduler's way to read the fields of a cron expression. A user chooses a dialect with a wrapper around the
+/// fields, as in "quartz(0 0 9 ? * 2)".
+/// </summary>
 internal sealed class Dialect
 {
     private Dialect(string id, string name, string wrapper)
@@ -10,16 +13,16 @@ internal sealed class Dialect
         Wrapper = wrapper;
     }
 
-    /// <summary>That of crontab(5), which xcron uses for expressions without a wrapper.</summary>
+    /// <summary>The dialect of crontab(5), which xcron uses for expressions without a wrapper.</summary>
     public static Dialect Cron { get; } = new("xcron", "xcron", "");
 
-    /// <summary>Also that of xxl-job.</summary>
+    /// <summary>xxl-job also uses this dialect.</summary>
     public static Dialect Quartz { get; } = new("quartz", "Quartz", "quartz");
 
-    /// <summary>That of Spring 5.3 and later.</summary>
+    /// <summary>The dialect of Spring 5.3 and later.</summary>
     public static Dialect Spring { get; } = new("spring", "Spring", "spring");
 
-    /// <summary>That of Amazon EventBridge.</summary>
+    /// <summary>The dialect of Amazon EventBridge.</summary>
     public static Dialect Aws { get; } = new("aws", "AWS", "cron");
 
     public static IReadOnlyList<Dialect> Wrapped { get; } = [Quartz, Spring, Aws];

@@ -15,7 +15,6 @@ internal sealed class DueTimes
     private readonly long _endMs;
 
     /// <param name="schedule">The schedule of the task's expression, without bounds.</param>
-    /// <param name="taskId">The task's id.</param>
     /// <param name="startMs">The earliest due time; 0 for no bound.</param>
     /// <param name="endMs">The latest due time; 0 for no bound.</param>
     /// <param name="jitterMs">The longest delay; 0 for none.</param>
@@ -60,7 +59,8 @@ internal sealed class DueTimes
     }
 
     /// <summary>
-    /// Returns the latest due time whose run should have started by now. This is true at least for the first one.
+    /// Returns the latest due time whose run should have started by now, with its jitter. The result is never before
+    /// <paramref name="firstMs"/>, whose run the caller knows to be due.
     /// </summary>
     public long LatestBegun(long firstMs, long nowMs)
     {

@@ -20,9 +20,7 @@ internal sealed class ExpressionList(string text)
         List<CrontabFields> lines = [];
         foreach (var (index, expression) in _expressions.Index())
         {
-            var parse = expression.Length == 0 ? Refuse(ScheduleRefusals.EmptyPart)
-                : ScheduleParser.NamesTimezone(expression) ? Refuse(ScheduleRefusals.PartWithZone)
-                : ScheduleParser.Parse(expression, zone, startUnixMs);
+            var parse = ParsePart(expression, zone, startUnixMs);
             if (parse is not Parsed { Schedule: CrontabSchedule crontab })
             {
                 var refusal = parse as Refusal
@@ -62,6 +60,15 @@ internal sealed class ExpressionList(string text)
         string With(string expression) =>
             $"{zonePrefix} {string.Join("; ", _expressions.Select((one, at) => at == index ? expression : one))}"
                 .TrimStart();
+    }
+
+    private static ScheduleParse ParsePart(string expression, Zone zone, long startUnixMs)
+    {
+        if (expression.Length == 0)
+            return Refuse(ScheduleRefusals.EmptyPart);
+        if (ScheduleParser.NamesTimezone(expression))
+            return Refuse(ScheduleRefusals.PartWithZone);
+        return ScheduleParser.Parse(expression, zone, startUnixMs);
     }
 
     private Wording PlaceOf(int index) => ScheduleRefusals.Part(index + 1, _expressions.Length);

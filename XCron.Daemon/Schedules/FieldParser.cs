@@ -145,9 +145,12 @@ internal ref struct FieldParser
         }
 
         // Quartz accepts a step after a name, and ignores it.
-        if (Skip('/') && Step() is var written && !(firstIsName && _dialect == Dialect.Quartz))
+        var ignoresStep = firstIsName && _dialect == Dialect.Quartz;
+        var hasStep = Skip('/');
+        var writtenStep = hasStep ? Step() : 1;
+        if (hasStep && !ignoresStep)
         {
-            step = written;
+            step = writtenStep;
             if (!isRange)
                 last = IsSpringWeekday ? _spec.High : Math.Max(first, _spec.LastDistinct);
         }
@@ -162,7 +165,7 @@ internal ref struct FieldParser
             RefuseBackward(first, last, step);
     }
 
-    /// <summary>Adds the values. Those above the highest one go on from the lowest.</summary>
+    /// <summary>Adds the values. A value above the field's range wraps around: hour 25 is hour 1.</summary>
     private void Add(int first, int last, int step)
     {
         var isYear = _spec == FieldSpec.Year;

@@ -4,7 +4,9 @@ namespace XCron.Daemon.Schedules;
 
 /// <summary>
 /// The due times of a task with a calendar, after skipping and moving. When the calendar changes, a run can get another
-/// time. So a task remembers the mark of its last due time, which names the run whatever the calendar is.
+/// time. So a task remembers the mark of its last due time: a number that names the run whatever the calendar is. For
+/// example, Monday is a day off, and the run of a weekly task moves to Tuesday. Its mark still stands for Monday. If
+/// Monday later turns out to be a working day, the mark shows that the task has had this run.
 /// </summary>
 internal interface IWorkSchedule : ISchedule
 {
@@ -15,8 +17,8 @@ internal interface IWorkSchedule : ISchedule
     long MarkOf(long dueUnixMs);
 
     /// <summary>Returns the first due time that a task has not used yet, which may have passed; 0 for none.</summary>
-    /// <param name="mark">The mark of the last due time that it ran or skipped, by the calendar of that time.</param>
-    /// <param name="lastDueUnixMs">That due time. A run that now moves to the same time has met it.</param>
+    /// <param name="mark">The mark of the last due time that was run or skipped, by the calendar of that time.</param>
+    /// <param name="lastDueUnixMs">That due time. A run that now moves to the same time counts as used too.</param>
     long FirstUnused(long mark, long lastDueUnixMs);
 }
 
@@ -53,8 +55,12 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
     public string Describe(Language language) => _schedule.Describe(language);
 
     // A time that the clock skips is due later than its local time, possibly on the next day.
-    public long MarkOf(long dueUnixMs) =>
-        _times.AtOrBefore(_zone.Clock.LatestShown(dueUnixMs / 1000)) is >= 0 and var wall ? MarkOfWall(wall) : 1;
+    public long MarkOf(long dueUnixMs)
+    {
+        const long LowestMark = 1;
+        var wall = _times.AtOrBefore(_zone.Clock.LatestShown(dueUnixMs / 1000));
+        return wall >= 0 ? MarkOfWall(wall) : LowestMark;
+    }
 
     public long FirstUnused(long mark, long lastDueUnixMs)
     {
@@ -65,8 +71,13 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
             : new DateOnly(1970, 1, 1).AddMonths((int)(markedDay / MarksPerMonth)).DayNumber - EpochDay;
         var earlier = Math.Max(0, _times.AtOrBefore(start * SecondsPerDay));
         var wall = _times.AtOrAfter(earlier - earlier % SecondsPerDay);
-        while (wall != CrontabCalendar.None && MarkOfWall(wall) is var found && found <= mark)
+        while (wall != CrontabCalendar.None)
         {
+            var found = MarkOfWall(wall);
+            if (found > mark)
+                break;
+
+            // This time is used. On the marked day, go on after the marked second. Skip an earlier day as a whole.
             var midnight = wall - wall % SecondsPerDay;
             wall = _times.AtOrAfter(midnight + (found / SecondsPerDay == markedDay ? markedSecond + 1 : SecondsPerDay));
         }
@@ -75,6 +86,10 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
         return dueMs != 0 && dueMs == lastDueUnixMs ? NextAfter(dueMs) : dueMs;
     }
 
+    /// <summary>
+    /// A mark is day * SecondsPerDay + the second of the day. The day is the unmoved date, counted from 1970. With
+    /// working_days, the day is month * MarksPerMonth + the number of positions that the month has reached.
+    /// </summary>
     private long MarkOfWall(long wall)
     {
         var date = DateOnly.FromDayNumber(EpochDay + (int)Math.DivRem(wall, SecondsPerDay, out var second));
@@ -136,7 +151,7 @@ internal sealed class WorkIntervalSchedule(IntervalSchedule interval, Zone zone,
 
     public long FirstUnused(long mark, long lastDueUnixMs) => NextAfter(mark);
 
-    /// <summary>Also returns a period around the time that has the same local date.</summary>
+    /// <summary>Whether the time is on a working day. All times from start to before end have the same date.</summary>
     private bool IsWorking(long unixMs, out long startMs, out long endMs)
     {
         const int SecondsPerDay = 86_400;

@@ -15,7 +15,6 @@ internal static class IntervalParser
 
     /// <summary>Reads numbers with the units w, d, h, m, s and ms, such as 1h30m, 14d or 1.5h.</summary>
     /// <param name="macro">What the duration belongs to, such as "@every".</param>
-    /// <param name="duration">The text.</param>
     /// <param name="durationMs">The duration, if it is right.</param>
     /// <returns>What is wrong, or null.</returns>
     public static ScheduleParse.Refusal? Read(string macro, ReadOnlySpan<char> duration, out long durationMs)

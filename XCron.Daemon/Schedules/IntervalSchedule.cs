@@ -39,7 +39,6 @@ internal sealed class IntervalSchedule(long startUnixMs, long intervalMs) : ISch
         language == Language.Chinese ? $"{Every(language)}，从任务开始时算起" : $"{Every(language)} from the task's start.";
 
     /// <summary>Describes the schedule of a task with a start_at, which is the start of this schedule.</summary>
-    /// <param name="language">The language.</param>
     /// <param name="zone">The zone in which to show the time.</param>
     /// <param name="createdUnixMs">When the task was created. It has no runs before that.</param>
     public string DescribeFromStart(Language language, Zone zone, long createdUnixMs)

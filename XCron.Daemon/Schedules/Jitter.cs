@@ -3,8 +3,6 @@ namespace XCron.Daemon.Schedules;
 /// <summary>Pseudorandom delays. The delay for a task and a due time is always the same, on every node.</summary>
 internal static class Jitter
 {
-    /// <param name="taskId">The task's id.</param>
-    /// <param name="dueMs">The due time.</param>
     /// <param name="mostMs">The longest delay.</param>
     /// <returns>A value from 0 to <paramref name="mostMs"/>, uniformly distributed.</returns>
     public static long DelayMs(long taskId, long dueMs, long mostMs)

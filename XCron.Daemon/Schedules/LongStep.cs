@@ -8,11 +8,11 @@ namespace XCron.Daemon.Schedules;
 /// <summary>Finds a step that is longer than its field. "*/90 * * * *" is valid, and runs each hour.</summary>
 internal static partial class LongStep
 {
-    /// <summary>In their order, each with its unit in @every.</summary>
+    /// <summary>The fields in the order of an expression, each with its unit in @every.</summary>
     private static readonly (FieldSpec Spec, char Unit)[] Fields =
         [(FieldSpec.Second, 's'), (FieldSpec.Minute, 'm'), (FieldSpec.Hour, 'h'), (FieldSpec.DayOfMonth, 'd')];
 
-    /// <summary>Takes a valid format.</summary>
+    /// <summary>Returns the warning about the first such step, or null. The format must be valid.</summary>
     public static Wording? FindWarning(string format) =>
         !format.Contains('/') || format.Contains('@') || !Step().IsMatch(format)
             ? null
@@ -32,7 +32,7 @@ internal static partial class LongStep
         }
     }
 
-    /// <summary>A step of 25 or more. Each of the fields has room for a smaller one.</summary>
+    /// <summary>Matches a step of 25 or more. A smaller step fits into every field.</summary>
     [GeneratedRegex("(?<=/)([0-9]{3,9}|[3-9][0-9]|2[5-9])")]
     private static partial Regex Step();
 }

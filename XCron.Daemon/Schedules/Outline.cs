@@ -73,12 +73,22 @@ internal sealed class Outline
         .. Sets.Members(_fields.Signs.Last).Select(static day => (0, day)),
     ];
 
-    /// <summary>For "1-7" and a weekday that must both match, which means the first Monday: the week, from 0.</summary>
-    private int? WeekOfMonth => _fields is { DayMatchesBoth: true, Signs.AreNone: true }
-        && Sets.Members(_fields.DaysOfWeek).Count <= 2
-        && Sets.Ranges(Sets.Members(_fields.DaysOfMonth)) is [var (first, last)] && first % 7 == 1 && last == first + 6
-            ? first / 7
-            : null;
+    /// <summary>
+    /// The week of the month that the days of the month select, from 0; otherwise null. For example, if a day must
+    /// match both "1-7" and Monday, it is the first Monday, and the week is 0.
+    /// </summary>
+    private int? WeekOfMonth
+    {
+        get
+        {
+            if (!_fields.DayMatchesBoth || !_fields.Signs.AreNone || Sets.Members(_fields.DaysOfWeek).Count > 2)
+                return null;
+            if (Sets.Ranges(Sets.Members(_fields.DaysOfMonth)) is not [var (first, last)])
+                return null;
+            var isWholeWeek = first % 7 == 1 && last == first + 6;
+            return isWholeWeek ? first / 7 : null;
+        }
+    }
 
     /// <summary>Returns whether words such as "every working day" say all that the rule does.</summary>
     public bool IsSaidByDays(WorkRule rule) => Days == DayRule.All && rule.DayOff == DayOff.Skip;
@@ -140,8 +150,6 @@ internal sealed class Outline
 }
 
 /// <summary>Times of day with equal distances.</summary>
-/// <param name="Step">The distance.</param>
-/// <param name="Unit">Its unit.</param>
 /// <param name="Windows">The first and last time of each part of the day; empty if it goes on around the clock.</param>
 /// <param name="Start">Around the clock: the first time of the day, unless that goes without saying.</param>
 internal sealed record Rhythm(int Step, TimeUnit Unit, List<(string From, string To)> Windows, string? Start);

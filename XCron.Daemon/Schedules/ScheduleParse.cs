@@ -25,7 +25,6 @@ internal abstract record ScheduleParse
             : $"'{text[..(char.IsHighSurrogate(text[Longest - 1]) ? Longest - 1 : Longest)]}...'";
     }
 
-    /// <param name="Schedule">The schedule.</param>
     /// <param name="Zone">Its time zone: the one in the expression (CRON_TZ=), or the default.</param>
     public sealed record Parsed(ISchedule Schedule, Zone Zone) : ScheduleParse
     {

@@ -5,8 +5,8 @@ using static XCron.Daemon.Schedules.ScheduleParse;
 namespace XCron.Daemon.Schedules;
 
 /// <summary>
-/// Parses the "format" of a periodic task: the fields of a cron expression, the same in the wrapper of a dialect, a
-/// macro, an interval, or an <see cref="ExpressionList"/>. A time zone can be in front of it.
+/// Parses the "format" of a periodic task: a bare cron expression, an expression in a wrapper such as "quartz(…)", a
+/// macro such as @daily, an interval, or an <see cref="ExpressionList"/>. A time zone can be in front of it.
 /// </summary>
 internal static partial class ScheduleParser
 {
@@ -18,7 +18,6 @@ internal static partial class ScheduleParser
     /// Reads an expression as a stored task means it. For one that a user has just written, also see
     /// <see cref="FindAmbiguity"/>.
     /// </summary>
-    /// <param name="expression">The expression.</param>
     /// <param name="defaultTimezone">The IANA time zone for expressions without one.</param>
     /// <param name="startUnixMs">The start of the task. Intervals count from here, and the first due time is after
     /// it.</param>
@@ -45,12 +44,13 @@ internal static partial class ScheduleParser
         }
 
         var parse = ParseForm(rest, zone, startUnixMs, prefix);
+        if (parse is not Refusal)
+            return parse;
 
-        // These mistakes explain whatever else was found.
-        return parse is not Refusal ? parse
-            : rest.ContainsAny('\n', '\r') ? Refuse(ScheduleRefusals.HasLineBreak)
-            : HasCommand(WordsOf(rest)) ? Refuse(ScheduleRefusals.HasCommand)
-            : parse;
+        // A line break or a pasted command is the real cause of whatever the parser has refused.
+        if (rest.ContainsAny('\n', '\r'))
+            return Refuse(ScheduleRefusals.HasLineBreak);
+        return HasCommand(WordsOf(rest)) ? Refuse(ScheduleRefusals.HasCommand) : parse;
     }
 
     /// <summary>Returns the meanings of an expression that other schedulers read differently; otherwise null.</summary>
@@ -58,11 +58,11 @@ internal static partial class ScheduleParser
     {
         var rest = expression.AsSpan().Trim(Spaces);
         var prefix = TakeZonePrefix(ref rest);
-        return expression.Length > LongestExpression ? null
-            : rest.Contains(ExpressionList.Separator)
-                ? new ExpressionList(rest.ToString()).FindAmbiguity(prefix.ToString())
-            : rest is ['@', ..] ? null
-            : BareExpression.Of(rest, prefix).Ambiguity;
+        if (expression.Length > LongestExpression)
+            return null;
+        if (rest.Contains(ExpressionList.Separator))
+            return new ExpressionList(rest.ToString()).FindAmbiguity(prefix.ToString());
+        return rest is ['@', ..] ? null : BareExpression.Of(rest, prefix).Ambiguity;
     }
 
     /// <summary>Returns the refusal of an expression that only tasks which already have it may keep, or null.</summary>
@@ -78,7 +78,7 @@ internal static partial class ScheduleParser
         return !TakeZonePrefix(ref rest).IsEmpty;
     }
 
-    /// <summary>Returns whether a valid format is no schedule for xcron 0.2. A single time never is one.</summary>
+    /// <summary>Returns whether xcron 0.2 cannot read a valid format as a schedule. True for a single time.</summary>
     public static bool HasNewSyntax(string format)
     {
         var rest = format.AsSpan().Trim(Spaces);
@@ -222,7 +222,10 @@ internal static partial class ScheduleParser
     {
         var line = expression.Line;
         var refusal = expression.Refusal;
-        if (line?.HasNewSyntax != false && expression.Ambiguity is { Verdict: Verdict.Refused } ambiguity)
+
+        // A stored task may have any expression that xcron 0.2 accepted, so such an expression is never refused here.
+        var wasAlwaysValid = line is { HasNewSyntax: false };
+        if (!wasAlwaysValid && expression.Ambiguity is { Verdict: Verdict.Refused } ambiguity)
             return refusal is NeverFires ? new NeverFires(ambiguity.Text) : ambiguity.Refusal;
         return line is null ? refusal! : ScheduleOf(line, zone, startUnixMs);
     }

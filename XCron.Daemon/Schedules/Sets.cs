@@ -24,9 +24,15 @@ internal static class Sets
         return values.Index().All(value => value.Item == values[0] + value.Index * step) ? step : 0;
     }
 
-    /// <summary>Returns the distance if it is also that from the last value around to the first; otherwise 0.</summary>
-    public static int StepAround(List<int> values, int size) =>
-        StepOf(values) is var step && step * values.Count == size ? step : 0;
+    /// <summary>
+    /// Returns the step if it also leads from the last value around to the first; otherwise 0. With a size of 60, the
+    /// values 0, 20, 40 give 20, and the values 0, 25, 50 give 0.
+    /// </summary>
+    public static int StepAround(List<int> values, int size)
+    {
+        var step = StepOf(values);
+        return step * values.Count == size ? step : 0;
+    }
 
     /// <summary>Returns the distance if "every N" says the values better than a list or a range; otherwise 0.</summary>
     public static int StepToSay(List<int> values) =>

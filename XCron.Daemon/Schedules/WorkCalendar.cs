@@ -28,9 +28,9 @@ internal sealed class WorkCalendar
     public WorkCalendar(byte weekdays, IEnumerable<DateOnly> off, IEnumerable<DateOnly> on, DateOnly? through)
     {
         _weekdays = weekdays;
-        foreach (var (year, month, day) in off.Where(date => !(date > through)))
+        foreach (var (year, month, day) in off.Where(date => through is null || date <= through))
             _listed[(year, month)] = DaysOf(year, month) & ~(1UL << day);
-        foreach (var (year, month, day) in on.Where(date => !(date > through)))
+        foreach (var (year, month, day) in on.Where(date => through is null || date <= through))
             _listed[(year, month)] = DaysOf(year, month) | 1UL << day;
     }
 

@@ -5,7 +5,6 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Schedules;
 
 /// <summary>How a task follows a calendar. Immutable and thread-safe.</summary>
-/// <param name="calendar">The calendar.</param>
 /// <param name="dayOff">What happens to a due time on a day off.</param>
 /// <param name="positions">Runs only on these working days of each month, where 1 is the first and -1 the last. Empty
 /// for all.</param>
@@ -20,7 +19,7 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
 
     public DayOff DayOff => dayOff;
 
-    /// <summary>Those from the beginning of the month come first.</summary>
+    /// <summary>Sorted, with the positive positions first: 1, 2, -2, -1.</summary>
     public IReadOnlyList<int> Positions { get; } =
         [.. positions.Distinct().OrderBy(static position => (position < 0, position))];
 
@@ -78,10 +77,13 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
         return days;
     }
 
-    /// <summary>Returns the last of the due days that run on a working day; null if none does.</summary>
+    /// <summary>
+    /// Returns the last due day whose runs take place on the given working day; null if there is none. For example,
+    /// Monday is due but off, and runs move to the next day. Tuesday then gives Monday, unless Tuesday is due too.
+    /// </summary>
     public DateOnly? LastDueDayOf(DateOnly working, DaysOfMonth due)
     {
-        // The days off before or after it belong to it, unless no other working day ends them.
+        // The runs of the adjacent days off move to this day. If the days off never end, their runs do not move.
         var first = dayOff == DayOff.Next ? calendar.Nearest(working.AddDays(-1), -1)?.AddDays(1) : null;
         var last = dayOff == DayOff.Previous ? calendar.Nearest(working.AddDays(1), 1)?.AddDays(-1) : null;
         for (var date = last ?? working; date >= (first ?? working); date = date.AddDays(-1))

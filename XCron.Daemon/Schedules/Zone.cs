@@ -97,11 +97,15 @@ internal sealed partial class Zone
         return (FirstReached((long)midnight.TotalSeconds) * 1000) - 1;
     }
 
-    /// <summary>In seconds, or null. The names in Etc have the opposite sign.</summary>
-    private static int? FixedOffsetOf(string timezone) => FixedName().Match(timezone) is not { Success: true } name
-        ? null
-        : name.Groups["hours"] is { Success: true } hours ? int.Parse(hours.Value, CultureInfo.InvariantCulture) * -3600
-        : 0;
+    /// <summary>Returns the offset in seconds that the name itself states, or null. Etc/GMT-8 is UTC+8.</summary>
+    private static int? FixedOffsetOf(string timezone)
+    {
+        var name = FixedName().Match(timezone);
+        if (!name.Success)
+            return null;
+        var hours = name.Groups["hours"];
+        return hours.Success ? int.Parse(hours.Value, CultureInfo.InvariantCulture) * -3600 : 0;
+    }
 
     [GeneratedRegex(
         "^((Etc/)?(UTC|UCT|Universal|Zulu|Greenwich|GMT([+-]?0)?)|Etc/GMT(?<hours>[+-]([1-9]|1[0-2])|-1[34]))$")]

@@ -51,13 +51,15 @@ internal sealed partial class ZoneRule
         var thisYear = DateTimeOffset.FromUnixTimeSeconds(unixSeconds).Year;
         for (var year = Math.Max(1, thisYear - 1); year <= Math.Min(9999, thisYear + 1); year++)
         {
-            if (_end.In(year) is var end && end <= unixSeconds && end > latest)
+            var end = _end.In(year);
+            if (end <= unixSeconds && end > latest)
             {
                 latest = end;
                 offset = _standard;
             }
 
-            if (_begin.In(year) is var begin && begin <= unixSeconds && begin >= latest)
+            var begin = _begin.In(year);
+            if (begin <= unixSeconds && begin >= latest)
             {
                 latest = begin;
                 offset = _summer;
