@@ -92,13 +92,13 @@ internal sealed class BodyField(string name, int number) : TaskField(
 
     public override void Reset(ref TaskDraft task)
     {
-        // A text stays, because it is the other field.
+        // callback.text is stored in this field too, and null for callback.body must not remove it.
         var text = StoredBody.IsText(task.Bytes(this)) ? task.Bytes(this).ToArray() : null;
         base.Reset(ref task);
         task.Set(this, text.AsMemory());
     }
 
-    /// <summary>Most charsets agree with UTF-8 as long as a text has only ASCII.</summary>
+    /// <summary>Warns of a charset other than UTF-8. Most are harmless as long as the body has only ASCII.</summary>
     private static Wording? WarningOfCharset(ReadOnlySpan<byte> contentType, ReadOnlySpan<byte> body)
     {
         if (!contentType.Contains((byte)'=')

@@ -49,9 +49,16 @@ internal sealed class CalendarJson
     public bool IsDryRun { get; private set; }
 
     /// <summary>What is valid, but may not be what its author means.</summary>
-    public IEnumerable<Wording> Warnings => _off.Concat(_on).Count(date => date > _through) is > 0 and var ignored
-        ? [.. _files.Warnings, ChangeWarnings.DatesAfterEnd(_through, ignored)]
-        : [.. _files.Warnings];
+    public IEnumerable<Wording> Warnings
+    {
+        get
+        {
+            var ignored = _off.Concat(_on).Count(date => date > _through);
+            return ignored > 0
+                ? [.. _files.Warnings, ChangeWarnings.DatesAfterEnd(_through, ignored)]
+                : [.. _files.Warnings];
+        }
+    }
 
     /// <summary>From Monday to Sunday.</summary>
     public static IEnumerable<string> WeekdaysOf(CalendarMessage calendar) =>
@@ -61,14 +68,15 @@ internal sealed class CalendarJson
 
     public static string TextOf(DateOnly date) => date.ToString("O", CultureInfo.InvariantCulture);
 
-    /// <summary>Reads the current value as a date up to the end of a year.</summary>
+    /// <summary>Reads the current value as a date from 1970 to the end of the given year.</summary>
     public static bool ReadDate(ref StrictJson json, FieldTable table, int field, int lastYear, out DateOnly date)
     {
         date = default;
-        return json.String(table, field, out var text)
-            && ((DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out date)
-                    && date.Year >= WorkCalendar.FirstYear && date.Year <= lastYear)
-                || json.Refuse(table, field));
+        if (!json.String(table, field, out var text))
+            return false;
+        var isValid = DateOnly.TryParseExact(text, "O", CultureInfo.InvariantCulture, DateTimeStyles.None, out date)
+            && date.Year >= WorkCalendar.FirstYear && date.Year <= lastYear;
+        return isValid || json.Refuse(table, field);
     }
 
     /// <summary>Reads the body of setCalendar. Returns the error, or null.</summary>
@@ -141,12 +149,12 @@ internal sealed class CalendarJson
         return json.Error is null;
     }
 
-    /// <summary>Dates in off and on win over those of the files.</summary>
+    /// <summary>Merges the holiday files into the calendar, and checks it. Dates in off and on win.</summary>
     private ApiError? Complete()
     {
         foreach (var (date, isOff) in _files.Days.Where(day => !_off.Contains(day.Key) && !_on.Contains(day.Key)))
             (isOff ? _off : _on).Add(date);
-        if (_files.Through is { } published && !(_through > published))
+        if (_files.Through is { } published && (_through is null || _through <= published))
             _through = published;
 
         Calendar.Off.AddRange(_off.Select(static date => date.DayNumber));

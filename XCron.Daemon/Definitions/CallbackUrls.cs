@@ -28,8 +28,8 @@ internal sealed class CallbackUrls(Func<Uri, string?> refuseTarget)
     /// <summary>Returns the error of an invalid URL, or null.</summary>
     public ApiError? Check(ReadOnlySpan<byte> url)
     {
-        ref var place = ref _good[PlaceOf(url)];
-        if (Volatile.Read(ref place) is { } known && url.SequenceEqual(known))
+        ref var entry = ref _good[IndexOf(url)];
+        if (Volatile.Read(ref entry) is { } known && url.SequenceEqual(known))
             return null;
         if (WhyNotUrl(url, out var target) is { } reason)
         {
@@ -39,14 +39,14 @@ internal sealed class CallbackUrls(Func<Uri, string?> refuseTarget)
         if (refuseTarget(target!) is { } refusal)
             return new ApiError(ApiCode.TargetNotAllowed, FieldRefusals.UrlNotAllowed(refusal));
         if (url.Length <= MaxRememberedBytes)
-            Volatile.Write(ref place, url.ToArray());
+            Volatile.Write(ref entry, url.ToArray());
         return null;
     }
 
     private static string Named(ReadOnlySpan<byte> url) =>
         url.IsEmpty ? "" : $" {Shown.Text(UrlSecrets.Hide(Encoding.UTF8.GetString(url)))}";
 
-    private static int PlaceOf(ReadOnlySpan<byte> url)
+    private static int IndexOf(ReadOnlySpan<byte> url)
     {
         var hash = new HashCode();
         hash.AddBytes(url);

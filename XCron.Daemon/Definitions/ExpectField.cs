@@ -31,9 +31,12 @@ internal sealed class ExpectField(string name, int number) : TaskField(
     {
         if (!json.Text(Table, Position, out var utf8))
             return false;
+        if (utf8.Length > MaxTextBytes)
+            return Refuse(ref json);
 
         // Responses are trimmed, so none would match a text with white space around it.
-        if (utf8.Length > MaxTextBytes || (Encoding.UTF8.GetString(utf8) is var text && text.Trim() != text))
+        var text = Encoding.UTF8.GetString(utf8);
+        if (text.Trim() != text)
             return Refuse(ref json);
         task.Set(this, StoredBody.OfText(utf8));
         return true;

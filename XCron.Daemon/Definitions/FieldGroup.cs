@@ -74,7 +74,7 @@ internal sealed class FieldGroup
         return json.Error is null;
     }
 
-    /// <summary>The client probably writes null for all that it does not set, and would reset the rest.</summary>
+    /// <summary>The client probably sends null for every unset field, so the error explains null.</summary>
     private static ApiError CannotReset(TaskField field) => ApiError.BadRequest(
         $"{field.Path} is null; must be {field.Expected}. In an update, null resets a field, so leave out the fields "
         + "that you do not want to change");

@@ -5,7 +5,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Definitions;
 
-/// <summary>A follower has no times of its own, so options about them would be ignored.</summary>
+/// <summary>Refuses options about due times for a follower: a task with @after, which has no due times.</summary>
 internal static class FollowerOptions
 {
     /// <summary>Returns the first such option that is set. Null if there is none, or the task is no follower.</summary>

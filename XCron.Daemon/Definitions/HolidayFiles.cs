@@ -71,8 +71,10 @@ internal sealed class HolidayFiles
         while (json.NextElement() && json.Object(table, field))
         {
             var day = new Day();
-            if (DayReader.ReadObject(ref json, day) && day is { Date: { } date, IsOff: { } isOff }
-                && !file.Days.TryAdd(date, isOff) && file.Days[date] != isOff)
+            if (!DayReader.ReadObject(ref json, day) || day is not { Date: { } date, IsOff: { } isOff })
+                continue;
+            var isNew = file.Days.TryAdd(date, isOff);
+            if (!isNew && file.Days[date] != isOff)
                 json.Fail(ApiError.BadRequest($"holiday_cn has {date:O} twice in one file; must be either off or not"));
         }
 

@@ -6,7 +6,7 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Definitions;
 
-/// <summary>A task with @manual has no due times, so options about them would be ignored.</summary>
+/// <summary>Refuses options about due times for a task with @manual, which has no due times.</summary>
 internal static class ManualOptions
 {
     private static readonly TaskField[] AboutDueTimes =

@@ -44,10 +44,7 @@ internal static class OneShotTime
         Parse(format).HasOffsetOf(timezone) == true;
 
     /// <summary>Reads a format. Returns the error, or null.</summary>
-    /// <param name="format">The format.</param>
     /// <param name="timezone">Empty for none.</param>
-    /// <param name="nowMs">The current time.</param>
-    /// <param name="dueMs">The time that it means.</param>
     /// <param name="retention">With if_past: completed_retention. A task that was due within it is still known if it
     /// has run, so a repeated create finds it.</param>
     public static ApiError? Read(

@@ -32,6 +32,7 @@ internal static class OrderOptions
         return (FindUnwatched(in task) ?? FindConflict(in task)) is { } why ? TaskRefusals.NoOrder(why) : null;
     }
 
+    /// <summary>A task in order needs done_within, unless it follows the successes of another task.</summary>
     private static Wording? FindUnwatched(in TaskDraft task)
     {
         var format = task.Text(TaskFields.Format);
@@ -40,10 +41,9 @@ internal static class OrderOptions
             return after.When == AfterWhen.Succeeds ? null : TaskRefusals.OrderAfterFailure(after.Name);
         }
 
-        return ScheduleParser.ReadDelayMs(format) != 0
-                ? TaskRefusals.DelayHasNoTimes
-            : task.IsSet(TaskFields.DoneWithin) ? null
-            : TaskRefusals.OrderUnwatched;
+        if (ScheduleParser.ReadDelayMs(format) != 0)
+            return TaskRefusals.DelayHasNoTimes;
+        return task.IsSet(TaskFields.DoneWithin) ? null : TaskRefusals.OrderUnwatched;
     }
 
     private static Wording? FindConflict(in TaskDraft task) =>

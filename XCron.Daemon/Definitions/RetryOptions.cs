@@ -14,7 +14,6 @@ internal static class RetryOptions
         task.Has(TaskFields.RetryFor) || FindCounting(in task) is not null;
 
     /// <summary>Completes the fields of a create or an update. Returns the error, or null.</summary>
-    /// <param name="task">The task.</param>
     /// <param name="defaultForMs">What a one-time task without retry gets, or 0.</param>
     public static ApiError? Complete(ref TaskDraft task, long defaultForMs)
     {

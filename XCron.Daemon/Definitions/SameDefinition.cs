@@ -4,7 +4,8 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Definitions;
 
 /// <summary>
-/// Compares definitions. The case of header names does not count, nor does a set that the request leaves out.
+/// Decides whether a request has the same definition as a stored task. The case of header names is ignored, and so is
+/// the field "set" if the request leaves it out.
 /// </summary>
 internal static class SameDefinition
 {

@@ -14,9 +14,7 @@ namespace XCron.Daemon.Definitions;
 internal static class TaskCalendar
 {
     /// <summary>Returns the error if the three fields do not fit each other and the schedule, or null.</summary>
-    /// <param name="task">A periodic task.</param>
-    /// <param name="schedule">The schedule of its format.</param>
-    /// <param name="terms">Null if it has no calendar.</param>
+    /// <param name="terms">Null if the task has no calendar.</param>
     public static ApiError? Check(in TaskDraft task, ISchedule schedule, out CalendarTerms? terms)
     {
         if (task.IsSet(TaskFields.Calendar))
@@ -29,9 +27,9 @@ internal static class TaskCalendar
         }
 
         terms = null;
-        return task.IsSet(TaskFields.WorkingDays) ? NeedsCalendar(TaskFields.WorkingDays)
-            : task.IsSet(TaskFields.DayOff) || task.Has(TaskFields.DayOff) ? NeedsCalendar(TaskFields.DayOff)
-            : null;
+        if (task.IsSet(TaskFields.WorkingDays))
+            return NeedsCalendar(TaskFields.WorkingDays);
+        return task.IsSet(TaskFields.DayOff) || task.Has(TaskFields.DayOff) ? NeedsCalendar(TaskFields.DayOff) : null;
     }
 
     public static ApiError? Check(CalendarTerms terms, ISchedule schedule) =>
@@ -49,8 +47,9 @@ internal static class TaskCalendar
         && (task.IsSet(TaskFields.Calendar) || !before.IsSet(TaskFields.Calendar));
 
     /// <summary>
-    /// Completes an update that replaces the due time of a task with a calendar. If the expression stays, the task
-    /// remembers its runs, so that none of them comes again on another day.
+    /// Sets the plan in an update that replaces the due time of a task with a calendar. The plan remembers which runs
+    /// the task has had, by their marks (see <see cref="IWorkSchedule"/>). For example, Monday's run is done, and an
+    /// update sets a calendar that moves Monday's runs to Tuesday. If the expression stays, that run is not repeated.
     /// </summary>
     public static void SetPlan(
         UpdateTask update, in TaskDraft task, TaskRecord record, bool isSameGrid, CalendarTable calendars, long nowMs)
@@ -58,7 +57,8 @@ internal static class TaskCalendar
         // With an earlier start_at, the old plan would make up for the times before the old one.
         var before = TaskDraft.Decode(record.DefinitionBytes);
         var isKept = isSameGrid && update.NextDueMs == record.NextDueMs && task.IsSame(TaskFields.StartAt, in before);
-        var plan = update.Plan = PlanRules.Outdate(isKept ? record.Plan ?? new CalendarPlan() : task.Plan)!;
+        var plan = PlanRules.Outdate(isKept ? record.Plan ?? new CalendarPlan() : task.Plan)!;
+        update.Plan = plan;
         if (!isKept)
             plan.StartMs = Math.Min(plan.StartMs, update.NextDueMs - 1);
         var after = record with
@@ -74,9 +74,10 @@ internal static class TaskCalendar
 
         var hasSameTimes = task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
             && task.IsSame(TaskFields.WorkingDays, in before);
-        if (hasSameTimes && record.Plan is null or { UsedMark: 0 }
-            && PassedOverMs(record, calendars, nowMs) is not 0 and var usedMs
-            && planner.Zone.DateOf(usedMs) == planner.Zone.DateOf(nowMs))
+        var hasNoMark = record.Plan is null or { UsedMark: 0 };
+        var usedMs = hasSameTimes && hasNoMark ? PassedOverMs(record, calendars, nowMs) : 0;
+        var hasHadTodaysRun = usedMs != 0 && planner.Zone.DateOf(usedMs) == planner.Zone.DateOf(nowMs);
+        if (hasHadTodaysRun)
         {
             plan.UsedMs = usedMs;
             plan.UsedMark = CalendarPlanner.Of(record, calendars)?.Schedule.MarkOf(usedMs)
@@ -84,6 +85,7 @@ internal static class TaskCalendar
         }
         else if (hasSameTimes && !isKept)
         {
+            // The new plan takes over what the task has used. A task that had no calendar has no marks yet.
             plan.UsedMs = record.Plan?.UsedMs ?? new RecordAccount(record).PassedDueMs;
             plan.UsedMark = record.Plan?.UsedMark ?? (plan.UsedMs == 0 ? 0 : planner.MarkWithoutCalendar(plan.UsedMs));
             plan.QueuedMark = record.Plan?.QueuedMark ?? 0;
@@ -100,16 +102,18 @@ internal static class TaskCalendar
     }
 
     /// <summary>
-    /// The coming time that a task in order leaves out, or 0. After a new hour, only its next due time says that today
-    /// has had its run.
+    /// Returns the coming time that a task in order leaves out, or 0. For example, the task ran on Monday at 09:00, and
+    /// was then moved to 15:00. Its next due time is Tuesday at 15:00, so the result is Monday at 15:00. Only this gap
+    /// shows that Monday has had its run.
     /// </summary>
     private static long PassedOverMs(TaskRecord task, CalendarTable calendars, long nowMs)
     {
         task = CalendarPlanner.AsReplanned(task, calendars, nowMs);
-        return task is { IsInOrder: true, NextDueMs: not 0 }
-            && new ScheduleCache().FindDueTimes(task, calendars) is { } due && due.NextAfter(nowMs) is var timeMs
-            && due.NextAfter(timeMs) == task.NextDueMs
-                ? timeMs
-                : 0;
+        if (!task.IsInOrder || task.NextDueMs == 0)
+            return 0;
+        if (new ScheduleCache().FindDueTimes(task, calendars) is not { } due)
+            return 0;
+        var comingMs = due.NextAfter(nowMs);
+        return due.NextAfter(comingMs) == task.NextDueMs ? comingMs : 0;
     }
 }

@@ -54,10 +54,10 @@ internal abstract class TaskField(string name, int number, FieldType type, Wordi
     /// <summary>The number that is stored if a create does not have the field.</summary>
     public virtual long StoredDefault => 0;
 
-    /// <summary>The position in <see cref="TaskFields.All"/>, which sets it.</summary>
+    /// <summary>The position in <see cref="TaskFields.All"/>. <see cref="TaskFields"/> sets it.</summary>
     public int Index { get; set; }
 
-    /// <summary>The table of the field's group, which sets it.</summary>
+    /// <summary>The table of the field's group. <see cref="FieldGroup"/> sets it.</summary>
     public FieldTable Table { get; set; } = FieldTable.Empty;
 
     /// <summary>The position in <see cref="Table"/>.</summary>

@@ -11,11 +11,11 @@ internal static class TaskJson
     private static readonly TaskField[] Options =
         [.. TaskFields.Task.Fields.ToArray().Except([TaskFields.Type, TaskFields.Format, TaskFields.Paused])];
 
-    /// <summary>The fields of a task among many, for the OpenAPI document.</summary>
+    /// <summary>The fields of one task in a request with many tasks, for the OpenAPI document.</summary>
     public static FieldTable ItemFields => field ??=
         new("", [.. TaskFields.Task.Create.Fields.Where(static one => one.Name != TaskFields.DryRun.Name)]);
 
-    /// <summary>For a task among many. Ignoring the field would store what its author only wanted to see.</summary>
+    /// <summary>Refuses dry_run on one task among many. Ignoring it would store a task meant as a preview.</summary>
     public static ApiError DryRunOfItem { get; } = ApiError.BadRequest(
         "dry_run is given for one task; must be given for the whole request, if that call takes it");
 
@@ -58,6 +58,6 @@ internal enum TaskView
     QueryWithoutSecrets,
     Export,
 
-    /// <summary>The line has the body in another place.</summary>
+    /// <summary>The line of the export has the body in a separate field.</summary>
     ExportWithoutBody,
 }

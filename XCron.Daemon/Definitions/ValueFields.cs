@@ -131,10 +131,6 @@ internal sealed class IntegerField(string name, int number, int least, int most)
 }
 
 /// <summary>A duration: seconds in JSON, and milliseconds everywhere else.</summary>
-/// <param name="name">The name in JSON.</param>
-/// <param name="number">The number of the field in TaskDefinition.</param>
-/// <param name="leastMs">The shortest duration.</param>
-/// <param name="mostMs">The longest duration.</param>
 /// <param name="remark">Follows the range in messages.</param>
 internal sealed class SecondsField(string name, int number, long leastMs, long mostMs, Wording? remark = null)
     : NumberField(name, number, FieldType.Number, FieldRefusals.Seconds(Seconds(leastMs), Seconds(mostMs), remark))
