@@ -7,10 +7,13 @@ namespace XCron.Daemon.StatusMessages;
 /// <summary>The words for a backfill that has stopped.</summary>
 internal static class BackfillMessages
 {
-    public static BackfillProgress WithWords(this BackfillProgress backfill, Language language) =>
-        backfill.StoppedBy is not null && Of(backfill) is var message
-            ? backfill with { Message = message.In(language), Next = message.NextIn(language) }
-            : backfill;
+    public static BackfillProgress WithWords(this BackfillProgress backfill, Language language)
+    {
+        if (backfill.StoppedBy is null)
+            return backfill;
+        var message = Of(backfill);
+        return backfill with { Message = message.In(language), Next = message.NextIn(language) };
+    }
 
     public static Message Of(BackfillProgress backfill)
     {
@@ -22,8 +25,12 @@ internal static class BackfillMessages
             $"{left} of {InWords.Count(backfill.Total, "run", "runs")} {(left == 1 ? "has" : "have")} yet to pass "
                 + "all steps.",
             $"共 {backfill.Total} 次执行，还有 {left} 次没有完成全部步骤。");
-        if (backfill.Run is { } failed && RunMessages.Of(failed) is var run)
+        if (backfill.Run is { } failed)
+        {
+            var run = RunMessages.Of(failed);
             return run with { Title = title, Body = Wording.Sentences(run.Title.WithFullStop(), run.Body, rest) };
+        }
+
         if (backfill.StoppedBy == BackfillWords.Run)
         {
             return new Message(title, rest).Advise(

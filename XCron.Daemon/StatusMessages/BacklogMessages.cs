@@ -29,7 +29,7 @@ internal static class BacklogMessages
         return new Message(title, body).Advise(action, advice.English, advice.Chinese, "xcron queue list");
     }
 
-    /// <summary>Those that have expired have a problem of their own.</summary>
+    /// <summary>The title when the backlog has ended. Runs that have expired get a separate finding.</summary>
     public static Wording TitleOfEnd(Finding found) => found.RunningOut
         ? new(
             $"No further runs are expected to miss their deadline in queue {found.Name}",

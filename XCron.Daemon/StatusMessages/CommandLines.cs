@@ -10,7 +10,7 @@ internal static partial class CommandLines
 {
     public const string ResumeRestored = "xcron resume --paused-by restore --type periodic";
 
-    /// <summary>The id if the command line, a shell or a chat could misread the name.</summary>
+    /// <summary>Returns the name, or the id if the command line, a shell or a chat could misread the name.</summary>
     public static string TargetOf(string? name, string taskId) => PlainName().IsMatch(name ?? "") ? name! : taskId;
 
     public static string MakeUp(string target, long timeMs, Zone zone) =>
@@ -23,7 +23,7 @@ internal static partial class CommandLines
     /// <param name="sinceMs">The beginning of the range.</param>
     /// <param name="untilMs">Its end, which is not included.</param>
     /// <param name="again">Whether the runs get new ids.</param>
-    /// <param name="zone">That of the chain, in which the command reads a date.</param>
+    /// <param name="zone">The zone of the chain, in which the command reads a date.</param>
     public static string Backfill(string target, long sinceMs, long untilMs, bool again, Zone zone)
     {
         var first = zone.DateOf(sinceMs);
@@ -35,8 +35,8 @@ internal static partial class CommandLines
     }
 
     /// <summary>
-    /// Plans to repeat the whole days from one run to another, with all their steps. It sends nothing, and shows the
-    /// command that does. That one names its plan, so it is safe to type twice.
+    /// Returns a dry run that repeats the whole days from one run to another, with all their steps. The dry run prints
+    /// the real command. The real command names its plan, so it is safe to type twice.
     /// </summary>
     public static string RepeatDays(string target, long firstMs, long lastMs, Zone zone) =>
         Backfill(target, zone.StartOf(zone.DateOf(firstMs)), zone.EndOf(zone.DateOf(lastMs)) + 1, again: true, zone)

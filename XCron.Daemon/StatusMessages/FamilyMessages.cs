@@ -5,8 +5,8 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.StatusMessages;
 
 /// <summary>
-/// The words for families of one-time tasks. The first sentence of each advice says what happens next, because the
-/// console shows only that one.
+/// The words for families: one-time tasks whose names differ only in an id, such as order/*/cancel. The first sentence
+/// of each advice says what happens next, because the console shows only that sentence.
 /// </summary>
 internal static class FamilyMessages
 {
@@ -24,7 +24,7 @@ internal static class FamilyMessages
         _ => null,
     };
 
-    /// <summary>They may also have failed for good, which has an alert of its own.</summary>
+    /// <summary>The title when a finding ends. It claims no success: the runs may have failed for good.</summary>
     public static Wording TitleOfEnd(Finding found)
     {
         var (english, chinese) = found.Kind switch
@@ -62,15 +62,22 @@ internal static class FamilyMessages
         found.Actions?.FirstOrDefault(step => step.Action == action)?.Command;
 
     /// <summary>A command that only shows the tasks.</summary>
-    private static string LookAt(Finding found, string state) =>
-        found.Tasks?.ToArray() is [var only] && !found.Rest ? CommandLines.ForTasks("get", [only])
-        : (found.Match ?? found.Family) is null ? $"xcron list --state {state} --type once"
-        : CommandLines.ForFamily("list", new() { Family = found.Family, Match = found.Match, State = state });
+    private static string LookAt(Finding found, string state)
+    {
+        if (OnlyTaskOf(found) is { } only)
+            return CommandLines.ForTasks("get", [only]);
+        if (found.Match is null && found.Family is null)
+            return $"xcron list --state {state} --type once";
+        return CommandLines.ForFamily("list", new() { Family = found.Family, Match = found.Match, State = state });
+    }
 
     private static Wording NameOf(Finding found) =>
-        (found.Name ?? (!found.Rest && found.Tasks?.ToArray() is [var only] ? only.TaskId : null)) is { } name
+        (found.Name ?? OnlyTaskOf(found)?.TaskId) is { } name
             ? new(PlainText.Of(name), $"{PlainText.Of(name)} ")
             : new("further tasks", "其他任务");
+
+    private static FoundTask? OnlyTaskOf(Finding found) =>
+        !found.Rest && found.Tasks?.ToArray() is [var only] ? only : null;
 
     /// <summary>Such as "60 runs of order/*/cancel", followed by what they do.</summary>
     private static Wording TitleOf(Finding found, string single, string several, string chinese) => new(

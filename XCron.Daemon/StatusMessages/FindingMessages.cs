@@ -5,11 +5,12 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.StatusMessages;
 
 /// <summary>
-/// The words for each kind of problem and notice. A title is short, so that the summary of an alert can use it.
+/// The words for each kind of finding: a problem or a notice that status lists. A title is short, so that the summary
+/// of an alert can use it.
 /// </summary>
 internal static class FindingMessages
 {
-    /// <summary>A consequence gets only its title, because its cause says the rest.</summary>
+    /// <summary>A finding that another finding causes gets only its title, because the cause says the rest.</summary>
     public static Finding WithWords(this Finding found, Language language, Zone zone)
     {
         var message = Of(found, zone);
@@ -342,7 +343,7 @@ internal static class FindingMessages
         };
     }
 
-    /// <summary>One task, by the run to begin with. As a consequence, it only says how many runs are late.</summary>
+    /// <summary>Describes a task by the run to repair first. Outstanding runs are counted in the title.</summary>
     private static Message OfTask(Finding found)
     {
         var label = found.Tasks?.FirstOrDefault() is { Title: { } title } task
@@ -361,7 +362,7 @@ internal static class FindingMessages
         return run with { Title = count, Body = Wording.Sentences(why ? run.Title.WithFullStop() : null, run.Body) };
     }
 
-    /// <summary>The tasks without a place in the list, or all of a server before 0.5.</summary>
+    /// <summary>Counts the tasks or runs that the list leaves out. A server before 0.5 gives only counts.</summary>
     private static Message OfCount(Finding found, Wording names)
     {
         var isFailing = found.Kind == FindingKinds.TasksFailing;

@@ -3,7 +3,10 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.StatusMessages;
 
-/// <summary>The findings that follow from other responses. The command line needs them for older servers.</summary>
+/// <summary>
+/// Builds and joins findings: the problems and notices that status lists. These findings follow from other responses
+/// of the API, so the command line can also build them for older servers.
+/// </summary>
 internal static class Findings
 {
     /// <summary>Status names this many items of a kind, and this many tasks in an item.</summary>
@@ -40,19 +43,20 @@ internal static class Findings
 
     private const decimal MaxClockOffsetSeconds = 1;
 
-    /// <summary>Whether an alert that has told one count speaks again.</summary>
+    /// <summary>Whether a count has grown so much since the last alert that another alert is due.</summary>
     public static bool IsMuchWorse(long count, long told) => count >= Math.Max(20, 10 * told);
 
     public static bool IsOfUndoneRuns(this Finding found) =>
         found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired
             or FindingKinds.RunsWaiting or FindingKinds.QueueBacklog || found.EndsAfterADay();
 
-    /// <summary>Its end says nothing about the work, so it is no news.</summary>
+    /// <summary>Whether the finding simply expires. Its end says nothing about the work, so it is no news.</summary>
     public static bool EndsAfterADay(this Finding found) =>
         found.Kind is FindingKinds.ResponseCutOff or FindingKinds.RetryFailed;
 
     /// <summary>
-    /// The first items, and one for the rest of the count. That one is a consequence if all that it counts are.
+    /// Returns the first items, and one more item that counts the rest. That last item has a cause only if everything
+    /// that it counts has a cause.
     /// </summary>
     public static Finding[] NameFirst(string kind, Finding[] items, long count)
     {
@@ -123,7 +127,7 @@ internal static class Findings
     public static Finding[] Of(string kind, long count, bool hasMore = false) =>
         count == 0 ? [] : [new() { Kind = kind, Count = count, More = hasMore }];
 
-    /// <summary>Each incident is a problem of its own, unless one of the others stands for it.</summary>
+    /// <summary>Joins the findings. An incident is left out if another finding already shows it.</summary>
     public static Finding[] Join(IEnumerable<Finding> ofNodes, IEnumerable<Finding> incidents, Finding[] ofTasks)
     {
         Finding[] open = [.. incidents];

@@ -20,7 +20,7 @@ internal static class RunMessages
         return run with { Message = message.In(language), Next = message.NextIn(language), Actions = actions };
     }
 
-    /// <param name="run">Without a cause, it has just not succeeded.</param>
+    /// <param name="run">If it has no cause, the message only says that it has not succeeded.</param>
     /// <param name="waiters">The tasks whose runs it blocks, if they are known.</param>
     /// <param name="label">Takes the place of the task's name.</param>
     public static Message Of(TaskTime run, string[]? waiters = null, Wording? label = null)
@@ -28,18 +28,34 @@ internal static class RunMessages
         var zone = ZoneCatalog.TryFind(run.Timezone ?? "", out var found) ? found : Zone.Utc;
         var body = Wording.Sentences(
             StateOf(run, zone, BlockedBy(run, waiters ?? [])),
-            run is { Error: { } error, Cause: not (RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped) }
-                && run.Failures > 0 && ErrorOf(error, MaxErrorBytes) is var last
-                    ? new($"Its last attempt failed: {last.English}.", $"上一次尝试失败：{last.Chinese}。")
-                    : null,
+            LastFailureOf(run),
             run.OwnBody ? new("It had its own body.", "这次执行自带请求体。") : null,
             run.FormerBody ? new("It still sends the body from before the update.", "它发送的仍是修改之前的请求体。") : null,
             PauseOf(run),
             WorkOf(run),
-            PageWords.Of(run.Answer ?? "") is { Length: > 0 } answer && Cut(answer, MaxAnswerBytes) is var cut
-                ? new($"The service said: \"{cut}\".", $"服务的回应：“{cut}”。")
-                : null);
+            AnswerOf(run));
         return new(TitleOf(run, label ?? LabelOf(run)), body) { Advice = AdviceOf(run, zone), Next = run.Next };
+    }
+
+    private static bool TitleShowsError(TaskTime run) =>
+        run.Cause is RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped;
+
+    private static Wording? LastFailureOf(TaskTime run)
+    {
+        var hasFailed = run.Failures > 0;
+        if (!hasFailed || run.Error is null || TitleShowsError(run))
+            return null;
+        var last = ErrorOf(run.Error, MaxErrorBytes);
+        return new($"Its last attempt failed: {last.English}.", $"上一次尝试失败：{last.Chinese}。");
+    }
+
+    private static Wording? AnswerOf(TaskTime run)
+    {
+        var answer = PageWords.Of(run.Answer ?? "");
+        if (answer.Length == 0)
+            return null;
+        var cut = Cut(answer, MaxAnswerBytes);
+        return new($"The service said: \"{cut}\".", $"服务的回应：“{cut}”。");
     }
 
     private static Wording LabelOf(TaskTime run) => run switch
@@ -67,7 +83,7 @@ internal static class RunMessages
         var from = run.Host is null ? Wording.None
             : new($" {(run.Error?.StartsWith("HTTP ", StringComparison.Ordinal) == true ? "from" : "at")} {run.Host}",
                 $"（{run.Host}）");
-        return run.Error is null || run.Cause is not (RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped)
+        return run.Error is null || !TitleShowsError(run)
             ? new($"{label.English} {what.English}", $"{label.Chinese} {what.Chinese}")
             : new(
                 $"{label.English} {what.English}: {error.English}{from.English}",

@@ -8,6 +8,13 @@ internal sealed class LastText
     // Volatile: threads may replace each other's text, which only costs an allocation.
     private volatile string _last = "";
 
-    public string Of(ReadOnlySpan<byte> utf8) =>
-        _last is var last && Ascii.Equals(utf8, last) ? last : _last = Encoding.UTF8.GetString(utf8);
+    public string Of(ReadOnlySpan<byte> utf8)
+    {
+        var last = _last;
+        if (Ascii.Equals(utf8, last))
+            return last;
+        var text = Encoding.UTF8.GetString(utf8);
+        _last = text;
+        return text;
+    }
 }

@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace XCron.Daemon.Text;
 
+/// <summary>Makes the errors of the TOML parser safe to show, because the file can contain secrets.</summary>
 internal static partial class TomlMistakes
 {
     /// <summary>A message of the parser, without what it quotes from the file.</summary>

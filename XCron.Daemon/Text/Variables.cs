@@ -9,10 +9,12 @@ internal static partial class Variables
     public static string Escape(string text) => text.Replace("${", "$${", StringComparison.Ordinal);
 
     /// <summary>Whether the whole text is one variable.</summary>
-    public static bool IsOne(string text) =>
-        Use().Match(text) is var use && use.Groups["name"].Success && use.Length == text.Length;
+    public static bool IsOne(string text)
+    {
+        var use = Use().Match(text);
+        return use.Groups["name"].Success && use.Length == text.Length;
+    }
 
-    /// <param name="text">A string of a file.</param>
     /// <param name="valueOf">Gets a name, or null for a <c>${</c> without one. Its result is not searched
     /// again.</param>
     public static string Replace(string text, Func<string?, string> valueOf) =>

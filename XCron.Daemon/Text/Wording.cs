@@ -8,8 +8,9 @@ namespace XCron.Daemon.Text;
 
 /// <summary>
 /// A text in English and Chinese. It is either finished, or a template with values that is filled in when the reader is
-/// known. In a template, «callback.url» is the path of a request's field, and a form leaves out ⟦what only programs
-/// need⟧. The folder Errors has the templates of all refusals and warnings.
+/// known. A template can have two kinds of marks for the forms of the web console. «callback.url» is the path of a
+/// request's field, which a form replaces with its label. ⟦This text⟧ is only for programs, and a form leaves it out.
+/// Other readers get the whole text without marks. The folder Errors has the templates of all refusals and warnings.
 /// </summary>
 [JsonConverter(typeof(WordingConverter))]
 internal sealed class Wording : IEquatable<Wording>

@@ -8,7 +8,7 @@ internal static class Lengths
         (31_536_000, "year", "年"), (86_400, "day", "天"), (3600, "hour", "小时"), (60, "minute", "分钟"),
     ];
 
-    /// <summary>Such as "30 days". It is rounded down, unless that would leave only one of a unit.</summary>
+    /// <summary>Such as "30 days", rounded down. 36 hours stay "36 hours", because "1 day" is too coarse.</summary>
     public static Wording Of(decimal seconds)
     {
         var unit = Array.Find(Units, unit => seconds == unit.Seconds || seconds >= 2 * unit.Seconds);

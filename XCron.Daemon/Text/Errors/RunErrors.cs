@@ -4,8 +4,9 @@ using System.Text;
 namespace XCron.Daemon.Text.Errors;
 
 /// <summary>
-/// The errors that xcron stores with a run. The state has only the English text, and the entry that wrote it recognises
-/// it again. So never reword an English text: add an entry, and list it in <see cref="Added"/>.
+/// The errors that xcron stores with a run. The state has only the English text. To translate a stored error or find
+/// its kind, xcron matches the text against these patterns. So never reword an English text: add an entry, and list it
+/// in <see cref="Added"/>.
 /// </summary>
 internal static class RunErrors
 {
