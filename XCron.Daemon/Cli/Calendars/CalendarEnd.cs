@@ -3,8 +3,9 @@ using XCron.Daemon.Cli.Output;
 namespace XCron.Daemon.Cli.Calendars;
 
 /// <summary>
-/// Decides the through of a calendar that gets the days of files. An early end only brings the alert forward. A late
-/// end lets tasks run on holidays without one. The console has the same rules, in calendar-draft.js.
+/// Decides the last date of a calendar (its field "through") when files are loaded into it. An alert asks for new
+/// holidays before that date. An end that is too early only brings the alert forward. With an end that is too late,
+/// tasks run on holidays without an alert. The console has the same rules, in calendar-draft.js.
 /// </summary>
 /// <param name="files">What is loaded.</param>
 /// <param name="keptDates">The dates that the calendar keeps.</param>
@@ -34,7 +35,8 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
         }
 
         // All dates of a calendar without an end count, and must go on counting.
-        DateOnly[] later = [.. Loaded.Concat(keptEnd is null ? keptDates : []).Where(date => !(date <= _stated))];
+        DateOnly[] later =
+            [.. Loaded.Concat(keptEnd is null ? keptDates : []).Where(date => _stated is null || date > _stated)];
         var end = later.Length > 0 ? Extend(later) : _stated;
         if (end is null)
             terminal.Warn("the calendar has no end, so no alert asks for new holidays; give --through");
@@ -43,6 +45,10 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
         return end;
     }
 
+    /// <summary>
+    /// The end for dates after the stated end. Holidays up to 7 October give 31 December. A calendar that ends with
+    /// 2026 is not extended by the single date 1 May 2027, because the holidays before that date would be missing.
+    /// </summary>
     private DateOnly Extend(DateOnly[] later)
     {
         var first = later.Min();
@@ -75,7 +81,10 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
         }
     }
 
-    /// <summary>The trading days of a year begin after New Year's Day, so no file says that it is a day off.</summary>
+    /// <summary>
+    /// Warns of a gap before a table. For example, a table of trading days begins on 2 January, so no file says that
+    /// 1 January is a day off.
+    /// </summary>
     private void WarnOfDaysBeforeTables()
     {
         foreach (var first in files.Select(static file => file.Covered?.First).OfType<DateOnly>())

@@ -14,7 +14,6 @@ internal static class CalendarQuestion
             await FindAsync(cli, stored.Name) is { } now && TextOf(now) == TextOf(stored) && now.Tasks <= stored.Tasks);
 
     /// <summary>Saves a calendar, unless somebody else has saved it since it was read.</summary>
-    /// <param name="cli">The command.</param>
     /// <param name="stored">The calendar as it was read, or null for a new one, which needs no yes.</param>
     /// <param name="request">The body of setCalendar.</param>
     /// <param name="dryRun">What setCalendar has said about this body.</param>

@@ -50,12 +50,13 @@ internal sealed partial record DayColumn(int Index, string Name, ColumnRole Role
         _ => null,
     };
 
-    /// <summary>What a flag says, or null if the cell is none.</summary>
+    /// <summary>Whether a cell of this column of flags means a day off. Null if the cell is not understood.</summary>
     public bool? IsOff(string cell, DaySpan days)
     {
         // The calendar of Taiwan's government has 0 and 2.
-        if ((cell == "2" && Name == "是否放假" ? true : FlagOf(cell)) is { } flag)
-            return flag != (Role == ColumnRole.IsOpen);
+        var flag = cell == "2" && Name == "是否放假" ? true : FlagOf(cell);
+        if (flag is { } isSet)
+            return Role == ColumnRole.IsOpen ? !isSet : isSet;
         return DayWords.MarkOf(cell, days) switch { DayMark.Off => true, DayMark.Working => false, _ => null };
     }
 

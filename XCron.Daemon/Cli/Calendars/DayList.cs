@@ -16,9 +16,7 @@ internal static partial class DayList
     public static void Read(string[] lines, DaysFile file)
     {
         // Among lines that begin with their date, one such as "Version 2026-09-01" is no holiday.
-        var namesComeFirst = !lines.Any(static line =>
-            WrittenDates.Find(line.Split('#')[0], out var found) is null && found is [var first, ..]
-            && !HasWords(line[..first.Start]));
+        var namesComeFirst = !lines.Any(BeginsWithDate);
         foreach (var (index, line) in lines.Index())
         {
             var parts = line.Split('#', 2);
@@ -40,7 +38,11 @@ internal static partial class DayList
 
     private static bool HasWords(string text) => text.Any(char.IsLetterOrDigit);
 
-    /// <summary>Whether the line is about unwanted days, and only their mark is in doubt.</summary>
+    private static bool BeginsWithDate(string line) =>
+        WrittenDates.Find(line.Split('#')[0], out var found) is null && found is [var first, ..]
+        && !HasWords(line[..first.Start]);
+
+    /// <summary>Whether the line's days are outside --from and --through, and only their mark is unclear.</summary>
     private static bool IsCutOff(string line, DaysFile file) =>
         WrittenDates.Find(line, out var found) is null && found is [var only] && !file.Wants(only.Days)
         && DayWords.MarkOf(line[only.End..], only.Days) is DayMark.PartOfDay or DayMark.Unclear;
@@ -106,6 +108,7 @@ internal static partial class DayList
                 + "range with .., a line for each day, or a header such as start,end,name";
         }
 
+        // Bare dates have no words of their own. In "2026-10-10 and 2026-10-11 on", the mark may be meant for both.
         var bare = new List<Entry>();
         foreach (var entry in entries)
         {

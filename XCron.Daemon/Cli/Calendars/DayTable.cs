@@ -68,10 +68,13 @@ internal sealed class DayTable
         DaySpan[] days = [.. rows.Select(row => WrittenDates.Only(row[date])).OfType<DaySpan>()];
         int[] flags = [.. Enumerable.Range(0, rows[0].Cells.Length)
             .Where(column => Array.TrueForAll(rows, row => DayColumn.FlagOf(row[column]) is not null))];
-        if (days.Length < rows.Length || flags is not [var flag]
-            || days.Distinct().Count() != new DaySpan(days.Min(day => day.First), days.Max(day => day.Last)).Count)
+        if (days.Length < rows.Length || flags is not [var flag])
+            return false;
+        var all = new DaySpan(days.Min(day => day.First), days.Max(day => day.Last));
+        if (days.Distinct().Count() != all.Count)
             return false;
 
+        // The share of rows whose flag is set: first among the weekends, and second among the weekdays.
         var setShare = rows.Zip(days).GroupBy(static row => row.Second.IsWeekend).ToDictionary(
             static kind => kind.Key, kind => kind.Average(row => DayColumn.FlagOf(row.First[flag]) is true ? 1 : 0));
         var role = (setShare.GetValueOrDefault(true), setShare.GetValueOrDefault(false)) switch
@@ -140,9 +143,7 @@ internal sealed class DayTable
         }
 
         _file.HasUsualDays = flags.Length > 0 || date.Role == ColumnRole.TradingDate;
-        if (!_file.HasUsualDays && _rows.Count > MaxDaysOffInRow && !_file.Days.ContainsValue(false)
-            && _rows.Max(static row => row.Days.Last).DayNumber - _rows.Min(static row => row.Days.First).DayNumber
-                == _rows.Count - 1)
+        if (!_file.HasUsualDays && IsOneLongRunOfDaysOff())
             _file.Refuse(headerLine, "has a row for every day, but no column such as is_open or is_holiday");
         if (_file.HasUsualDays && onlyHolidays.Length == 0)
             CloseGaps();
@@ -152,16 +153,25 @@ internal sealed class DayTable
             WarnOfKinds();
     }
 
+    private bool IsOneLongRunOfDaysOff() =>
+        _rows.Count > MaxDaysOffInRow && !_file.Days.ContainsValue(false) && SpanOfRows().Count == _rows.Count;
+
+    private DaySpan SpanOfRows() =>
+        new(_rows.Min(static row => row.Days.First), _rows.Max(static row => row.Days.Last));
+
     private void NoteCoveredDays()
     {
         if (_rows.Count == 0)
             return;
-        var all = new DaySpan(_rows.Min(static row => row.Days.First), _rows.Max(static row => row.Days.Last));
+        var all = SpanOfRows();
         if (all.Count >= MinDaysForPattern && _rows.Count * 2 >= all.Count)
             _file.Covered = all;
     }
 
-    /// <summary>Unlike a feed, a table often has only the rows that its owner has chosen. So they count.</summary>
+    /// <summary>
+    /// Warns of rows with a label such as "Observance". They still count as days off, because a table often has only
+    /// the rows that its owner has chosen.
+    /// </summary>
     private void WarnOfKinds()
     {
         var doubtful =
@@ -204,6 +214,7 @@ internal sealed class DayTable
 
     private string? AddByFlags(TableRow row, DaySpan days, DayColumn[] flags, DayColumn[] onlyHolidays)
     {
+        // Null until a column says something about the day. Without any such column, the day stays as it is.
         bool? isOff = null;
         foreach (var flag in flags)
         {
@@ -256,7 +267,7 @@ internal sealed class DayTable
         return null;
     }
 
-    /// <summary>Some trading calendars have only the open days.</summary>
+    /// <summary>Some trading calendars list only the open days. This adds the days between them as days off.</summary>
     private void CloseGaps()
     {
         if (_file.Days.Count == 0 || _file.Days.ContainsValue(true))

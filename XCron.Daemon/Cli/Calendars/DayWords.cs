@@ -35,14 +35,14 @@ internal static partial class DayWords
 
     public static DayMark MarkOf(string text, DaySpan days)
     {
-        // The rest of "on, half a day" is a remark. So this is the way to settle any doubt.
+        // A mark at the beginning decides, so users can correct any line: the rest of "on, half a day" is a remark.
         if (FirstWord().Match(text) is { Success: true } first)
         {
             var saysWorking = first.Groups["working"].Success;
-            return LastWord().Match(text, first.Length) is { Success: true } last
-                && last.Groups["working"].Success != saysWorking
-                    ? DayMark.Unclear
-                    : saysWorking ? DayMark.Working : DayMark.Off;
+            var last = LastWord().Match(text, first.Length);
+            if (last.Success && last.Groups["working"].Success != saysWorking)
+                return DayMark.Unclear;
+            return saysWorking ? DayMark.Working : DayMark.Off;
         }
 
         if (PartOfDay().IsMatch(text))
@@ -52,7 +52,7 @@ internal static partial class DayWords
         var isOff = Off().IsMatch(text);
         text = Off().Replace(text, " ");
         var works = Working().IsMatch(text);
-        if ((isOff && works) || Doubt().IsMatch(Working().Replace(text, " ")))
+        if ((isOff && works) || Uncertain().IsMatch(Working().Replace(text, " ")))
             return DayMark.Unclear;
 
         // 调休 names both days of an exchange: the free weekday, and the weekend on which people work for it.
@@ -125,7 +125,7 @@ internal static partial class DayWords
         + $"|{Start}(not|no holiday|non[-_ ]?holiday|except|cancell?ed|observance|(re)?opens?|work|working|trading"
         + $"|make[-_ ]?up|weekday(?! after| following)|normal|regular(?! holiday)|as usual|in (the )?office){End}",
         AnyCase)]
-    private static partial Regex Doubt();
+    private static partial Regex Uncertain();
 
     [GeneratedRegex(@"[调調][休班]|[补補](?!\p{L})")]
     private static partial Regex Exchange();

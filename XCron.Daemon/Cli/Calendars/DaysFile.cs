@@ -152,7 +152,10 @@ internal sealed class DaysFile
             value is FileValue.Text text ? FileValue.Quote(text.Value) : (value as FileValue.Literal)?.Json ?? "null";
     }
 
-    /// <summary>Whether sorted dates are most days of their time, but almost never a certain weekday.</summary>
+    /// <summary>
+    /// Whether sorted dates look like working days: they are most days from the first to the last, but one day of the
+    /// week has at most a twentieth of them.
+    /// </summary>
     private static bool SkipWeekends(DateOnly[] dates) =>
         dates.Length * 2 > new DaySpan(dates[0], dates[^1]).Count
         && Enum.GetValues<DayOfWeek>().Any(day => dates.Count(date => date.DayOfWeek == day) * 20 <= dates.Length);
@@ -185,6 +188,16 @@ internal sealed class DaysFile
             Warn(0, "has no days, because the holidays of its year are not published yet");
     }
 
+    /// <summary>All unmarked dates if they look like working days, or else the first 60 in a row that do.</summary>
+    private DateOnly[]? FindLikelyWorkingDays()
+    {
+        DateOnly[] dates = [.. _unmarked];
+        var quarters = Enumerable.Range(0, Math.Max(0, dates.Length - WeekdaysOfQuarter + 1))
+            .Select(start => dates[start..(start + WeekdaysOfQuarter)]);
+        return quarters.Prepend(dates)
+            .FirstOrDefault(static part => part.Length >= MinWeekdaysForWarning && SkipWeekends(part));
+    }
+
     private void CheckWhole()
     {
         if (Listed is not { } all)
@@ -194,10 +207,7 @@ internal sealed class DaysFile
             return;
         }
 
-        DateOnly[] dates = [.. _unmarked];
-        var weekdays = Enumerable.Range(0, Math.Max(0, dates.Length - WeekdaysOfQuarter + 1))
-            .Select(start => dates[start..(start + WeekdaysOfQuarter)]).Prepend(dates)
-            .FirstOrDefault(static part => part.Length >= MinWeekdaysForWarning && SkipWeekends(part));
+        var weekdays = FindLikelyWorkingDays();
         var daysOff = Days.Count(static day => day.Value);
         if (weekdays is not null)
         {

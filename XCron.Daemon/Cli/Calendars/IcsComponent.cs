@@ -62,7 +62,6 @@ internal sealed partial class IcsComponent(int line, string name)
     }
 
     /// <summary>Returns the first mistake of syntax, or null.</summary>
-    /// <param name="text">The file.</param>
     /// <param name="root">Has the calendars as its children.</param>
     public static FileProblem? Read(string text, out IcsComponent root)
     {

@@ -8,7 +8,6 @@ using XCron.Daemon.Schedules;
 namespace XCron.Daemon.Cli.Calendars;
 
 /// <summary>The dates of one VEVENT. A time counts as it stands on the clock of the event's own zone.</summary>
-/// <param name="source">The VEVENT.</param>
 /// <param name="zone">The zone of the calendar, for times in UTC, or null.</param>
 internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
 {
@@ -55,7 +54,12 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
 
         var start = TimeOf(begin, begin.Value);
         var length = source["DTEND"] ?? source["DURATION"];
-        var end = length is null ? start : length.Name == "DTEND" ? TimeOf(length, length.Value) : After(start, length);
+        var end = length switch
+        {
+            null => start,
+            { Name: "DTEND" } => TimeOf(length, length.Value),
+            _ => After(start, length),
+        };
         if (end < start)
             Error ??= length!.Refuse("must not be before DTSTART");
 
@@ -66,7 +70,7 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
     }
 
     /// <summary>The first day of each occurrence.</summary>
-    /// <param name="first">That of the first one.</param>
+    /// <param name="first">The first day of the first occurrence.</param>
     /// <param name="through">Where a rule is cut off, or null.</param>
     public DateOnly[] ReadStarts(DateOnly first, DateOnly? through)
     {
@@ -126,7 +130,8 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         if (value.EndsWith('Z') && zone is not null && time != time.Date)
             time = Local(time, zone);
 
-        // Around noon, the zone could be that of New Zealand or that of Hawaii.
+        // A whole day is rounded to the nearest midnight. Around noon it is not, because the event's own zone could be
+        // that of New Zealand or that of Hawaii.
         return _isAllDay && time.Hour is < 10 or > 12 ? time.AddHours(12).Date : time;
     }
 

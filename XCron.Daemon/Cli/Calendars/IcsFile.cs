@@ -236,13 +236,16 @@ internal sealed partial class IcsFile
             || GoogleObservance().IsMatch(source["DESCRIPTION"]?.Text ?? "");
 
         // "Day off for St Andrew's Day" is a feed's name for a substitute day, and not the user's mark.
-        return mark == DayMark.Off && !title.StartsWith("Day off for ", StringComparison.OrdinalIgnoreCase) ? null
-            : isObservance ? "they are observances"
-            : mark == DayMark.PartOfDay || kinds.Any(HalfDay().IsMatch) ? "only a part of the day is free"
-            : kind == DayKind.Optional ? "they are optional"
-            : IsRegional(source, kind) && !IsInMostRegions(title, kind)
-                ? "they are free only in some regions (load yours as a list)"
-            : _marksDaysOff && mark == DayMark.None ? "the file marks its days off, but not these"
-            : null;
+        if (mark == DayMark.Off && !title.StartsWith("Day off for ", StringComparison.OrdinalIgnoreCase))
+            return null;
+        if (isObservance)
+            return "they are observances";
+        if (mark == DayMark.PartOfDay || kinds.Any(HalfDay().IsMatch))
+            return "only a part of the day is free";
+        if (kind == DayKind.Optional)
+            return "they are optional";
+        if (IsRegional(source, kind) && !IsInMostRegions(title, kind))
+            return "they are free only in some regions (load yours as a list)";
+        return _marksDaysOff && mark == DayMark.None ? "the file marks its days off, but not these" : null;
     }
 }

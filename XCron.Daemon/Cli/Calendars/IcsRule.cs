@@ -60,6 +60,7 @@ internal sealed partial class IcsRule
 
     private static int Number(string digits) => int.Parse(digits, CultureInfo.InvariantCulture);
 
+    /// <summary>Position 1 is the first of <c>count</c> items, and -1 is the last. The index begins at 0.</summary>
     private static bool IsAt(int position, int index, int count) => position == index + 1 || position == index - count;
 
     [GeneratedRegex(
@@ -120,11 +121,16 @@ internal sealed partial class IcsRule
         }
 
         var monthDays = DateTime.DaysInMonth(date.Year, date.Month);
-        var (before, after) = Frequency == "YEARLY" && _months.Length == 0
-            ? (date.DayOfYear - 1, new DateOnly(date.Year, 12, 31).DayOfYear - date.DayOfYear)
-            : (date.Day - 1, monthDays - date.Day);
-        return (_monthDays.Length == 0 || _monthDays.Any(day => IsAt(day, date.Day - 1, monthDays)))
-            && (_weekdays.Length == 0 || _weekdays.Any(day => day.Weekday == (int)date.DayOfWeek
-                && (day.Position == 0 || IsAt(day.Position, before / 7, (before / 7) + (after / 7) + 1))));
+        if (_monthDays.Length > 0 && !_monthDays.Any(day => IsAt(day, date.Day - 1, monthDays)))
+            return false;
+
+        // BYDAY=-1MO is the last Monday of the month. In a yearly rule without BYMONTH, it is the last of the year.
+        var countsInYear = Frequency == "YEARLY" && _months.Length == 0;
+        var daysBefore = countsInYear ? date.DayOfYear - 1 : date.Day - 1;
+        var daysAfter = (countsInYear ? new DateOnly(date.Year, 12, 31).DayOfYear : monthDays) - daysBefore - 1;
+        var index = daysBefore / 7;
+        var count = index + 1 + (daysAfter / 7);
+        return _weekdays.Length == 0 || _weekdays.Any(day =>
+            day.Weekday == (int)date.DayOfWeek && (day.Position == 0 || IsAt(day.Position, index, count)));
     }
 }

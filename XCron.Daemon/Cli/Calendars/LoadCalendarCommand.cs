@@ -133,7 +133,9 @@ internal static class LoadCalendarCommand
         {
             foreach (var (date, off) in file.Days)
             {
-                if (file.HasUsualDays && off != usual.Contains(date.ToString("ddd", CultureInfo.InvariantCulture)))
+                // A calendar lists only exceptions, so a working Monday or a free Sunday of a table needs no entry.
+                var isUsuallyOff = !usual.Contains(date.ToString("ddd", CultureInfo.InvariantCulture));
+                if (file.HasUsualDays && off == isUsuallyOff)
                     isOff.Remove(CalendarJson.TextOf(date));
                 else
                     isOff[CalendarJson.TextOf(date)] = off;

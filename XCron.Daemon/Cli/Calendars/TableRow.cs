@@ -4,7 +4,6 @@ namespace XCron.Daemon.Cli.Calendars;
 
 /// <summary>A row of CSV, without the quotes and spaces around its cells.</summary>
 /// <param name="Line">The line in which it begins, from 1.</param>
-/// <param name="Cells">Its values.</param>
 /// <param name="IsOpen">Whether its quotes are still open where the next row or the end of the file comes.</param>
 internal sealed record TableRow(int Line, string[] Cells, bool IsOpen)
 {
