@@ -22,6 +22,8 @@ internal static class Words
         /// <summary>Its name, or else its id.</summary>
         public string Label => task.Text("name") ?? task.TaskId;
 
+        public bool IsPeriodic => task.Type == 1;
+
         public bool IsInOrder => task.Options.GetValueOrDefault("in_order")?.Parse().ValueKind == JsonValueKind.True;
 
         public bool RetriesForTime => task.Options["retry"].Parse().TryGetProperty("for", out _);

@@ -77,6 +77,7 @@ internal static class BackfillCommand
         }
 
         var isNew = plan.Backfill is null;
+        // A backfill that a pause or a restore has stopped is continued. One that a failed run has stopped is not.
         var starts = isNew || plan.Backfill is { StoppedBy: not (null or BackfillWords.Run) };
         var what = $"{Words.Count(plan.Steps.Sum(static step => step.Runs), "run")}"
             + (cli.Get(Again) ? " again, with new run ids" : "");
@@ -117,15 +118,18 @@ internal static class BackfillCommand
             + $"{Words.Count(progress.Total, "time")}.",
     };
 
-    /// <summary>The node reads a date, because this machine may not know the zone.</summary>
+    /// <summary>
+    /// The field since or until. --to includes its day, so "--to Monday" becomes 00:00 on Tuesday. The node converts a
+    /// local time, because this machine may not know the zone.
+    /// </summary>
     private static string EdgeOf(Invocation cli, Option<string> option, string zone)
     {
         var after = option == To ? 1 : 0;
-        return TimeArgument.DateOf(cli.Get(option)) is { Year: < 9999 } date
-            ? $"{date.AddDays(after):O} 00:00 {zone}"
-            : cli.GetLocalTime(option, zone) is { } time
-            ? $"{time.AddMilliseconds(after):yyyy-MM-dd HH:mm:ss.fff} {zone}"
-            : UnixTime.Format(cli.GetTime(option)!.Value.UnixMs + after);
+        if (TimeArgument.DateOf(cli.Get(option)) is { Year: < 9999 } date)
+            return $"{date.AddDays(after):O} 00:00 {zone}";
+        if (cli.GetLocalTime(option, zone) is { } time)
+            return $"{time.AddMilliseconds(after):yyyy-MM-dd HH:mm:ss.fff} {zone}";
+        return UnixTime.Format(cli.GetTime(option)!.Value.UnixMs + after);
     }
 
     private static void Show(Invocation cli, BackfillResponse plan)

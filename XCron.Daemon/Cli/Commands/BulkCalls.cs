@@ -3,8 +3,10 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>The calls of changeTasks. They list tasks before a question, and change only those after it.</summary>
-/// <param name="cli">The command.</param>
+/// <summary>
+/// Sends the calls of changeTasks. A dry run lists the tasks before the user is asked, and only those tasks are changed
+/// afterwards. An "element" of that list, task_ids, names a task as it was then. The node refuses it after an edit.
+/// </summary>
 /// <param name="action">The action of changeTasks.</param>
 /// <param name="until">When a pause ends, the last time to dismiss, or null.</param>
 internal sealed class BulkCalls(Invocation cli, string action, Moment? until = null)

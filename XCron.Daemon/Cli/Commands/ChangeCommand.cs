@@ -50,7 +50,8 @@ internal sealed class ChangeCommand(string verb)
     {
         var names = cli.Get(Tasks) ?? [];
         var hasFilter = TaskFilters.Query(cli).Count > 0;
-        if (names.Length > 0 == hasFilter)
+        var hasNames = names.Length > 0;
+        if (hasNames == hasFilter)
             throw CommandException.Usage($"name the tasks to {verb}, or use a filter such as --prefix, but not both");
 
         var until = verb == "pause" ? await EndOfAsync(cli, names is [var only] ? only : null) : null;
@@ -186,10 +187,11 @@ internal sealed class ChangeCommand(string verb)
     }
 
     /// <summary>Deletes a task only if it is still as it was when the question came.</summary>
-    /// <param name="cli">The command.</param>
-    /// <param name="task">As it was read.</param>
     /// <param name="match">What to return if it is deleted.</param>
-    /// <param name="shown">By id. Without the tasks that the node would have refused. Empty for a node of 0.3.</param>
+    /// <param name="shown">
+    /// The elements of <see cref="BulkCalls"/> by id, without the tasks that the node would have refused. Empty for a
+    /// node of 0.3.
+    /// </param>
     private async Task<MatchedTask?> DeleteShownAsync(
         Invocation cli, TaskResponse task, MatchedTask match, Dictionary<string, string> shown)
     {

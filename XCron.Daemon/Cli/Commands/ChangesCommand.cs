@@ -11,7 +11,7 @@ internal static class ChangesCommand
     private const int TerminalRows = 20;
 
     private static readonly Argument<string> Task =
-        TaskLookup.Argument("A task, also a deleted one, a queue, calendar or node. Default: all", true);
+        TaskLookup.Argument("A task, also a deleted one, a queue, calendar or node. Default: all", isOptional: true);
 
     private static readonly Option<string> By = Options.Text("--by", "WHO", "Only changes by this key or address");
     private static readonly Option<string> Since = Options.Text("--since", "TIME", "Only changes from this time on");

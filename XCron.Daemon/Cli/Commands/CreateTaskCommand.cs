@@ -108,7 +108,7 @@ internal static class CreateTaskCommand
             return;
         }
 
-        if (task.Type == 1)
+        if (task.IsPeriodic)
             cli.Terminal.Paragraph(task.Description);
         if (task.NextRunTime is { } next)
             cli.Terminal.Line($"Next run: {cli.Times.Exact(next)}, {cli.Times.Relative(next)}.");

@@ -62,16 +62,16 @@ internal static class DismissCommand
         dates.ShowInZone();
 
         var steps = cli.Get(Chain) ? await FindStepsAsync(cli.Api, task) : [task];
-        var isChosen = at is null && until is null;
-        var time = at ?? until ?? FindRoot(cli, task, steps) ?? await FindOnlyAsync(cli, task);
-        if (!isChosen && await OlderServer.IsInUseAsync(cli.Api, task))
+        var isTimeGiven = at is not null || until is not null;
+        var time = at ?? until ?? FindBlockingTime(cli, task, steps) ?? await FindOnlyAsync(cli, task);
+        if (isTimeGiven && await OlderServer.IsInUseAsync(cli.Api, task))
             time = await OlderServer.ExactTimeAsync(cli.Api, task, time);
 
         var followers = steps.Count > 1 ? "dismiss" : cli.Get(Continue) ? "run" : null;
         var dismissal = new Dismissal(cli, steps, time, isUntil: until is not null, followers);
         if (cli.IsDryRun)
             return await dismissal.PreviewAsync(cli.Get(Skip));
-        if (isChosen)
+        if (!isTimeGiven)
             await cli.ConfirmAsync(task, $"Dismiss {dismissal.What}?");
         return await dismissal.DismissAsync(cli.Get(Skip));
     }
@@ -95,10 +95,14 @@ internal static class DismissCommand
     }
 
     /// <summary>A dismissal cannot be undone, so it never goes to a task that the person has not named.</summary>
-    private static Moment? FindRoot(Invocation cli, TaskResponse task, List<TaskResponse> steps) =>
-        Holdup.Of(task) is not { } holdup ? null
-        : steps.Exists(step => step.TaskId == holdup.Root.TaskId) ? holdup.Root.ScheduledTime
-        : throw holdup.Refuse(cli, $"{task.Label} waits for another task; name that task, or use --at or --until");
+    private static Moment? FindBlockingTime(Invocation cli, TaskResponse task, List<TaskResponse> steps)
+    {
+        if (Holdup.Of(task) is not { } holdup)
+            return null;
+        if (!steps.Exists(step => step.TaskId == holdup.Root.TaskId))
+            throw holdup.Refuse(cli, $"{task.Label} waits for another task; name that task, or use --at or --until");
+        return holdup.Root.ScheduledTime;
+    }
 
     private static async Task<Moment> FindOnlyAsync(Invocation cli, TaskResponse task)
     {

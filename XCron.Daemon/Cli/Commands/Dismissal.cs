@@ -4,7 +4,6 @@ using XCron.Daemon.Contract;
 namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>Dismisses one time, or all up to it, in a task or a chain, and says which times will never run.</summary>
-/// <param name="cli">The command.</param>
 /// <param name="steps">The task that the call names, and then the later steps that it dismisses too.</param>
 /// <param name="time">The time, or the last one.</param>
 /// <param name="isUntil">Whether the earlier times are dismissed too.</param>
@@ -16,9 +15,9 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
 
     public string What => Describe(steps);
 
-    private bool IsPlanned => isUntil && time.UnixMs > cli.Times.Now.UnixMs;
+    private bool ReachesIntoFuture => isUntil && time.UnixMs > cli.Times.Now.UnixMs;
 
-    /// <summary>Without it, a second command could choose the next time.</summary>
+    /// <summary>Names the time in advice. Without this option, a second command could choose the next time.</summary>
     private string Option => $"{(isUntil ? "--until" : "--at")} {cli.Times.Format(time, "yyyy-MM-ddTHH:mm:sszzz")}";
 
     /// <returns>The exit code.</returns>
@@ -37,7 +36,7 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
         var losses = await ListAllAsync();
         var reply = await SendAsync(skips, losses);
         var response = reply.Data;
-        var changed = steps.FindAll(step => (step.Watched && IsPlanned)
+        var changed = steps.FindAll(step => (step.Watched && ReachesIntoFuture)
             || (response.Steps?.Any(one => one.TaskId == step.TaskId && one.Dismissed > 0) ?? response.Dismissed > 0));
 
         // A time that was dismissed before gives no warning.
@@ -62,7 +61,7 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
         return isDone ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    /// <summary>The node's dry run. One before 0.8 has none, and says that the request is wrong.</summary>
+    /// <summary>Shows the warnings of a dry run. A node before 0.8 refuses dry_run; that error is ignored.</summary>
     private async Task ShowWarningsAsync(bool skips)
     {
         var body = BodyOf(skips);
@@ -154,7 +153,7 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
                 ("task_id", task.TaskId),
                 ("status", status),
                 ("since", isUntil ? null : UnixTime.Format(time.UnixMs)),
-                ("until", UnixTime.Format(time.UnixMs + (time.UnixMs % 1000 == 0 && !IsPlanned ? 1000 : 1))),
+                ("until", UnixTime.Format(time.UnixMs + (time.UnixMs % 1000 == 0 && !ReachesIntoFuture ? 1000 : 1))),
             ],
             MaxCounted).ReadAsync().Select(static row => row.Data)
             .Where(row => !row.Dismissed && (task.IsInOrder || row.Repair != RepairWords.Wait))

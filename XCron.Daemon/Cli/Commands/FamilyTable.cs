@@ -3,10 +3,13 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>Shows one-time tasks as one row for each family, so that they do not hide the periodic tasks.</summary>
+/// <summary>
+/// Shows one-time tasks as one row for each family, so that they do not hide the periodic tasks. A family is the tasks
+/// whose names differ only in an id, such as order/*/cancel.
+/// </summary>
 internal static class FamilyTable
 {
-    /// <summary>Null if no family has several tasks, so that a list of the tasks is as short.</summary>
+    /// <summary>Null if no family has several tasks, because a list of the tasks is then just as short.</summary>
     public static async Task<FamilyListResponse?> ReadAsync(ApiClient api, params (string, string?)[] filters)
     {
         // A node before 0.9 refuses merge.

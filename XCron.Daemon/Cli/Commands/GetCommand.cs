@@ -82,8 +82,8 @@ internal static class GetCommand
                 ("paused at", Full(cli, task.PauseTime)),
                 ("paused until", Full(cli, task.PausedUntil)),
                 ("pause note", task.PauseNote),
-                ("schedule", Words.Join("  ", task.Type == 1 ? task.Format : "once", task.Text("timezone"))),
-                ("", Styled.Dim(task.Type == 1 ? task.Description : null)),
+                ("schedule", Words.Join("  ", task.IsPeriodic ? task.Format : "once", task.Text("timezone"))),
+                ("", Styled.Dim(task.IsPeriodic ? task.Description : null)),
                 ("next run", Full(cli, task.NextRunTime)),
                 ("next attempt", cli.NextAttempt(task.NextAttemptTime, cli.Times.Full)),
                 ("runs", $"{Words.Number(task.RunCount)}, of which {Words.Number(task.FailCount)} failed"),
@@ -91,14 +91,9 @@ internal static class GetCommand
                     ? null
                     : $"{Words.Count(task.Outstanding, "run")}; see xcron runs {task.Label} --status outstanding")),
                 ("dismissed until", Full(cli, task.DismissedUntil)),
-                ("backfill", task.Backfill is not { } backfill ? null
-                    : backfill.Message is { } stopped ? Words.OnOneLine(stopped, backfill.Next?.Command)
-                    : BackfillCommand.Describe(cli, backfill)),
+                ("backfill", BackfillOf(cli, task)),
                 ("blocked", Styled.Yellow(Holdup.Of(task)?.Describe(cli.Times, task.TaskId))),
-                ("next repair", task.NextRepair is not { Cause: null } next ? null
-                    : next.Message is { } message ? Words.OnOneLine(message, next.Next?.Command)
-                    : next.Repair == RepairWords.Wait ? $"{Full(cli, next.ScheduledTime)}; in progress"
-                    : $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}"),
+                ("next repair", NextRepairOf(cli, task)),
                 ("work", WorkOf(failed)),
                 ("last error", Styled.Red(failed?.At is { } at ? $"{failed.Error} {at}" : failed?.Error)),
                 ("last answer", latest?.Answer),
@@ -117,6 +112,22 @@ internal static class GetCommand
         runs.WriteTo(cli.Terminal);
         RunLog.Show(cli.Terminal, latest, MaxLogLines);
     }
+
+    private static string? BackfillOf(Invocation cli, TaskResponse task) => task.Backfill switch
+    {
+        null => null,
+        { Message: { } stopped } backfill => Words.OnOneLine(stopped, backfill.Next?.Command),
+        var backfill => BackfillCommand.Describe(cli, backfill),
+    };
+
+    /// <summary>A repair with a cause blocks other runs, and is shown in the line "blocked" instead.</summary>
+    private static string? NextRepairOf(Invocation cli, TaskResponse task) => task.NextRepair switch
+    {
+        null or { Cause: not null } => null,
+        { Message: { } message } next => Words.OnOneLine(message, next.Next?.Command),
+        { Repair: RepairWords.Wait } next => $"{Full(cli, next.ScheduledTime)}; in progress",
+        var next => $"{Full(cli, next.ScheduledTime)}; xcron retry {task.Label}",
+    };
 
     private static void ShowRun(Invocation cli, TaskRunResponse run) => Show(
         cli,
@@ -164,7 +175,7 @@ internal static class GetCommand
     private static void Show(Invocation cli, IEnumerable<(Styled Label, Styled Value)> pairs) => cli.Terminal.Pairs(
         [.. pairs.Where(pair => pair.Value.Text.Length > 0).Select(pair => (Styled.Dim(pair.Label.Text), pair.Value))]);
 
-    /// <summary>It comes before the error, which is only that of the last attempt.</summary>
+    /// <summary>The work is shown above the error, because the error describes only the last attempt.</summary>
     private static string WorkOf(RunResponse? run) => Words.Join("; ", run?.Work, run?.WorkDetail);
 
     private static string? Full(Invocation cli, Moment? moment) => moment is { } time ? cli.Times.Full(time) : null;

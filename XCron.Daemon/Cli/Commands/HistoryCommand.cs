@@ -10,8 +10,8 @@ internal static class HistoryCommand
 {
     private const int TerminalRows = 20;
 
-    private static readonly Argument<string> Task =
-        TaskLookup.Argument("A name or an id, also of a task that is gone, or the id of a run. Default: all", true);
+    private static readonly Argument<string> Task = TaskLookup.Argument(
+        "A name or an id, also of a task that is gone, or the id of a run. Default: all", isOptional: true);
 
     private static readonly Option<string> Status =
         Options.Status("ok", "failed", "skipped", "cancelled", "deleted", "dismissed");
@@ -182,7 +182,8 @@ internal static class HistoryCommand
             if (++count % MaxRows != 0)
                 continue;
             table.WriteTo(cli.Terminal);
-            (table = NewTable()).HasHeadings = false;
+            table = NewTable();
+            table.HasHeadings = false;
         }
 
         table.WriteTo(cli.Terminal);

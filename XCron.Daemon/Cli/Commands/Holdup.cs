@@ -17,7 +17,7 @@ internal sealed record Holdup(TaskTime Root)
     public static Holdup? Of(TaskResponse? task) =>
         task?.NextRepair is { Cause: not null } root ? new(root) : null;
 
-    /// <summary>The same, as it is now.</summary>
+    /// <summary>Reads the task again, and returns what blocks it now.</summary>
     public static async Task<Holdup?> ReadAsync(ApiClient api, TaskResponse task) =>
         task.IsInOrder ? Of((await api.FindByIdAsync(task.TaskId))?.Data) : null;
 
@@ -31,11 +31,14 @@ internal sealed record Holdup(TaskTime Root)
             if (id is null || tasks.ContainsKey(id))
                 continue;
             lookups++;
-            if (await api.FindByIdAsync(id) is { } found)
-                Array.ForEach(RelatedTo(tasks[id] = found.Data), wanted.Enqueue);
+            if (await api.FindByIdAsync(id) is not { } found)
+                continue;
+            tasks[id] = found.Data;
+            foreach (var related in RelatedTo(found.Data))
+                wanted.Enqueue(related);
         }
 
-        // All steps of a chain count the same waiting times, so the first one speaks for them.
+        // All steps of a chain count the same waiting times, so a step whose predecessor is blocked too is left out.
         return
         [
             .. from task in tasks.Values

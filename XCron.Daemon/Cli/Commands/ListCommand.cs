@@ -73,7 +73,7 @@ internal static class ListCommand
                 cli.Get(Order) != "slowdown" ? null
                     : task.Slowdown is { } slow ? $"{slow.Duration:0.#} s, usually {slow.Usual:0.#} s"
                     : "as usual",
-                task.Type == 1 ? task.Format : "once",
+                task.IsPeriodic ? task.Format : "once",
                 task.Text("title"));
         }
 

@@ -6,7 +6,6 @@ using XCron.Daemon.Contract;
 namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>retry and dismiss with filters. The node finds the runs; this shows them, asks, and reports.</summary>
-/// <param name="cli">The command.</param>
 /// <param name="action">retry or dismiss.</param>
 /// <param name="until">The last time to dismiss, or null.</param>
 internal sealed class MatchingRepair(Invocation cli, string action, Moment? until = null)
@@ -54,9 +53,11 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
             return Report(plan);
 
         await cli.ConfirmAsync($"{(Retries ? "Retry" : "Dismiss")} {what}?");
-        return Report(await (older is not null ? older.RepairAsync()
-            : plan.TaskIds is null ? calls.SendAsync(filters, isDryRun: false)
-            : calls.ChangeAsync(plan)));
+        if (older is not null)
+            return Report(await older.RepairAsync());
+        if (plan.TaskIds is null)
+            return Report(await calls.SendAsync(filters, isDryRun: false));
+        return Report(await calls.ChangeAsync(plan));
     }
 
     /// <summary>Whether the person must do something else to reach these runs, and has not decided against it.

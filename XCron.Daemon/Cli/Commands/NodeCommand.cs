@@ -30,13 +30,13 @@ internal static class NodeCommand
                 Remarks = "Start the node with join first. It gets a copy of all tasks. Most nodes join by themselves, "
                     + "and need no such command.",
             },
-            new CliCommand("drain", "Move the work of a node to the others", cli => DrainAsync(cli, true))
+            new CliCommand("drain", "Move the work of a node to the others", cli => DrainAsync(cli, isDrained: true))
             {
                 Takes = [Node],
                 Remarks = "The node finishes the callbacks that it has begun, and keeps its vote. Until you resume "
                     + "it, it sends only if no other node can, also after a restart.",
             },
-            new CliCommand("resume", "Give a drained node work again", cli => DrainAsync(cli, false))
+            new CliCommand("resume", "Give a drained node work again", cli => DrainAsync(cli, isDrained: false))
             {
                 Takes = [Node],
             },
@@ -122,7 +122,11 @@ internal static class NodeCommand
         await cli.ConfirmAsync(
             $"Remove {subject}, which is {(member.Up ? "up" : "down")}, for good?",
             subject,
-            async () => await FindAsync(cli) is var now && (now.Id, now.Up) == (member.Id, member.Up));
+            async () =>
+            {
+                var now = await FindAsync(cli);
+                return now.Id == member.Id && now.Up == member.Up;
+            });
         return await SendAsync(cli, "removePeer", body, $"Removed {subject}.");
     }
 
@@ -144,13 +148,18 @@ internal static class NodeCommand
 
         var hosts = members.ConvertAll(static member => member.Host);
         var all = $"the nodes are {string.Join(", ", hosts)}";
-        var message = found.Count > 1 ? $"several nodes are at \"{written}\", so add the port; {all}"
-            : members.Find(member => Is(member.HttpHost)) is { } meant
-                ? $"\"{written}\" is an address for clients; did you mean \"{meant.Host}\"?"
-            : hosts.FindAll(host => MachineOf(host) == MachineOf(written)) is [var alone]
-                ? Mistakes.Ask($"there is no node at the port of \"{written}\"", alone)
-            : Mistakes.Suggest($"there is no node \"{written}\"; {all}", written, hosts);
-        throw new CommandException(ExitCode.Failed, message);
+        throw new CommandException(ExitCode.Failed, Explain());
+
+        string Explain()
+        {
+            if (found.Count > 1)
+                return $"several nodes are at \"{written}\", so add the port; {all}";
+            if (members.Find(member => Is(member.HttpHost)) is { } meant)
+                return $"\"{written}\" is an address for clients; did you mean \"{meant.Host}\"?";
+            if (hosts.FindAll(host => MachineOf(host) == MachineOf(written)) is [var alone])
+                return Mistakes.Ask($"there is no node at the port of \"{written}\"", alone);
+            return Mistakes.Suggest($"there is no node \"{written}\"; {all}", written, hosts);
+        }
 
         static string MachineOf(string address) => address[..Math.Max(0, address.LastIndexOf(':'))];
 

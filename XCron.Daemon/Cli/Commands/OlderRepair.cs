@@ -22,10 +22,10 @@ internal sealed class OlderRepair(Invocation cli, bool retries, Moment? until)
             .Concat(cli.Api.ListTasks([prefix, ("type", "2"), ("last_run", "failed")]).ReadAsync())
             .Select(static task => task.Data)
             .Where(static task => task.OpenFailure is not null || task.Outstanding > 0).ToListAsync(cli.Interrupt);
-        if (!retries && until is null && _tasks.RemoveAll(static task => task.Type == 1) > 0)
+        if (!retries && until is null && _tasks.RemoveAll(static task => task.IsPeriodic) > 0)
             cli.Terminal.Warn("periodic tasks are left out. To dismiss their runs too, add --until");
 
-        _tasks.RemoveAll(task => task.Type != 1 && task.OpenFailure?.ScheduledTime.UnixMs > until?.UnixMs);
+        _tasks.RemoveAll(task => !task.IsPeriodic && task.OpenFailure?.ScheduledTime.UnixMs > until?.UnixMs);
         cli.Terminal.Warn($"{cli.Api.Node} is older than 0.8, so runs that are still retrying are left out");
         return ResponseOf(runs: 0, []);
     }
@@ -74,7 +74,7 @@ internal sealed class OlderRepair(Invocation cli, bool retries, Moment? until)
     private async Task<long> DismissAsync(TaskResponse task)
     {
         var body = new JsonObject { ["task_id"] = task.TaskId };
-        if (task.Type == 1)
+        if (task.IsPeriodic)
             body["until"] = UnixTime.Format(Math.Min(until!.Value.UnixMs, cli.Times.Now.UnixMs));
         else
             body["scheduled_time"] = UnixTime.Format(task.OpenFailure!.ScheduledTime.UnixMs);

@@ -6,6 +6,7 @@ namespace XCron.Daemon.Cli.Commands;
 /// <summary>A node before 0.5 does not say what a scheduled time needs, so the command line chooses the run.</summary>
 internal static class OlderServer
 {
+    /// <summary>Whether the node is older than 0.5. Such a node has no next_repair, and refuses "unsettled".</summary>
     public static async Task<bool> IsInUseAsync(ApiClient api, TaskResponse task)
     {
         try

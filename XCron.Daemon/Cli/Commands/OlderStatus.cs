@@ -41,7 +41,7 @@ internal static class OlderStatus
             .ReadAsync().Select(static task => task.Data).ToArrayAsync(cli.Interrupt);
         if (await FamilyTable.ReadAsync(cli.Api, ("last_run", "failed")) is not { } families)
         {
-            ShowFailing(cli, [.. periodic, .. latest.Tasks.Where(static task => task.Type != 1)]);
+            ShowFailing(cli, [.. periodic, .. latest.Tasks.Where(static task => !task.IsPeriodic)]);
             return;
         }
 

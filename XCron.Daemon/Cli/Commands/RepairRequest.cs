@@ -6,7 +6,10 @@ namespace XCron.Daemon.Cli.Commands;
 /// <summary>A call of retryRun for one scheduled time.</summary>
 internal sealed record RepairRequest(string TaskId, Moment Time)
 {
-    /// <summary>No run has this attempt, so a make-up does not retry a run that the time has got meanwhile.</summary>
+    /// <summary>
+    /// No run has this attempt. It is sent for a time without a run, so that the node does not retry a run that was
+    /// started for that time meanwhile.
+    /// </summary>
     private const int NoAttempt = int.MaxValue;
 
     public string? RunId { get; init; }

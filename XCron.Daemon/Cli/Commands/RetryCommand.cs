@@ -108,7 +108,10 @@ internal static class RetryCommand
     private static string DismissAdvice(TaskResponse task) =>
         $"To end its failure without a run: xcron dismiss {task.Label}";
 
-    /// <summary>A person pauses a task in order to book by hand, and may not be the one who types this.</summary>
+    /// <summary>
+    /// Finds the task that blocks this one. A paused task is refused: somebody else may have paused it to do its work
+    /// by hand.
+    /// </summary>
     private static async Task<TaskResponse> FindHolderAsync(Invocation cli, TaskResponse task, TaskTime next)
     {
         var holder = (await cli.Api.FindByIdAsync(next.TaskId ?? ""))?.Data;

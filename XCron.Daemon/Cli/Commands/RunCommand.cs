@@ -86,8 +86,10 @@ internal static class RunCommand
         var plan = await LookUpAsync(cli, task, at);
 
         // The day of a due time can have had its run at another hour.
-        var isOtherHour = plan?.ScheduledTime?.UnixMs / 1000 is { } second && second != at?.UnixMs / 1000;
-        at = task.Type == 1 ? plan?.ScheduledTime ?? at : at;
+        var plannedSecond = plan?.ScheduledTime?.UnixMs / 1000;
+        var isOtherHour = plannedSecond is not null && plannedSecond != at?.UnixMs / 1000;
+        if (task.IsPeriodic)
+            at = plan?.ScheduledTime ?? at;
         var former = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at, plan) : null;
         var what = (former?.ScheduledTime ?? at) is { } time ? $"{task.Label} for {cli.Times.Exact(time)}" : task.Label;
         what += Words.WithBody(former);
@@ -177,8 +179,8 @@ internal static class RunCommand
     }
 
     /// <summary>
-    /// A run for now makes up for no earlier time, which is what a person wants after a failure. A script cannot
-    /// answer, and gets only the warning.
+    /// Warns of a failed run, and asks. After a failure, users usually want to retry that run, and a run for now does
+    /// not replace it. A script cannot answer, and gets only the warning.
     /// </summary>
     private static async Task CheckFailureAsync(Invocation cli, TaskResponse task, string question)
     {
@@ -201,22 +203,25 @@ internal static class RunCommand
         var latest = await cli.Api.RunsOfAsync(task.TaskId, at).Concat(cli.Api.RunsOfAsync(task.TaskId, at, "failed"))
             .Select(RunResponse? (run) => run.Data).Append(task.OpenFailure).OfType<RunResponse>()
             .Where(run => run.RunId is not null).DistinctBy(run => run.ScheduledTime).ToListAsync(cli.Interrupt);
-        return latest.Find(run => at is null
-                ? run is { Status: "failed", Repair: null }
-                    || (run.NeedsRepair && (run.Status == "failed" || run.RunId == task.OpenFailure?.RunId))
-                : run.ScheduledTime == at)
-            ?? throw new CommandException(
-                ExitCode.Failed,
-                at is { } time
-                    ? $"{task.Label} remembers no run for {cli.Times.Exact(time)}. " + (plan is { Existing: true }
-                        ? "That run has succeeded. To repeat its day, use xcron backfill --again"
-                        : "Without --again, it gets one")
-                    : $"{task.Label} remembers no failed run that has not been repeated or dismissed");
+        if (at is not { } time)
+        {
+            return latest.Find(IsOpenFailure) ?? throw new CommandException(
+                ExitCode.Failed, $"{task.Label} remembers no failed run that has not been repeated or dismissed");
+        }
+
+        var advice = plan is { Existing: true }
+            ? "That run has succeeded. To repeat its day, use xcron backfill --again"
+            : "Without --again, it gets one";
+        return latest.Find(run => run.ScheduledTime == time) ?? throw new CommandException(
+            ExitCode.Failed, $"{task.Label} remembers no run for {cli.Times.Exact(time)}. {advice}");
+
+        bool IsOpenFailure(RunResponse run) => run is { Status: "failed", Repair: null }
+            || (run.NeedsRepair && (run.Status == "failed" || run.RunId == task.OpenFailure?.RunId));
     }
 
     /// <summary>
-    /// The id of a run is its scheduled time. With a time in the wrong zone, the service's idempotency key would not
-    /// protect a day that has already been settled.
+    /// Asks if the task was not due at this time. The id of a run contains its scheduled time. A time in the wrong zone
+    /// gives another id, so the service could do the work of a day twice.
     /// </summary>
     public static async Task CheckDueTimeAsync(Invocation cli, TaskResponse task, Moment at)
     {
@@ -240,7 +245,7 @@ internal static class RunCommand
     public static async Task<Moment?> NextDueAsync(Invocation cli, TaskResponse task, long afterMs)
     {
         string[] relative = ["@every", "@delay", "@after", "@manual", "rate("];
-        if (task.Type != 1 || relative.Any(word => task.Format.Contains(word, StringComparison.OrdinalIgnoreCase)))
+        if (!task.IsPeriodic || relative.Any(word => task.Format.Contains(word, StringComparison.OrdinalIgnoreCase)))
             return null;
 
         var days = task.Options.GetValueOrDefault("working_days")?.Parse();

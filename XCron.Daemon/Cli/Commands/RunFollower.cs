@@ -3,7 +3,7 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>Follows one run to its end. It polls, because events can be left out, and end with their node.</summary>
+/// <summary>Follows one run to its end. It polls, because a stream can drop events, and ends with its node.</summary>
 internal sealed class RunFollower(Invocation cli, TaskResponse task, string runId)
 {
     private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(50);

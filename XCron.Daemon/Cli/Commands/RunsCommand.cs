@@ -8,7 +8,8 @@ internal static class RunsCommand
 {
     private const int TerminalRows = 20;
 
-    private static readonly Argument<string> Task = TaskLookup.Argument("A name or an id. Default: all", true);
+    private static readonly Argument<string> Task =
+        TaskLookup.Argument("A name or an id. Default: all", isOptional: true);
 
     private static readonly Option<string> Status = Options.Status(
         "ok", "failed", "skipped", "cancelled", "dismissed", "running", "retrying", "waiting", "due", "outstanding",
@@ -42,10 +43,7 @@ internal static class RunsCommand
         ],
     };
 
-    /// <param name="cli">The command.</param>
-    /// <param name="runs">The rows.</param>
-    /// <param name="showsTask">Whether they can be of different tasks.</param>
-    /// <param name="onRow">Sees each row.</param>
+    /// <summary>Reads the runs into a table. It shows their task if they can be of different tasks.</summary>
     public static async Task<Table> TableOfAsync(
         Invocation cli, Listing<TaskRunResponse> runs, bool showsTask, Action<TaskRunResponse>? onRow = null)
     {

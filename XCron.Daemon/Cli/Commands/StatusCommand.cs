@@ -58,7 +58,7 @@ internal static class StatusCommand
         terminal.Pairs([.. notices.SelectMany(notice => LinesOf(cli, notice, Styled.Yellow("-"), isBrief))]);
         await OlderStatus.ShowAsync(cli, health, problems);
         terminal.Line();
-        var anchors = isBrief ? [] : causes.Select(place => $"#{problems[place].Kind}").Distinct();
+        var anchors = isBrief ? [] : causes.Select(index => $"#{problems[index].Kind}").Distinct();
         var entries = anchors.Select(anchor => (Label: "manual", Text: cli.Api.Node + ProblemsPage + anchor));
         terminal.Pairs(
             [.. entries.Concat(FactsOf(cli, health)).Select(fact => (Styled.Dim(fact.Label), (Styled)fact.Text))]);

@@ -8,7 +8,6 @@ namespace XCron.Daemon.Cli.Commands;
 /// Reads the times of a command that names one task. A date without a time means that day in the task's zone. A
 /// one-time task has no zone, so there it is the day of this machine.
 /// </summary>
-/// <param name="cli">The command.</param>
 /// <param name="first">The first task of the chain. Null if it has no zone.</param>
 /// <param name="zone">Its zone. Null for the zone of this machine.</param>
 /// <param name="hasDate">Whether an option has a date without a time.</param>
@@ -17,22 +16,23 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
     private const int MaxDepth = 200;
     private const int MaxRuns = 100;
 
-    /// <param name="cli">The command.</param>
     /// <param name="task">Null if the command names none, or if it is gone.</param>
-    /// <param name="options">Those that can have a date.</param>
+    /// <param name="options">The options that can have a date.</param>
     public static async Task<TaskDates> OfAsync(Invocation cli, TaskResponse? task, params Option<string>[] options)
     {
         if (task is null)
             return new(cli, null, null);
 
         var first = await FindFirstAsync(cli.Api, task);
-        if (first.Type != 1 || first.Text("timezone") is not { } name)
+        if (!first.IsPeriodic || first.Text("timezone") is not { } name)
             return new(cli, null, null);
 
         var hasDate = Array.Exists(options, option => IsDate(cli, option));
-        return ZoneCatalog.TryFind(name, out var zone) ? new(cli, first, zone, hasDate)
-            : !hasDate ? new(cli, null, null)
-            : throw CommandException.Usage($"this machine does not know the zone {name}; give a time with its offset");
+        if (ZoneCatalog.TryFind(name, out var zone))
+            return new(cli, first, zone, hasDate);
+        if (hasDate)
+            throw CommandException.Usage($"this machine does not know the zone {name}; give a time with its offset");
+        return new(cli, null, null);
     }
 
     /// <summary>For lists, which also show tasks that are gone.</summary>

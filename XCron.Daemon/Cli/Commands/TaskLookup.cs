@@ -54,10 +54,7 @@ internal static partial class TaskLookup
     public static Task ConfirmAsync(this Invocation cli, TaskResponse task, string question) =>
         cli.ConfirmAsync(question, task.Label, () => cli.Api.IsUnchangedAsync(task));
 
-    /// <param name="api">The connection.</param>
-    /// <param name="taskId">The task of the run.</param>
-    /// <param name="runId">The id of the run.</param>
-    /// <param name="scheduled">Its scheduled time if that is known, so that no other runs are read.</param>
+    /// <summary>Give the scheduled time of the run if it is known, so that no other runs are read.</summary>
     public static async Task<ApiReply<TaskRunResponse>?> FindRunAsync(
         this ApiClient api, string taskId, string runId, Moment? scheduled = null) =>
         await api.RunsOfAsync(taskId, scheduled).FirstOrDefaultAsync(run => run.Data.RunId == runId)
@@ -118,12 +115,14 @@ internal static partial class TaskLookup
             $" {string.Concat(name.Select(static sign => char.IsAsciiLetterOrDigit(sign) ? sign : ' ')).Trim()} ";
     }
 
-    private static string? HistoryIdOf(string text) =>
-        !long.TryParse(text.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0
-            ? null
-        : RunId().IsMatch(text) ? "run_id"
-        : text.All(char.IsAsciiDigit) ? "task_id"
-        : null;
+    private static string? HistoryIdOf(string text)
+    {
+        if (!long.TryParse(text.Split('-')[0], NumberStyles.None, CultureInfo.InvariantCulture, out var id) || id == 0)
+            return null;
+        if (RunId().IsMatch(text))
+            return "run_id";
+        return text.All(char.IsAsciiDigit) ? "task_id" : null;
+    }
 
     /// <summary>The latest rows. There are none if the history cannot answer, as on an older server.</summary>
     private static async Task<PastRunResponse[]> ReadHistoryAsync(this ApiClient api, string text)

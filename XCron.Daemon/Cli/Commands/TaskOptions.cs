@@ -53,10 +53,9 @@ internal static partial class TaskOptions
         InOrder, Queue, Title,
     ];
 
-    /// <summary>An error of the node begins with the field. This puts there what the person has typed.</summary>
+    /// <summary>An error of the node begins with a field. This names the option for that field instead.</summary>
     /// <param name="schedule">The name of the argument or option for the schedule.</param>
     /// <param name="url">The same for the URL.</param>
-    /// <param name="run">The command.</param>
     public static async Task<int> ExplainAsync(string schedule, string url, Func<Task<int>> run)
     {
         try
@@ -113,10 +112,11 @@ internal static partial class TaskOptions
         return callback == "{}" ? others.ToJsonString() : $"{others.ToJsonString()[..^1]},\"callback\":{callback}}}";
     }
 
-    /// <summary>The fields type and format. For an invalid schedule it guesses, so that the error fits.</summary>
-    /// <param name="cli">The command.</param>
+    /// <summary>
+    /// Returns the fields type (1 is periodic, 2 is one-time) and format. For an invalid schedule it guesses the type,
+    /// so that the node's error fits.
+    /// </summary>
     /// <param name="name">The name of the argument or option.</param>
-    /// <param name="schedule">Its value.</param>
     public static (int Type, string Format) ReadSchedule(Invocation cli, string name, string schedule)
     {
         var time = TimeParser.Parse(Encoding.UTF8.GetBytes(schedule), cli.Times.Now.UnixMs);

@@ -22,8 +22,8 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         var rows = listed.ConvertAll(static row => row.Data);
         var wanted = rows.FindAll(row => row is { NeedsRepair: true, InDoubt: false }
             || (Holdup.Of(task) is { Root.Cause: "retrying" } root && root.Is(row)));
-        var held = rows.Count(static row => row.InDoubt);
-        Show(rows.FindAll(static row => row.WaitsFor is null), held);
+        var inDoubt = rows.Count(static row => row.InDoubt);
+        Show(rows.FindAll(static row => row.WaitsFor is null), inDoubt);
 
         // The node decides what is left out, and its warnings must come before the question.
         var plan = wanted.Count == 0
@@ -35,8 +35,8 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         var result = new JsonObject
         {
             ["runs"] = new JsonArray([.. listed.Select(static row => JsonObject.Create(row.Json))]),
-            ["in_doubt"] = held,
-            ["left_out"] = held + leftOut,
+            ["in_doubt"] = inDoubt,
+            ["left_out"] = inDoubt + leftOut,
         };
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would repair {what}.", result);
@@ -50,7 +50,11 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         result["started"] = _started;
         var failed = 0;
         if (cli.Get(RunCommand.Wait))
-            result["failed"] = failed = await CountFailuresAsync([.. wanted, .. rows.Where(IsUnderWay)]);
+        {
+            failed = await CountFailuresAsync([.. wanted, .. rows.Where(IsUnderWay)]);
+            result["failed"] = failed;
+        }
+
         cli.Report(
             Words.Join(
                 " ",
@@ -62,11 +66,11 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         var holdup = await Holdup.ReadAsync(cli.Api, task);
         if (holdup is not null)
             cli.Terminal.Note(holdup.Describe(cli.Times));
-        var isComplete = held + leftOut + failed == 0;
+        var isComplete = inDoubt + leftOut + failed == 0;
         return isComplete && holdup is not { Root.NeedsPerson: true } ? ExitCode.Ok : ExitCode.Failed;
     }
 
-    /// <summary>In order, the times that are still due follow by themselves.</summary>
+    /// <summary>Whether the time goes on by itself. With in_order, the times that are still due do too.</summary>
     private bool IsUnderWay(TaskRunResponse row) =>
         row.Repair == RepairWords.Wait && (task.IsInOrder || row.Status != "due");
 
@@ -79,7 +83,7 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         return rows;
     }
 
-    private void Show(List<TaskRunResponse> rows, int held)
+    private void Show(List<TaskRunResponse> rows, int inDoubt)
     {
         var table = new Table("SCHEDULED", "STATUS", "WORK", "REPAIR", new("DETAIL", MinCells: 12));
         foreach (var row in rows)
@@ -91,10 +95,10 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
 
         if (!cli.IsJson)
             table.WriteTo(cli.Terminal);
-        if (held > 0)
+        if (inDoubt > 0)
         {
             cli.Terminal.Warn(
-                $"left out: {Words.Count(held, "run")}. The work may be done. Ask the service, and then use "
+                $"left out: {Words.Count(inDoubt, "run")}. The work may be done. Ask the service, and then use "
                 + "xcron retry or xcron dismiss with --at");
         }
 
@@ -115,7 +119,8 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
             {
                 var response = await RepairRequest.SendAllAsync(cli.Api, task.TaskId, next);
                 _started += response.Started ?? 0;
-                if ((next = response.ScheduledTime) is not { } time || time.UnixMs > lastMs)
+                next = response.ScheduledTime;
+                if (next is not { } time || time.UnixMs > lastMs)
                     return;
                 began = response.Started > 0 ? cli.Time.GetTimestamp() : began;
                 await WaitForRoomAsync(cli.Time.GetElapsedTime(began));

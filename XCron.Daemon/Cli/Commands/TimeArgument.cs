@@ -16,7 +16,6 @@ internal static class TimeArgument
         cli.Get(option) is { } given ? Read(cli, option, given) : null;
 
     /// <summary>The same for the end of a range. A date includes its whole day.</summary>
-    /// <param name="cli">The command.</param>
     /// <param name="option">Such as --until.</param>
     /// <param name="isIncluded">Whether the result is the last moment of the range, or the first after it.</param>
     public static Moment? GetEnd(this Invocation cli, Option<string> option, bool isIncluded = false) =>

@@ -87,16 +87,17 @@ internal static class UpdateCommand
             fields["timezone"] = zone;
         }
 
-        var unset = (cli.Get(Unset) ?? []).Select(TaskOptions.FieldOf)
-            .ToLookup(static path => path.StartsWith($"{Headers}.", StringComparison.Ordinal));
+        string[] unset = [.. (cli.Get(Unset) ?? []).Select(TaskOptions.FieldOf)];
+        var unsetHeaders = Array.FindAll(unset, IsOneHeader);
+        var unsetFields = Array.FindAll(unset, static path => !IsOneHeader(path));
         var callback = fields["callback"]!.AsObject();
-        if (!unset[false].Contains(Headers) && (callback["headers"] is not null || unset[true].Any()))
+        if (!unsetFields.Contains(Headers) && (callback["headers"] is not null || unsetHeaders.Length > 0))
         {
             var old = JsonObject.Create(task.Options["callback"].Parse())!["headers"]?.AsObject() ?? [];
             var headers = new JsonObject(new JsonNodeOptions { PropertyNameCaseInsensitive = true });
             foreach (var (name, value) in old.Concat(callback["headers"]?.AsObject() ?? []))
                 headers[name] = value?.DeepClone();
-            foreach (var name in unset[true].Select(static path => path[(Headers.Length + 1)..]))
+            foreach (var name in unsetHeaders.Select(static path => path[(Headers.Length + 1)..]))
             {
                 if (!headers.Remove(name))
                     throw CommandException.Usage($"{task.Label} has no header \"{name}\"");
@@ -105,7 +106,8 @@ internal static class UpdateCommand
             callback["headers"] = headers;
         }
 
-        foreach (var path in unset[false].Where(path => path != Headers || callback["headers"] is null).Distinct())
+        // The value null removes a field.
+        foreach (var path in unsetFields.Where(path => path != Headers || callback["headers"] is null).Distinct())
         {
             var (parent, name) = path.Split('.', 2) is [var outer, var inner]
                 ? ((fields[outer] ??= new JsonObject()) as JsonObject, inner)
@@ -116,6 +118,8 @@ internal static class UpdateCommand
 
         return fields;
     }
+
+    private static bool IsOneHeader(string path) => path.StartsWith($"{Headers}.", StringComparison.Ordinal);
 
     private static async Task UpdateAsync(Invocation cli, TaskResponse task, string request)
     {

@@ -7,7 +7,6 @@ using XCron.Daemon.Contract;
 namespace XCron.Daemon.Cli.Commands;
 
 /// <summary>Prints the events of the cluster, and connects again when their node fails.</summary>
-/// <param name="cli">The command.</param>
 /// <param name="task">The only task to show, or null.</param>
 internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
 {
@@ -18,7 +17,8 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
     private static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(10);
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(1);
-    private static readonly Argument<string> OnlyTask = TaskLookup.Argument("A name or an id. Default: all", true);
+    private static readonly Argument<string> OnlyTask =
+        TaskLookup.Argument("A name or an id. Default: all", isOptional: true);
 
     public static readonly CliCommand Command = new("watch", "Print runs as they happen, until Ctrl-C", RunAsync)
     {
