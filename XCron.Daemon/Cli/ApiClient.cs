@@ -22,7 +22,9 @@ internal sealed class ApiClient(
     private NodeChoice Choice => field ??= new NodeChoice(settings.Nodes, _clients, time);
 
     private string Advice => $"Name the nodes with --url or {ConnectionSettings.UrlVariable}."
-        + (settings.Doubt == AddressConcern.MayBeCallback ? " To change what the task calls, use --callback-url." : "");
+        + (settings.Concern == AddressConcern.MayBeCallback
+            ? " To change what the task calls, use --callback-url."
+            : "");
 
     /// <summary>The URL of the node that responded last.</summary>
     public string Node => settings.Nodes[_current];
@@ -131,12 +133,15 @@ internal sealed class ApiClient(
             }
         }
 
-        throw isInDoubt
-            ? new CommandException(ExitCode.Unavailable, "the outcome is unknown; check it before you try again")
-                { Details = [.. failures, request.HowToCheck] }
-            : refusal is not null
-            ? new ApiException(refusal.Envelope) { Details = failures.Count > 1 ? failures : [] }
-            : new CommandException(ExitCode.Unavailable, "cannot reach xcron") { Details = [.. failures, Advice] };
+        if (isInDoubt)
+        {
+            throw new CommandException(ExitCode.Unavailable, "the outcome is unknown; check it before you try again")
+            { Details = [.. failures, request.HowToCheck] };
+        }
+
+        if (refusal is not null)
+            throw new ApiException(refusal.Envelope) { Details = failures.Count > 1 ? failures : [] };
+        throw new CommandException(ExitCode.Unavailable, "cannot reach xcron") { Details = [.. failures, Advice] };
     }
 
     private NodeWatch Watch(int index, TimeSpan maxSilence) =>

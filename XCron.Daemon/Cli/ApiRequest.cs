@@ -69,6 +69,7 @@ internal sealed record ApiRequest(string Call)
     {
         if (Call == "import")
             return this with { Query = [.. Query, ("note", note)] };
+        // The note becomes the first field: {"note":"...", replaces the opening brace of the body.
         ReadOnlyMemory<byte> start = Encoding.UTF8.GetBytes($"{{\"note\":{JsonValue.Create(note).ToJsonString()},");
         return this with
         {

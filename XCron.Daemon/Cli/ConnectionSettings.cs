@@ -22,8 +22,8 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
     /// <summary>Null for none.</summary>
     public KeySource? ApiKey { get; init; }
 
-    /// <summary>How sure it is that the nodes are those of xcron.</summary>
-    public AddressConcern Doubt { get; init; }
+    /// <summary>Where the URLs come from. That decides whether they are checked before they get the key.</summary>
+    public AddressConcern Concern { get; init; }
 
     /// <summary>Not null if the node must show exactly this certificate, whatever its names and authority.</summary>
     public X509Certificate2? Pinned { get; init; }

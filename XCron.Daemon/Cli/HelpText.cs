@@ -3,7 +3,7 @@ using XCron.Daemon.Cli.Output;
 
 namespace XCron.Daemon.Cli;
 
-/// <summary>The help of a command. That of the parser has no examples.</summary>
+/// <summary>Prints the help of a command. The parser's own help cannot show examples.</summary>
 internal static class HelpText
 {
     private const int MaxColumns = 80;

@@ -45,7 +45,7 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
         ConnectionSettings.Read(Get(GlobalOptions.Url) ?? [], Get(GlobalOptions.CaFile), shell.Variable) with
         {
             ApiKey = KeySource.Find(Get(GlobalOptions.KeyFile), shell.Variable, Terminal.Input),
-            Doubt = Get(GlobalOptions.Url) is null or [] ? AddressConcern.None
+            Concern = Get(GlobalOptions.Url) is null or [] ? AddressConcern.None
                 : MayMeanCallback ? AddressConcern.MayBeCallback
                 : AddressConcern.Typed,
             Proxy = ConnectionSettings.ReadProxy(Get(GlobalOptions.Proxy), shell.Variable),
@@ -63,8 +63,8 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     public string? Variable(string name) => shell.Variable(name);
 
     /// <summary>From now on, times are shown in a task's zone.</summary>
-    /// <param name="zone">That of its chain.</param>
-    /// <param name="hasReadDate">Then it names the zone, if this machine has another offset.</param>
+    /// <param name="zone">The zone of the first task of the chain.</param>
+    /// <param name="hasReadDate">If true, a note names the zone when this machine has another offset.</param>
     public void ShowTimesIn(Zone zone, bool hasReadDate = true)
     {
         var now = Times.Now;
@@ -75,7 +75,7 @@ internal sealed class Invocation(ParseResult arguments, Shell shell, Cancellatio
     }
 
     /// <summary>Returns if --yes was given or the user says yes. Otherwise it ends the command.</summary>
-    /// <remarks>The question can stay open for long. The caller must see to it that nothing else changes.</remarks>
+    /// <remarks>The question can stay open for long. The caller must change only what the user was shown.</remarks>
     /// <param name="question">Such as "Delete 3 tasks?".</param>
     public async Task ConfirmAsync(string question)
     {

@@ -8,12 +8,12 @@ namespace XCron.Daemon.Cli;
 /// Adds the key to the requests for one node. People type --url when they mean the URL of a callback, so such an
 /// address is first asked without the key whether it is xcron.
 /// </summary>
-internal sealed class KeyHandler(HttpMessageHandler inner, string node, KeySource key, AddressConcern doubt)
+internal sealed class KeyHandler(HttpMessageHandler inner, string node, KeySource key, AddressConcern concern)
     : DelegatingHandler(inner)
 {
     private const int MaxResponseBytes = 64 * 1024;
 
-    private bool _isChecked = doubt == AddressConcern.None;
+    private bool _isChecked = concern == AddressConcern.None;
 
     protected override async Task<HttpResponseMessage> SendAsync(
         HttpRequestMessage request, CancellationToken cancellationToken)
@@ -53,7 +53,7 @@ internal sealed class KeyHandler(HttpMessageHandler inner, string node, KeySourc
     }
 
     /// <summary>A gateway in front of xcron can let only requests with a token pass.</summary>
-    private bool MayBeGateway(HttpStatusCode status) => doubt == AddressConcern.Typed
+    private bool MayBeGateway(HttpStatusCode status) => concern == AddressConcern.Typed
         && status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden or HttpStatusCode.Found;
 }
 

@@ -32,7 +32,9 @@ internal sealed class KeySource
     {
         try
         {
-            return _path is null ? _key : _key = ReadFile(_path, Stream.Null)._key;
+            if (_path is not null)
+                _key = ReadFile(_path, Stream.Null)._key;
+            return _key;
         }
         catch (CommandException)
         {
@@ -47,10 +49,11 @@ internal sealed class KeySource
         {
             using var reader = path == "-" ? new StreamReader(input, leaveOpen: true) : new StreamReader(path);
             var text = new char[MaxCharacters + 1];
-            return reader.ReadBlock(text) is <= MaxCharacters and var count
-                && text.AsSpan(0, count).Trim() is [_, ..] key
-                ? new(Check(key.ToString(), path), path != "-" && reader.BaseStream.CanSeek ? path : null)
-                : throw CommandException.Usage($"{path}: must have one key of at most {MaxCharacters} characters");
+            var count = reader.ReadBlock(text);
+            var key = text.AsSpan(0, count).Trim();
+            if (count > MaxCharacters || key.IsEmpty)
+                throw CommandException.Usage($"{path}: must have one key of at most {MaxCharacters} characters");
+            return new(Check(key.ToString(), path), path != "-" && reader.BaseStream.CanSeek ? path : null);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException)
         {

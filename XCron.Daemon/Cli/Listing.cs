@@ -8,7 +8,6 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.Cli;
 
 /// <summary>The items of a call that has pages. Only one page is in memory at a time.</summary>
-/// <param name="api">The connection.</param>
 /// <param name="request">The call without limit and cursor.</param>
 /// <param name="field">The field of the data that has the items.</param>
 /// <param name="limit">How many items to read at most.</param>
@@ -25,7 +24,7 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
     /// <summary>For the history: from when on it has no gap.</summary>
     public Moment? CompleteSince { get; private set; }
 
-    /// <summary>Those of the last page that had any.</summary>
+    /// <summary>The warnings of the last page that had any.</summary>
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
     public async IAsyncEnumerable<ApiReply<TItem>> ReadAsync()
@@ -73,7 +72,7 @@ internal sealed class Listing<TItem>(ApiClient api, ApiRequest request, string f
 
 internal static class Listings
 {
-    /// <summary>An older server lacks calls and filters, and a key with a prefix may not ask about nodes.</summary>
+    /// <summary>Null if an older server lacks the call or a filter, or if the key may not make the call.</summary>
     public static async Task<TData?> TryReadAsync<TData>(
         this ApiClient api, string call, params (string, string?)[] query)
         where TData : class

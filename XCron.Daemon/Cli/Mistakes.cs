@@ -15,8 +15,7 @@ internal static partial class Mistakes
         ["--timezone", "--zone", "--tz"], ["--body", "--data"], ["--attempts", "--retries"],
     ];
 
-    /// <param name="parsed">The arguments.</param>
-    /// <param name="wantsHelp">Whether only a wrong command counts.</param>
+    /// <summary>If the user wants help, only unknown words are mistakes. Missing or invalid values are not.</summary>
     public static void ThrowIfAny(ParseResult parsed, bool wantsHelp)
     {
         var command = parsed.CommandResult.Command;
@@ -40,7 +39,7 @@ internal static partial class Mistakes
 
     public static string Ask(string message, string meant) => $"{message}; did you mean \"{meant}\"?";
 
-    /// <summary>Another number is another order or another machine, however similar it looks.</summary>
+    /// <summary>Whether the name has every written number. order/17 is another order than order/18.</summary>
     public static bool HasNumbersOf(string written, string name)
     {
         var numbers = Number().Matches(name).Select(static match => match.Value).ToList();

@@ -19,6 +19,8 @@ internal sealed class NodeChoice(IReadOnlyList<string> nodes, HttpClient[] clien
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
     private readonly string?[] _clusters = new string?[nodes.Count];
+
+    // The node that was chosen last. Null before the first choice.
     private int? _used;
 
     /// <summary>The cluster of each node that has named one. Empty if it is always the same.</summary>
@@ -28,7 +30,6 @@ internal sealed class NodeChoice(IReadOnlyList<string> nodes, HttpClient[] clien
 
     /// <summary>Call this before each use of a node. Before a failover, it asks all the others.</summary>
     /// <param name="untried">The nodes that the call has not used yet, the preferred one first.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
     /// <returns>The first of them that has responded, or else the first.</returns>
     public async Task<int> ChooseAsync(List<int> untried, CancellationToken cancellationToken)
     {

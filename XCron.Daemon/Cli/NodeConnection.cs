@@ -49,7 +49,7 @@ internal static class NodeConnection
         }
 
         HttpMessageHandler withKey =
-            settings.ApiKey is { } key ? new KeyHandler(handler, node, key, settings.Doubt) : handler;
+            settings.ApiKey is { } key ? new KeyHandler(handler, node, key, settings.Concern) : handler;
         var client = new HttpClient(withKey) { Timeout = Timeout.InfiniteTimeSpan };
         if (settings.User.Length > 0)
             client.DefaultRequestHeaders.TryAddWithoutValidation(ApiLimits.UserHeader, settings.User);

@@ -20,7 +20,6 @@ internal sealed class NodeWatch : IAsyncDisposable
 
     /// <param name="probe">Sends the small request. It returns at any sign of life, and is cancelled otherwise.</param>
     /// <param name="maxSilence">How long even a living node may make no progress.</param>
-    /// <param name="time">The clock.</param>
     /// <param name="interrupt">Ctrl-C.</param>
     public NodeWatch(
         Func<CancellationToken, Task> probe, TimeSpan maxSilence, TimeProvider time, CancellationToken interrupt)

@@ -76,7 +76,10 @@ internal static class ApplyCommand
         return ExitCode.Ok;
     }
 
-    /// <summary>A node of 0.3 takes no plan, so the command compares by itself. A plan hides headers.</summary>
+    /// <summary>
+    /// A node of 0.3 cannot check that a plan still holds, so the command repeats the dry run after the question. It
+    /// also compares the tasks of the set, because a plan hides the values of headers.
+    /// </summary>
     private static async Task ConfirmWithoutPlanAsync(
         Invocation cli, string question, string path, ApplyFile file, ApplyResponse plan)
     {

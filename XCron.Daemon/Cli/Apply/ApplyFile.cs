@@ -65,7 +65,7 @@ internal sealed partial class ApplyFile
     public static bool IsEmbeddedJson(string path, string value) =>
         path is "callback.body" || (path is "callback.expect" && value.TrimStart() is ['{' or '"', ..]);
 
-    /// <summary>A node stops at an unknown field, so this notes and removes them, and it can check the items.</summary>
+    /// <summary>Reports and removes unknown fields. A node would stop at the first, and check no item.</summary>
     public void KeepOnly(FieldTable known)
     {
         foreach (var field in _fields.Keys.Except(known.Names).ToArray())
@@ -185,7 +185,8 @@ internal sealed partial class ApplyFile
             case FileValue.Text text:
                 foreach (var warning in ShellSyntax.WarningsOf(text.Value, _environment))
                     Warnings.Add(new(text.Line, $"{path} {warning}", _item));
-                json.Append(depth == 2 && IsEmbeddedJson(path, text.Value)
+                var isFieldOfCallback = depth == 2;
+                json.Append(isFieldOfCallback && IsEmbeddedJson(path, text.Value)
                     ? EmbeddedJson(text, path)
                     : FileValue.Quote(Variables.Replace(text.Value, name => ValueOf(name, text, path))));
                 break;

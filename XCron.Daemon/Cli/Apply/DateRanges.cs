@@ -7,6 +7,7 @@ internal static class DateRanges
 {
     /// <summary>Such as "2026-10-01 Thu to 2026-10-07 Wed (7 days)", in order.</summary>
     public static IEnumerable<string> Of(IEnumerable<string> dates) =>
+        // For dates in a row, the day's number minus its index is the same.
         from day in dates.Select(Parse).Order().Index()
         group day.Item by day.Item.DayNumber - day.Index into days
         select days.Count() == 1

@@ -6,8 +6,8 @@ using XCron.Daemon.Schedules;
 namespace XCron.Daemon.Cli.Apply;
 
 /// <summary>
-/// Chooses the tasks of list --toml. A cluster keeps tasks that it would not create again, and one of them in the file
-/// makes an empty cluster refuse all others.
+/// Chooses the tasks of list --toml. A cluster keeps tasks that it would not create again, such as a task whose
+/// schedule has ended. With such a task in the file, an empty cluster would refuse the whole file.
 /// </summary>
 internal sealed class ListedTasks(Invocation cli)
 {
@@ -139,7 +139,7 @@ internal sealed class ListedTasks(Invocation cli)
         try
         {
             var request = ApiRequest.Get("queryTask", ("task_id", id));
-            return _isPeriodic[id] = (await cli.Api.SendAsync<TaskResponse>(request)).Data.Type == 1;
+            return _isPeriodic[id] = (await cli.Api.SendAsync<TaskResponse>(request)).Data.IsPeriodic;
         }
         catch (ApiException error) when (error.Code == ApiCode.NoSuchTask)
         {

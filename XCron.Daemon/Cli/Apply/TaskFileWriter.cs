@@ -73,7 +73,10 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
     private static HashSet<string?> UsedBy(TaskResponse[] tasks, string option) =>
         [.. tasks.Select(task => task.Text(option)).OfType<string>()];
 
-    /// <summary>A new set is named after the tasks, so that the files of two teams do not prune each other.</summary>
+    /// <summary>
+    /// A new set is named after the tasks, so that the files of two teams do not prune each other. For pay/export and
+    /// pay/settle, it is pay/tasks. The tasks must be sorted by name.
+    /// </summary>
     private static string SetOf(TaskResponse[] tasks)
     {
         var sets = UsedBy(tasks, "set");
@@ -117,8 +120,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
             .ToListAsync(cli.Interrupt);
 
     /// <summary>
-    /// Returns the ids of the tasks that an apply has paused. A file without their paused would resume them. Only the
-    /// export tells such a pause from that of an operator.
+    /// Returns the ids of the tasks that an apply has paused. A file without "paused = true" would resume them. Only
+    /// the export shows whether an apply or an operator has paused a task.
     /// </summary>
     private async Task<HashSet<string>> FindPausedByFileAsync(TaskResponse[] tasks)
     {
@@ -244,7 +247,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
             var name = stem;
             for (var number = 2; !_variableNames.Add(name); number++)
                 name = $"{stem}_{number}";
-            _variables[key] = variable = (name, task);
+            variable = (name, task);
+            _variables[key] = variable;
         }
 
         return $"\"${{{variable.Name}}}\"";

@@ -128,7 +128,7 @@ internal static class BackupFile
         throw new InvalidDataException("it is cut off: its last line is missing");
     }
 
-    /// <summary>A rename would replace a link or a device itself.</summary>
+    /// <summary>Follows links and refuses devices, because a rename would replace the link or the device.</summary>
     private static string TargetOf(string path)
     {
         var file = new FileInfo(path.Length > 0 ? path : throw CommandException.Usage("FILE is empty"));

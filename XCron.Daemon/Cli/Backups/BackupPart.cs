@@ -19,7 +19,7 @@ internal sealed class BackupPart
     private readonly HashSet<string> _tasks = new(StringComparer.Ordinal);
     private readonly HashSet<(string Key, string? Name)> _needed = [];
 
-    /// <summary>Those that were not asked for, and are taken because they are linked to one that was.</summary>
+    /// <summary>The tasks that were not asked for, but are linked to a task that was.</summary>
     public List<string> Relatives { get; } = [];
 
     /// <summary>The lines of the tasks that were asked for one by one.</summary>
@@ -28,11 +28,9 @@ internal sealed class BackupPart
     /// <summary>The lines of all tasks that were asked for, also by the prefix.</summary>
     public HashSet<long> Asked { get; } = [];
 
-    /// <param name="file">The whole file.</param>
     /// <param name="prefix">Takes the names that begin with this. Null for none.</param>
     /// <param name="names">Takes these names or ids too.</param>
     /// <param name="followsNeeds">Whether the tasks that needs links are taken too, like those of a chain.</param>
-    /// <param name="cancellationToken">Ends the search.</param>
     /// <exception cref="InvalidDataException">The file is damaged, or lacks a task.</exception>
     public static async Task<BackupPart> FindAsync(
         FileStream file, string? prefix, string[] names, bool followsNeeds, CancellationToken cancellationToken)
@@ -54,7 +52,9 @@ internal sealed class BackupPart
             var mayHaveRelatives = task.IsInChain || (followsNeeds && task.IsPeriodic);
             if (mayHaveRelatives)
                 chained.Add(task);
-            if (missing.Remove(task.Name) | missing.Remove(task.Id))
+            var isNamedByName = missing.Remove(task.Name);
+            var isNamedById = missing.Remove(task.Id);
+            if (isNamedByName || isNamedById)
                 part.Named.Add(line.Number);
             else if (prefix is null || !task.Name.StartsWith(prefix, StringComparison.Ordinal))
                 continue;
@@ -189,8 +189,9 @@ internal sealed class BackupPart
         {
             using var json = BackupFile.Parse(line);
             var root = json.RootElement;
-            var after = TextAt(root, "task", "format").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)
-                is [var word, var name, ..] && word.Equals("@after", StringComparison.OrdinalIgnoreCase) ? name : null;
+            var format = TextAt(root, "task", "format").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
+            var isFollower = format.Length >= 2 && format[0].Equals("@after", StringComparison.OrdinalIgnoreCase);
+            var after = isFollower ? format[1] : null;
 
             // A long job keeps its slot in the queue that its task had when it began.
             var jobs = TextAt(root, "open_runs") is ['[', ..]

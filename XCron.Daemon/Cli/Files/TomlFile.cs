@@ -181,6 +181,7 @@ internal sealed partial class TomlFile
     private FileValue.Literal IntegerOf(string digits, int line)
     {
         var radix = digits switch { ['0', 'x', _, ..] => 16, ['0', 'o', _, ..] => 8, ['0', 'b', _, ..] => 2, _ => 10 };
+        // For the letters a to f in either case, (digit & 7) + 9 is 10 to 15.
         var json = radix == 10 ? digits : digits[2..]
             .Aggregate(BigInteger.Zero, (sum, digit) => (sum * radix) + (digit <= '9' ? digit - '0' : (digit & 7) + 9))
             .ToString(CultureInfo.InvariantCulture);

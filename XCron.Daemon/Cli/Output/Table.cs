@@ -70,7 +70,10 @@ internal sealed class Table(params Column[] columns)
         for (var index = 0; index < widths.Length; index++)
             widths[index] = Math.Max(least[index], Math.Min(widths[index], available));
         while (Total(widths) > available && !widths.SequenceEqual(least))
-            widths[widths.Index().Where(each => each.Item > least[each.Index]).MaxBy(each => each.Item).Index]--;
+        {
+            var widest = widths.Index().Where(each => each.Item > least[each.Index]).MaxBy(each => each.Item).Index;
+            widths[widest]--;
+        }
     }
 
     private static int Total(int[] widths) => widths.Where(width => width > 0).Sum(width => width + Gap) - Gap;
