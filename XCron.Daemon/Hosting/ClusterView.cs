@@ -3,19 +3,19 @@ using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Cluster;
-using XCron.Daemon.Node.Diagnostics;
-using XCron.Daemon.Node.Firing.Pipeline;
+using XCron.Daemon.Node.History;
 using XCron.Daemon.Platform;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Cluster;
 using XCron.Raft;
-using MachineFigures = XCron.Daemon.Node.Diagnostics.MachineFigures;
 
 namespace XCron.Daemon.Hosting;
 
 /// <summary>
-/// The cluster as this node knows it: from its log, and from the other nodes, which it asks.
+/// Describes the cluster for the API and the alerts, from this node's log and from the status that the other nodes
+/// report. It also makes the status that this node reports to them.
 /// </summary>
+/// <param name="time">The time of the cluster.</param>
 internal sealed class ClusterView(
     ILocalNode raft,
     ITaskReader tasks,
@@ -24,10 +24,9 @@ internal sealed class ClusterView(
     PeerPoll poll,
     SharedSettings settings,
     XCronOptions options,
-    Func<MachineFigures> machine,
-    Func<BackupFigures?> backups,
+    Surroundings around,
     TimeProvider time)
-    : IClusterView
+    : IClusterView, IClusterWrites
 {
     /// <summary>
     /// How long to wait for answers. For nodes that do not answer, only the data from the log is returned.
@@ -40,20 +39,23 @@ internal sealed class ClusterView(
     // Written by a reload, and read by requests.
     private volatile XCronOptions _options = options;
 
-    /// <summary>The machine's clock, also while the cluster overrules it. People must see how wrong it is.</summary>
-    public required TimeProvider Clock { get; init; }
+    public required TaskMemory Memory { get; init; }
 
-    public required Func<IEnumerable<LostBackup>> Lost { get; init; }
+    /// <summary>Knows whether the writes of this node fail.</summary>
+    public required WriteWatch Writes { get; init; }
 
-    public required Func<IEnumerable<(string Setting, long EndMs)>> Certificates { get; init; }
+    /// <summary>Null if this node has no history.</summary>
+    public required NodeHistory? History { get; init; }
 
-    public required Func<bool> IsMemoryFull { get; init; }
+    /// <summary>Null if this node writes no backups.</summary>
+    public required NodeBackups? Backups { get; init; }
 
-    public required Func<FailingWrites?> OwnWrites { get; init; }
-
-    public required Func<Finding?> HistoryTrouble { get; init; }
+    public bool IsAlone => raft.IsAlone;
 
     public Guid? ClusterId => raft.Status?.Membership.ClusterId;
+
+    /// <summary>The machine's clock, also while the cluster overrules it. People must see how wrong it is.</summary>
+    private TimeProvider Clock => around.Clock;
 
     private bool IsLoading => raft.Status is { } status && status.Leader != NodeId.None
         && (status.InstallingSnapshot > LogIndex.Zero || status.Membership.Find(status.Self) is null);
@@ -62,31 +64,20 @@ internal sealed class ClusterView(
 
     public void Reload(XCronOptions newer) => _options = newer;
 
-    /// <summary>Returns the values that alerts watch.</summary>
-    public NodeFigures ForAlerts(FiringPipeline firing) => new()
-    {
-        OldestOverdueMs = () => firing.OldestOverdueMs,
-        TakeLateAtStartMs = firing.TakeLateAtStartMs,
-        FreeDiskShare = () => (double?)machine().DiskFreeBytes / machine().DiskTotalBytes,
-        IsUpToDate = () => readiness.IsUpToDate,
-        OddSettings = () => raft.IsAlone ? [] : poll.FindOddSettings(),
-        LacksKeys = () => poll.LacksKeys,
-        Backups = backups,
-        Members = () => [.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)],
-    };
+    /// <summary>Returns each member as the alerts see it. Empty before this node runs.</summary>
+    public IReadOnlyList<MemberHealth> ReadHealth() => [.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)];
 
-    /// <summary>For how long writes have failed on a majority of the voters. Null if they do not.</summary>
     public (long FirstMs, long LastMs)? FindWritesFailingOnMost()
     {
         var voters = raft.Status?.Membership.Voters ?? [];
         var spell = voters
-            .Select(id => id == raft.Self ? OwnWrites() : poll.RecentAnswerOf(id)?.Reply.Condition?.FailingWrites)
+            .Select(id => id == raft.Self ? Writes.Read() : poll.RecentAnswerOf(id)?.Reply.Condition?.FailingWrites)
             .OrderByDescending(static one => one?.LastMs - one?.FirstMs).ElementAtOrDefault(voters.Length / 2);
         return spell is null ? null : (spell.FirstMs, spell.LastMs);
     }
 
     /// <summary>Returns this node's status for another node.</summary>
-    public StatusReply Own(StatusRequest request) => new()
+    public StatusReply ReadOwnStatus(StatusRequest request) => new()
     {
         Version = DaemonVersion.Number,
         HttpAddress = _httpAddress,
@@ -94,7 +85,7 @@ internal sealed class ClusterView(
         NowMs = Clock.GetUtcNow().ToUnixTimeMilliseconds(),
         CommitIndex = raft.Status?.Commit.Value ?? 0,
         AppliedIndex = raft.Status?.Applied.Value ?? 0,
-        Machine = MachineReports.Of(machine()),
+        Machine = MachineReports.Of(around.Machine()),
         OtherSettings = { settings.DifferentFrom(new(request.SharedSecret, request.Settings)) },
         Condition = new NodeCondition
         {
@@ -107,15 +98,15 @@ internal sealed class ClusterView(
             Links = { poll.Links },
             OddSettings = { poll.FindOddSettings() ?? [] },
             IsDiskFull = raft.IsDiskFull,
-            FailingWrites = OwnWrites(),
-            HistoryTrouble = HistoryTrouble() is { } found
+            FailingWrites = Writes.Read(),
+            HistoryTrouble = History?.FindTrouble() is { } found
                 ? new() { Kind = found.Kind, Detail = found.Detail ?? "", UntilMs = found.Until?.UnixMs ?? 0 }
                 : null,
             IsLoading = IsLoading,
             HoldsLostChanges = raft.Exclusion == Exclusion.Diverged,
             Claims = { raft.Claims.DistinctBy(static one => one.Member.Id).ToDictionary(IdOf, static one => one.From) },
-            Certificates = { Certificates().ToDictionary() },
-            Backups = backups() is { } own ? ConditionOf(own, [.. Lost().Select(MessageOf)]) : null,
+            Certificates = { around.Certificates().ToDictionary() },
+            Backups = Backups is null ? null : ConditionOf(Backups),
         },
     };
 
@@ -131,13 +122,18 @@ internal sealed class ClusterView(
         return Show(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
     }
 
-    private static BackupCondition ConditionOf(BackupFigures own, LostCluster[] lost) => new()
+    private static BackupCondition ConditionOf(NodeBackups backups)
     {
-        NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0,
-        Error = own.Error,
-        Lost = lost.LastOrDefault(),
-        LostEarlier = { lost.SkipLast(1) },
-    };
+        var own = backups.Loop.Figures;
+        LostCluster[] lost = [.. backups.Loss.Lost.Select(MessageOf)];
+        return new BackupCondition
+        {
+            NewestMs = own.Newest?.ToUnixTimeMilliseconds() ?? 0,
+            Error = own.Error,
+            Lost = lost.LastOrDefault(),
+            LostEarlier = { lost.SkipLast(1) },
+        };
+    }
 
     private static LostCluster MessageOf(LostBackup lost) =>
         new() { Cluster = lost.Cluster, Location = lost.Location, TimeMs = lost.Time.UnixMs, OldestMs = lost.OldestMs };
@@ -201,7 +197,7 @@ internal sealed class ClusterView(
 
     private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)
     {
-        var own = new PeerAnswer(status.Self, Own(new()), OwnOffset, TimeSpan.Zero)
+        var own = new PeerAnswer(status.Self, ReadOwnStatus(new()), OwnOffset, TimeSpan.Zero)
         {
             IsApiGuarded = settings.Current.IsApiGuarded,
         };
@@ -228,7 +224,7 @@ internal sealed class ClusterView(
             LeftOut = LeftOut(),
             IsUpToDate = readiness.IsUpToDate,
             BrokenLinks = [.. broken],
-            IsMemoryFull = IsMemoryFull(),
+            IsMemoryFull = Memory.IsFull,
             FollowsAnother = tasks.Start.FollowsAnother,
             CanLose = FailureTolerance.Of(
                 members.Count(static member => member.IsVoter),
@@ -320,7 +316,7 @@ internal sealed class ClusterView(
         return isCampaigning ? "candidate" : "follower";
     }
 
-    private static MachineLoad LoadOf(Proto.Cluster.MachineFigures machine) => new()
+    private static MachineLoad LoadOf(MachineFigures machine) => new()
     {
         CpuShare = machine.CpuShare,
         MemoryTotalBytes = machine.MemoryTotalBytes,

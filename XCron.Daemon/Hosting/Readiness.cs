@@ -74,7 +74,7 @@ internal sealed class Readiness(
             return why;
         if (!lease.MaySend)
             return "the log reaches this node late or not at all, so it may not send callbacks";
-        if (liveness.IsClockInDoubt)
+        if (liveness.IsClockSuspect)
             return "this node's clock differs from those of most other nodes, or could not be compared with them yet";
         if (!version.Settled.IsCompleted)
             return "this node has not compared its version with those of the other nodes yet";

@@ -1,4 +1,3 @@
-using XCron.Daemon.Api.Backups;
 using XCron.Daemon.Api.Http;
 using XCron.Daemon.Api.Operations;
 using XCron.Daemon.Api.Operations.Memory;
@@ -6,7 +5,6 @@ using XCron.Daemon.Api.Operations.Status;
 using XCron.Daemon.Api.Operations.Teams;
 using XCron.Daemon.Api.Operations.Warnings;
 using XCron.Daemon.Api.Pauses;
-using XCron.Daemon.BackupStores;
 using XCron.Daemon.Contract;
 using XCron.Daemon.Hosting.Configuration;
 using XCron.Daemon.Node.Alerts;
@@ -68,8 +66,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private readonly NodeHistory? _history;
 
     // Null if this node writes no backups.
-    private readonly BackupLoop? _backups;
-    private readonly LossWatch? _loss;
+    private readonly NodeBackups? _backups;
     private readonly OutageWatch _outages;
 
     public Scheduler(XCronOptions options, Surroundings around)
@@ -82,8 +79,7 @@ internal sealed class Scheduler : IAsyncDisposable
         _logger = around.Loggers.CreateLogger(DaemonTrace.Category);
         _peersTrace = new PeersTrace(around.Loggers.CreateLogger(PeersTrace.Category));
         _version = new VersionRaiser(_raft, _state, around.Dialer, around.Peer, _time, _peersTrace);
-        _writes = new WriteWatch(
-            _raft, () => _raft.IsAlone, around.PollInterval, options.Get(Settings.RequestTimeout), _time);
+        _writes = new WriteWatch(_raft, _raft, around.PollInterval, options.Get(Settings.RequestTimeout), _time);
         _replica = new VersionGuard(_writes, _state, _version.RaiseAsync);
         _portLock.Replace(PartOptions.AdmissionKeyOf(options));
         _arrivals = new ArrivalJournal(_raft, _state, _time, AuditLogger);
@@ -92,8 +88,8 @@ internal sealed class Scheduler : IAsyncDisposable
             Protection = PartOptions.ProtectionOf(options),
         };
         Session = new OwnerSession(_raft.Self, around.Incarnation);
-        var taskMemory = new TaskMemory.Limit(
-            options.Get(Settings.MaxTaskMemoryBytes) is > 0 and var bytes ? bytes : MemoryShares.Tasks, options.Self);
+        var configuredBytes = options.Get(Settings.MaxTaskMemoryBytes);
+        var taskMemory = new TaskMemory.Limit(configuredBytes > 0 ? configuredBytes : MemoryShares.Tasks, options.Self);
         _memory = new TaskMemory(_state, taskMemory, _time, _logger);
         _firingOptions = PartOptions.Firing(options, around, () => _memory.IsScarce || _raft.IsDiskFull);
         _firingOptions.Sender.Accounts.Replace(options.Credentials, around.CallbackTls);
@@ -105,9 +101,8 @@ internal sealed class Scheduler : IAsyncDisposable
 
         // These two compare the clocks as they are, also while a jump is not accepted yet. So a node with a wrong clock
         // gives its tasks to others before it believes that clock.
-        _lease = new Lease(_replica, _state, Session, options.Get(Settings.OwnerTimeout), around.Clock)
+        _lease = new Lease(_replica, _raft, _state, Session, options.Get(Settings.OwnerTimeout), around.Clock)
         {
-            IsAlone = () => _raft.IsAlone,
             RequestTimeout = options.Get(Settings.RequestTimeout),
             FinishLimit = options.Get(Settings.DrainTimeout),
             TaskMemoryBytes = taskMemory.Bytes,
@@ -125,7 +120,7 @@ internal sealed class Scheduler : IAsyncDisposable
             IsTimeDisputed = () => _time.IsDisputed,
         };
         _probes = new Probes(
-            Session.Node, LiveOthers, around.Dialer, around.Peer.Secrets, _firing.ProbeAsync, around.PollInterval,
+            Session.Node, _raft, _state, around.Dialer, around.Peer.Secrets, _firing.ProbeAsync, around.PollInterval,
             _time);
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, Session, _time);
         _settings = new SharedSettings(options);
@@ -134,52 +129,41 @@ internal sealed class Scheduler : IAsyncDisposable
             ? new(around.HistoryStore, history, _raft, Session, around.Dialer, around.Peer, around.PollInterval, _time,
                 _logger)
             : null;
-        _clusterView = new ClusterView(
-            _raft, _state, _liveness, Readiness, _poll, _settings, options, around.Machine,
-            () => _backups?.Figures, _time)
+        var stateAccess = new StateAccess
         {
-            Clock = around.Clock,
-            Lost = () => _loss?.Lost ?? [],
-            Certificates = around.Certificates,
-            IsMemoryFull = () => _memory.IsFull,
-            OwnWrites = _writes.Read,
-            HistoryTrouble = () => _history?.FindTrouble(),
+            Replica = _replica,
+            Tasks = _state,
+            Time = _time,
+            RaiseVersion = _version.RaiseAsync,
+            AwaitRecalls = _recalls.WaitAsync,
         };
-        var figures = _clusterView.ForAlerts(_firing) with
+        if (options.Backup.To.Length > 0)
+            _backups = new NodeBackups(options, _raft, Session.Node, stateAccess, Readiness, _time, _logger);
+        _clusterView = new ClusterView(_raft, _state, _liveness, Readiness, _poll, _settings, options, around, _time)
         {
-            MissedServices = () => _handover.MissedServices,
-            TaskMemoryLimit = () => _memory.LimitBytes,
-            Problems = team => StatusOf(team).FindForAlerts(),
-            MayHaveLostData = () => _loss is { IsUndecided: true }
-                || _clusterView.Read().Members.Any(static member => member.Lost.Count > 0),
+            Memory = _memory,
+            Writes = _writes,
+            History = _history,
+            Backups = _backups,
         };
-        _alerts = new AlertLoop(
-            _state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
+        var figures = new NodeFigures(
+            around, Readiness, _firing, _handover, _memory, _poll, _clusterView, _backups, StatusOf);
+        _alerts = new AlertLoop(_state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
-        Cluster = new ClusterPeerService(around.Peer, () => _portLock.IsClosed(_raft.Status), _clusterView.Own)
-        {
-            Probe = _probes.AnswerAsync,
-            Test = _tests.AnswerAsync,
-            Copy = _history is null ? null : _history.Copier.AnswerAsync,
-        };
+        Cluster = new ClusterPeerService(
+            around.Peer, new PeerRequests(_raft, _portLock, _clusterView, _probes, _tests, _history));
         _runs = new RecentRuns(_state)
         {
             MostCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
         };
         _signIn = new SignInSetup(_firingOptions.Sender, _time, _logger);
-        ApiParts = ApiPartsOf(options);
+        ApiParts = ApiPartsOf(options, stateAccess);
         Api = new ApiEndpoints(ApiParts);
         Status = StatusOf(null);
-        _outages = new OutageWatch(_state, _replica, () => _raft.IsAlone, _time.Settled, _time)
+        _outages = new OutageWatch(_state, _replica, _clusterView, _time.Settled, _time)
         {
-            Self = Session.Node, Look = around.PollInterval, FailingWrites = _clusterView.FindWritesFailingOnMost,
+            Self = Session.Node, Look = around.PollInterval,
         };
-        if (options.Backup.To.Length > 0)
-        {
-            _backups = BackupsOf(options.Backup);
-            _loss = new LossWatch(options.Backup.To, OpenBackupStore, () => _raft.Membership.ClusterId, _state, _time);
-        }
-
         Connect();
     }
 
@@ -221,7 +205,7 @@ internal sealed class Scheduler : IAsyncDisposable
         MeterWiring.Observe(metrics, node, _state, _firing, meters, machine, _liveness, _memory);
         MeterWiring.Observe(metrics, _state, _alerts);
         MeterWiring.Observe(metrics, Status, _clusterView, Readiness);
-        MeterWiring.Observe(metrics, _backups, _time);
+        MeterWiring.Observe(metrics, _backups?.Loop, _time);
         if (_history is not null)
             MeterWiring.Observe(metrics, _history.Writer);
         if (_options.Get(Settings.TaskMetrics))
@@ -260,11 +244,11 @@ internal sealed class Scheduler : IAsyncDisposable
         var called = new CalledServices(_state, _handover.Suspects, _firingOptions, _time);
         var checks = new ReachChecks(_state, Session, _handover, _probes, called, _around.PollInterval, _time);
         var sweep = new EarlySweep(_state, _replica, Session, _firingOptions, _time);
-        var pauses = new PauseEnd(
-            ApiParts.State, ApiParts.Settings, () => _state.Ownership.Of(Notifier.Shard) == Session && _lease.MaySend);
+        var pauses = new PauseEnd(ApiParts.State, ApiParts.Settings, MayEndPauses);
+        var condition = new OwnerCondition(_raft, _state, _firing, _steadyTime, _liveness, _handover);
         Task[] loops =
         [
-            _lease.RunAsync(OwnCondition(), stopping),
+            _lease.RunAsync(condition, stopping),
             _liveness.RunAsync(stopping),
             checks.RunAsync(stopping),
             _version.RunAsync(stopping),
@@ -285,12 +269,7 @@ internal sealed class Scheduler : IAsyncDisposable
             new TurnGuard("Ending pauses", _time, _logger)
                 .RepeatAsync(pauses.TurnAsync, _around.PollInterval, stopping),
             .. _history?.Start(stopping) ?? [],
-            .. _backups is null ? [] : (Task[])
-            [
-                _backups.RunAsync(_around.PollInterval, stopping),
-                new TurnGuard("Looking for lost data", _time, _logger)
-                    .RepeatAsync(() => _loss!.TurnAsync(stopping), _around.PollInterval, stopping),
-            ],
+            .. _backups?.Start(_around.PollInterval, stopping) ?? [],
         ];
         Readiness.Stage = null;
         return loops;
@@ -366,44 +345,11 @@ internal sealed class Scheduler : IAsyncDisposable
         _liveness.TimeSettled += _firing.GoOn;
     }
 
-    private OwnerCondition OwnCondition() => new()
-    {
-        IsBusy = () => _firing.IsBusy,
-        IsUnfit = () => _firing.IsShort || _steadyTime.IsInDoubt || _liveness.IsClockInDoubt
-            || _handover.MissedBeforeStart is not null,
-
-        // A person has drained a node so that it sends nothing, even if it alone reaches a service.
-        YieldsTo = () => _handover.Verdict.Takers.RemoveAll(_state.Ownership.Drained.Contains),
-        IsDiskFull = () => _raft.IsDiskFull,
-        IsCalling = () => _firing.Dispatcher is { InFlight: > 0, Waiting: 0 },
-    };
+    /// <summary>Only the node that watches the cluster ends pauses.</summary>
+    private bool MayEndPauses() => _state.Ownership.Of(Notifier.Shard) == Session && _lease.MaySend;
 
     private IEnumerable<TaskMemory.Limit> OtherMemoryLimits() => _liveness.Others.Select(static other =>
         new TaskMemory.Limit(other.Heard.Session.LastRenewal.TaskMemoryBytes, other.Member.Address));
-
-    private BackupLoop BackupsOf(BackupOptions backup) => new(
-        backup,
-        () => new(OpenBackupStore(), BackupName.PrefixOf(_raft.Membership.ClusterId, Session.Node), _logger)
-        {
-            Lost = () => _loss!.Lost,
-        },
-        ApiParts.State,
-        () => Readiness.IsUpToDate && _time.Settled.IsCompleted && !_loss!.IsUndecided,
-        _logger);
-
-    private IBackupStore OpenBackupStore()
-    {
-        return BackupOptions.IsBucket(_options.Backup.To)
-            ? S3Store.Open(_options.Backup)
-            : new DirectoryStore(_options.Backup.To, _options.RaftDir, LogReserveBytes);
-
-        // The next snapshot, and the log until then.
-        long LogReserveBytes() =>
-            _state.TaskBytes + _options.Get(Settings.SnapshotLogBytes) + _options.Get(Settings.SegmentBytes);
-    }
-
-    private IEnumerable<Member> LiveOthers() => _raft.Membership.Members
-        .Where(member => member.Id != Session.Node && _state.Ownership.Find(member.Id) is not null);
 
     private async Task SettleAsync()
     {
@@ -449,19 +395,12 @@ internal sealed class Scheduler : IAsyncDisposable
             : new MemberOutcome.NoLeader();
     }
 
-    private ApiParts ApiPartsOf(XCronOptions options)
+    private ApiParts ApiPartsOf(XCronOptions options, StateAccess stateAccess)
     {
         var keys = PartOptions.Keys(options, new RefusedKeyLog(_logger, _time), _around.LocalKey, _signIn.Of(options));
         return new ApiParts
         {
-            State = new StateAccess
-            {
-                Replica = _replica,
-                Tasks = _state,
-                Time = _time,
-                RaiseVersion = _version.RaiseAsync,
-                AwaitRecalls = _recalls.WaitAsync,
-            },
+            State = stateAccess,
             Settings = PartOptions.Api(options),
             Budget = new MemoryBudget
             {

@@ -168,7 +168,8 @@ internal sealed class DebtAlertTests : IDisposable
         List<long> seconds = [];
         var options = new AlertOptions { HeartbeatUrl = "https://watch.test/ping" };
         var heartbeat = new Heartbeat(
-            options, _world.Tasks, _world.Proposer, _world.Self, Send, _world.Clock, NullLogger.Instance);
+            options, _world.Tasks, _world.Proposer, _world.Self, new SetFigures(), Send, _world.Clock,
+            NullLogger.Instance);
         await ListAddressesAsync(options);
 
         for (var second = 0; second < 330; second++)

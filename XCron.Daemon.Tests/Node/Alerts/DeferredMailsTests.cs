@@ -42,15 +42,10 @@ internal sealed class DeferredMailsTests
         using var stopping = new CancellationTokenSource();
         var (clock, log, looks) = (new SkippingClock(), new MemoryLog(), 0);
         var retried = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        var figures = new NodeFigures
+        var figures = new SetFigures
         {
-            OldestOverdueMs = () =>
-            {
-                Interlocked.Increment(ref looks);
-                return 0;
-            },
-            FreeDiskShare = static () => null,
-            Members = static () => [new MemberHealth(new(1), "a:1", IsUp: true)],
+            OnCheck = () => Interlocked.Increment(ref looks),
+            Members = [new MemberHealth(new(1), "a:1", IsUp: true)],
         };
         Assert.That(AlertAddress.TryParse("smtp://mail.test?from=x@a.test&to=full@a.test,ops@a.test", out var address));
         var self = new OwnerSession(new(1), 1);

@@ -21,24 +21,18 @@ internal sealed class NodeDetectorTests
     private readonly ManualClock _clock = new(1_800_000_000_000);
     private readonly ProblemWatch _watch;
     private readonly AddressWatch _watchOfNobody;
-    private string? _missed;
-    private BackupFigures? _backups;
-    private bool _isUpToDate = true;
-    private long _overdueMs;
-    private double? _freeDisk = 0.5;
-    private MemberHealth[] _members = [new(Self.Node, "a:1", true), new(new NodeId(2), "b:1", true)];
+    private readonly SetFigures _figures = new()
+    {
+        FreeDiskShare = 0.5, Members = [new(Self.Node, "a:1", true), new(new NodeId(2), "b:1", true)],
+    };
 
     public NodeDetectorTests()
     {
         _log.AssignAll(Self);
-        var figures = new NodeFigures
-        {
-            OldestOverdueMs = () => _overdueMs, FreeDiskShare = () => _freeDisk, Members = () => _members,
-            MissedServices = () => _missed, IsUpToDate = () => _isUpToDate, Backups = () => _backups,
-        };
         var options = new AlertOptions { To = [Address] };
         _watch = new(
-            new NodeDetector(_log.Tasks, Self, options, figures, _clock), _log.Tasks, new MemoryProposer(_log), _clock);
+            new NodeDetector(_log.Tasks, Self, options, _figures, _clock), _log.Tasks, new MemoryProposer(_log),
+            _clock);
         _watchOfNobody = new(
             _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions(), _ => true, _clock, NullLogger.Instance);
         _log.Apply(TaskCommands.EncodeAlert(new RecordAlert { Address = Address.Hash, Configured = { Address.Hash } }));
@@ -87,42 +81,42 @@ internal sealed class NodeDetectorTests
     [TestCase(false)]
     public async Task Two_failed_backups_are_an_incident_that_a_restart_does_not_end(bool areSwitchedOff)
     {
-        _backups = new() { Failures = 1, Error = "no space" };
+        _figures.Backups = new() { Failures = 1, Error = "no space" };
         Assert.That(await TurnAsync(), Is.Empty);
-        _backups = _backups with { Failures = 2 };
+        _figures.Backups = _figures.Backups with { Failures = 2 };
         Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no space"]));
-        _backups = _backups with { Error = "no disk" };
+        _figures.Backups = _figures.Backups with { Error = "no disk" };
         await TurnAsync();
-        _backups = new();
+        _figures.Backups = new();
         Assert.That(await TurnAsync(), Is.EqualTo(["backup_failing a:1: no disk"]));
-        _backups = areSwitchedOff ? null : new() { Works = true };
+        _figures.Backups = areSwitchedOff ? null : new() { Works = true };
         Assert.That(await TurnAsync(), Is.Empty);
     }
 
     [Test]
     public async Task A_disk_that_is_nearly_full_is_an_incident_until_there_is_space()
     {
-        _freeDisk = 0.07;
+        _figures.FreeDiskShare = 0.07;
         Assert.That(await TurnAsync(), Is.EqualTo(new[] { "disk_nearly_full a:1: 7 % are free" }));
-        _freeDisk = 0.11;
+        _figures.FreeDiskShare = 0.11;
         Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
-        _freeDisk = null;
+        _figures.FreeDiskShare = null;
         Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
-        _freeDisk = 0.2;
+        _figures.FreeDiskShare = 0.2;
         Assert.That(await TurnAsync(), Is.Empty);
     }
 
     [Test]
     public async Task The_incident_about_missed_services_follows_them_and_has_words_in_each_language()
     {
-        _missed = "http://pay:80 (refused)";
+        _figures.MissedServices = "http://pay:80 (refused)";
         await TurnAsync();
-        _missed = "http://shop:80 (refused)";
-        Assert.That(await TurnAsync(), Is.EqualTo(new[] { $"node_cannot_reach a:1: {_missed}" }));
+        _figures.MissedServices = "http://shop:80 (refused)";
+        Assert.That(await TurnAsync(), Is.EqualTo(new[] { $"node_cannot_reach a:1: {_figures.MissedServices}" }));
         Assert.That(_log.Tasks.Alerts.Incidents.Single().HasNews);
-        Assert.That(TextIn(Language.English), Does.Contain($"It cannot reach {_missed}."));
-        Assert.That(TextIn(Language.Chinese), Does.Contain($"无法访问：{_missed}。"));
-        _missed = null;
+        Assert.That(TextIn(Language.English), Does.Contain($"It cannot reach {_figures.MissedServices}."));
+        Assert.That(TextIn(Language.Chinese), Does.Contain($"无法访问：{_figures.MissedServices}。"));
+        _figures.MissedServices = null;
         Assert.That(await TurnAsync(), Is.Empty);
         Assert.That(TextIn(Language.English), Does.Contain("can reach its services again"));
 
@@ -133,19 +127,19 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task A_stale_node_reports_only_its_disk_and_does_not_count_the_silence_of_that_time()
     {
-        (_freeDisk, _members) = (0.05, [_members[0], _members[1] with { IsUp = false }]);
+        (_figures.FreeDiskShare, _figures.Members) = (0.05, [_figures.Members[0], _figures.Members[1] with { IsUp = false }]);
         await TurnAsync();
-        _isUpToDate = false;
+        _figures.IsUpToDate = false;
         _clock.Advance(100_000);
         Assert.That(await TurnAsync(100_000), Is.EqualTo(new[] { "disk_nearly_full a:1: 5 % are free" }));
-        _isUpToDate = true;
+        _figures.IsUpToDate = true;
         Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
     }
 
     [Test]
     public async Task A_member_that_loads_its_snapshot_is_not_silent()
     {
-        _members = [_members[0], _members[1] with { IsUp = false, IsReached = true, IsLoading = true }];
+        _figures.Members = [_figures.Members[0], _figures.Members[1] with { IsUp = false, IsReached = true, IsLoading = true }];
         await TurnAsync();
 
         _clock.Advance(120_000);
@@ -156,22 +150,22 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task A_member_is_gone_after_half_a_minute_and_then_is_back_or_was_removed()
     {
-        var (self, other) = (_members[0], _members[1]);
-        _members = [self, other with { IsUp = false }];
+        var (self, other) = (_figures.Members[0], _figures.Members[1]);
+        _figures.Members = [self, other with { IsUp = false }];
         await TurnAsync();
         _clock.Advance(29_000);
         Assert.That(await TurnAsync(), Is.Empty);
         _clock.Advance(1_000);
         Assert.That(await TurnAsync(), Is.EqualTo(new[] { "member_gone b:1: " }));
-        _members = [self, other];
+        _figures.Members = [self, other];
         Assert.That(await TurnAsync(), Is.Empty);
         Assert.That(_log.Tasks.Alerts.Incidents.Single().Detail, Is.Empty);
 
-        _members = [self, other with { IsUp = false }];
+        _figures.Members = [self, other with { IsUp = false }];
         await TurnAsync();
         _clock.Advance(30_000);
         Assert.That(await TurnAsync(), Has.Length.EqualTo(1));
-        _members = [self];
+        _figures.Members = [self];
         Assert.That(await TurnAsync(), Is.Empty);
         Assert.That(_log.Tasks.Alerts.Incidents.Single().Detail, Is.EqualTo("is no longer a member"));
     }
@@ -179,7 +173,7 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task The_silence_of_a_member_counts_from_before_this_node_had_the_turn()
     {
-        _members = [_members[0], _members[1] with { IsUp = false }];
+        _figures.Members = [_figures.Members[0], _figures.Members[1] with { IsUp = false }];
         _log.AssignAll(new OwnerSession(new NodeId(3), 33));
         await TurnAsync();
         _clock.Advance(30_000);
@@ -191,7 +185,7 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task The_silence_of_a_member_counts_from_before_this_node_started()
     {
-        _members = [_members[0], _members[1] with { IsUp = false, LastRenewal = _clock.GetUtcNow().AddMinutes(-1) }];
+        _figures.Members = [_figures.Members[0], _figures.Members[1] with { IsUp = false, LastRenewal = _clock.GetUtcNow().AddMinutes(-1) }];
         Assert.That(await TurnAsync(), Is.Empty, "it may be starting too");
         _clock.Advance(10_000);
 
@@ -201,9 +195,9 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task Where_the_last_address_was_taken_out_nothing_waits_to_be_told()
     {
-        _freeDisk = 0.05;
+        _figures.FreeDiskShare = 0.05;
         await TurnAsync();
-        _freeDisk = 0.5;
+        _figures.FreeDiskShare = 0.5;
         await TurnAsync();
         Assert.That(_log.Tasks.Alerts.Incidents, Has.Count.EqualTo(1), "over, and not told");
 
@@ -222,10 +216,7 @@ internal sealed class NodeDetectorTests
     {
         using var stopping = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var (turns, said) = (0, new List<string>());
-        var figures = new NodeFigures
-        {
-            OldestOverdueMs = Fail, FreeDiskShare = static () => null, Members = () => _members,
-        };
+        var figures = new SetFigures { OnCheck = Fail, Members = _figures.Members };
         var station = new AlertLoop(
             _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
             static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), TimeProvider.System,
@@ -236,7 +227,7 @@ internal sealed class NodeDetectorTests
         Assert.That(turns, Is.EqualTo(3));
         Assert.That(said.Single(), Does.StartWith("Watching the nodes failed"));
 
-        long Fail()
+        void Fail()
         {
             if (++turns == 3)
                 stopping.Cancel();
@@ -247,10 +238,7 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task An_address_gets_at_most_ten_test_messages_a_minute()
     {
-        var figures = new NodeFigures
-        {
-            OldestOverdueMs = static () => 0, FreeDiskShare = static () => null, Members = static () => [],
-        };
+        var figures = new SetFigures();
         var station = new AlertLoop(
             _log.Tasks, new MemoryProposer(_log), Self, new AlertOptions { To = [Address] }, figures,
             static (_, _) => Task.FromResult(new CallbackAnswer { IsOk = true }), _clock, NullLogger.Instance);
@@ -267,19 +255,19 @@ internal sealed class NodeDetectorTests
         var down = new MemberHealth(new NodeId(2), "b:1", IsUp: false);
         if (wasDown)
         {
-            _members[1] = down;
+            _figures.Members[1] = down;
             await TurnAsync();
             _clock.Advance((long)NodeDetector.GoneAfter.TotalMilliseconds);
             Assert.That(await TurnAsync(), Is.EqualTo(["member_gone b:1: "]));
         }
 
         var newsBefore = _log.Tasks.Alerts.News;
-        _members[1] = down with { IsReached = true, HoldsLostChanges = true };
+        _figures.Members[1] = down with { IsReached = true, HoldsLostChanges = true };
         await TurnAsync();
         string[] expected = ["member_gone b:1: it may hold changes that the cluster has lost"];
         Assert.That(await TurnAsync(), Is.EqualTo(expected));
 
-        _members[1] = down;
+        _figures.Members[1] = down;
         await TurnAsync();
         _clock.Advance(60_000);
         Assert.That(await TurnAsync(), Is.EqualTo(expected));
@@ -298,7 +286,7 @@ internal sealed class NodeDetectorTests
     /// <summary>What goes on after a look.</summary>
     private async Task<string[]> TurnAsync(long overdueMs = 0)
     {
-        _overdueMs = overdueMs;
+        _figures.OldestOverdueMs = overdueMs;
         await _watch.TurnAsync();
         return
         [

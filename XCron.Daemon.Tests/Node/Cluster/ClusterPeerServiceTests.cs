@@ -1,17 +1,13 @@
 using Grpc.Core;
 using XCron.Daemon.Node.Cluster;
 using XCron.Proto.Cluster;
+using XCron.Proto.History;
 
 namespace XCron.Daemon.Tests.Node.Cluster;
 
 internal sealed class ClusterPeerServiceTests
 {
-    private static readonly ClusterPeerService Service =
-        new(new() { Secrets = new("s3cret") }, static () => false, static _ => new StatusReply { AppliedIndex = 7 })
-        {
-            Probe = static (_, _) => Task.FromResult(new ProbeReply()),
-            Test = static (_, _) => Task.FromResult(new TestReply()),
-        };
+    private static readonly ClusterPeerService Service = new(new() { Secrets = new("s3cret") }, new FixedReplies());
 
     [Test]
     public async Task It_says_how_it_is() =>
@@ -25,5 +21,21 @@ internal sealed class ClusterPeerServiceTests
         Assert.That(() => Service.Status(new() { SharedSecret = "guess" }, null!), isRefusal);
         Assert.That(() => Service.ProbeService(new(), null!), Throws.TypeOf<RpcException>());
         Assert.That(() => Service.TestCallback(new(), null!), Throws.TypeOf<RpcException>());
+    }
+
+    private sealed class FixedReplies : IPeerRequests
+    {
+        public bool IsPortClosed => false;
+
+        public StatusReply ReadStatus(StatusRequest request) => new() { AppliedIndex = 7 };
+
+        public Task<ProbeReply> ProbeServiceAsync(ProbeRequest request, CancellationToken cancellationToken) =>
+            Task.FromResult(new ProbeReply());
+
+        public Task<TestReply> TestCallbackAsync(TestRequest request, CancellationToken cancellationToken) =>
+            Task.FromResult(new TestReply());
+
+        public Task<CopyReply> CopyHistoryAsync(CopyRequest request, CancellationToken cancellationToken) =>
+            Task.FromResult(new CopyReply());
     }
 }

@@ -348,7 +348,7 @@ internal sealed class LeaseTests
         world.GoOn(500);
         world.FlushMs = 5;
 
-        world.GoOn(10_000, () => Assert.That(world.Nodes.Any(static node => node.Liveness.IsClockInDoubt), Is.False));
+        world.GoOn(10_000, () => Assert.That(world.Nodes.Any(static node => node.Liveness.IsClockSuspect), Is.False));
     }
 
     [Test]

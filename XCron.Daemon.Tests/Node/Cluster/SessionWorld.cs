@@ -55,7 +55,7 @@ internal sealed class SessionWorld
     }
 
     /// <summary>One process, with a state of its own.</summary>
-    internal sealed class Node : IRaftAccess
+    internal sealed class Node : IRaftAccess, ILocalMembership, IOwnerCondition
     {
         private readonly SessionWorld _world;
         private readonly MemoryReplica _replica;
@@ -68,9 +68,8 @@ internal sealed class SessionWorld
             Session = new OwnerSession(id, 1);
             _replica = new MemoryReplica(world.Log);
             _clock = new ProcessClock(Machine = new MachineClock(world._time));
-            Lease = new Lease(this, State, Session, OwnerTimeout, _clock)
+            Lease = new Lease(this, this, State, Session, OwnerTimeout, _clock)
             {
-                IsAlone = () => IsAlone,
                 RequestTimeout = TimeSpan.FromSeconds(3),
                 FinishLimit = TimeSpan.FromSeconds(30),
             };
@@ -82,14 +81,7 @@ internal sealed class SessionWorld
             _replica.Observe(Lease);
             _replica.Observe(Liveness);
             _replica.Observe(Recalls);
-            var condition = new OwnerCondition
-            {
-                IsBusy = static () => false,
-                IsUnfit = () => Liveness.IsClockInDoubt,
-                IsDiskFull = () => IsDiskLow,
-                IsCalling = () => IsCalling,
-            };
-            _context.Do(() => Loops = [Lease.RunAsync(condition, default), Liveness.RunAsync(default)]);
+            _context.Do(() => Loops = [Lease.RunAsync(this, default), Liveness.RunAsync(default)]);
         }
 
         public event Action? Changed
@@ -134,6 +126,14 @@ internal sealed class SessionWorld
         public NodeId Self { get; }
 
         public Membership Membership => _world._members;
+
+        bool IOwnerCondition.IsBusy => false;
+
+        bool IOwnerCondition.IsUnfit => Liveness.IsClockSuspect;
+
+        bool IOwnerCondition.IsDiskFull => IsDiskLow;
+
+        IEnumerable<NodeId> IOwnerCondition.YieldsTo => [];
 
         public void Do(Action work) => _context.Do(work);
 

@@ -63,7 +63,7 @@ internal sealed class WriteWatchTests
     }
 
     private static WriteWatch WatchOf(IReplica replica, TimeProvider clock) =>
-        new(replica, static () => false, TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3), clock);
+        new(replica, new OneOfSeveral(), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(3), clock);
 
     private static ProposeOutcome OutcomeOf(char letter) => letter switch
     {
@@ -71,6 +71,11 @@ internal sealed class WriteWatchTests
         's' => new ProposeOutcome.Rejected(RejectReason.Stopping),
         _ => new ProposeOutcome.Unknown(),
     };
+
+    private sealed class OneOfSeveral : ILocalMembership
+    {
+        public bool IsAlone => false;
+    }
 
     private sealed class ScriptedReplica : IReplica
     {

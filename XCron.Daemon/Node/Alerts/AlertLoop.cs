@@ -3,6 +3,7 @@ using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
+using XCron.Raft;
 
 namespace XCron.Daemon.Node.Alerts;
 
@@ -29,7 +30,7 @@ internal sealed class AlertLoop
     private readonly Reminders _reminders;
     private readonly Heartbeat _heartbeat;
     private readonly Func<AlertAddress, Notifier> _notifierOf;
-    private readonly Func<bool> _isUpToDate;
+    private readonly INodeFigures _figures;
     private readonly Lock _testsLock = new();
     private readonly Dictionary<Uri, Queue<long>> _tests = [];
 
@@ -41,7 +42,6 @@ internal sealed class AlertLoop
     /// <param name="replica">Writes incidents and sent messages to the log.</param>
     /// <param name="self">This process.</param>
     /// <param name="options">The addresses, and when runs are late.</param>
-    /// <param name="figures">Returns the state of the nodes.</param>
     /// <param name="send">Sends messages with the same rules as callbacks.</param>
     /// <param name="time">The clock.</param>
     /// <param name="logger">Where traces go.</param>
@@ -50,7 +50,7 @@ internal sealed class AlertLoop
         IReplica replica,
         OwnerSession self,
         AlertOptions options,
-        NodeFigures figures,
+        INodeFigures figures,
         Func<Notice, CancellationToken, Task<CallbackAnswer>> send,
         TimeProvider time,
         ILogger logger)
@@ -59,17 +59,15 @@ internal sealed class AlertLoop
         _outbox = new(send, time);
         _time = time;
         _logger = logger;
-        _addresses = new AddressWatch(
-            tasks, replica, self, options, node => figures.Members().Any(member => member.Id == node), time, logger);
+        _figures = figures;
+        _addresses = new AddressWatch(tasks, replica, self, options, IsMember, time, logger);
         _nodes = new(new NodeDetector(tasks, self, options, figures, time), tasks, replica, time);
         _calendars = new(new CalendarDetector(tasks, self, options, time), tasks, replica, time);
-        _memory = new(new MemoryDetector(tasks, self, figures.TaskMemoryLimit), tasks, replica, time);
-        _problems = new(new FindingDetector(tasks, self, options, figures.Problems, time), tasks, replica, time);
+        _memory = new(new MemoryDetector(tasks, self, () => figures.TaskMemoryLimitBytes), tasks, replica, time);
+        _problems = new(new FindingDetector(tasks, self, options, figures.FindProblems, time), tasks, replica, time);
         _debts = new DebtWatch(tasks, replica, self, time);
         _reminders = new Reminders(tasks, replica, self, options, time);
-        _heartbeat =
-            new Heartbeat(options, tasks, replica, self, send, time, logger) { IsHeld = figures.MayHaveLostData };
-        _isUpToDate = figures.IsUpToDate;
+        _heartbeat = new Heartbeat(options, tasks, replica, self, figures, send, time, logger);
         _notifierOf = to => new Notifier(
             to, tasks, replica, self, options, (message, id, stop) => NotifyAsync(to, message, id, stop), time, logger);
     }
@@ -186,7 +184,9 @@ internal sealed class AlertLoop
     }
 
     /// <summary>A stale node can still write to the log, and believes that it has a turn which it has lost.</summary>
-    private Func<Task> IfUpToDate(Func<Task> turn) => () => _isUpToDate() ? turn() : Task.CompletedTask;
+    private Func<Task> IfUpToDate(Func<Task> turn) => () => _figures.IsUpToDate ? turn() : Task.CompletedTask;
+
+    private bool IsMember(NodeId node) => _figures.ReadMembers().Any(member => member.Id == node);
 
     private TurnGuard Guard(string job) => new(job, _time, _logger);
 }

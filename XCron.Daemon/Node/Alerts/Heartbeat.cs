@@ -16,6 +16,7 @@ internal sealed class Heartbeat(
     ITaskReader tasks,
     IReplica replica,
     OwnerSession self,
+    INodeFigures figures,
     Func<Notice, CancellationToken, Task<CallbackAnswer>> send,
     TimeProvider time,
     ILogger logger)
@@ -28,9 +29,6 @@ internal sealed class Heartbeat(
     private (long Since, TimeSpan Wait)? _last;
     private string _url = "";
     private bool _isFailing;
-
-    /// <summary>An empty cluster beside the backups of a lost one must not look like the lost one.</summary>
-    public Func<bool> IsHeld { get; init; } = static () => false;
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
@@ -51,7 +49,7 @@ internal sealed class Heartbeat(
         }
 
         var start = time.GetTimestamp();
-        if ((_last is { } last && time.GetElapsedTime(last.Since) < last.Wait) || IsHeld()
+        if ((_last is { } last && time.GetElapsedTime(last.Since) < last.Wait) || figures.MayHaveLostData
             || await replica.ProposeAsync(TaskCommands.EncodeProbe()) is not ProposeOutcome.Applied)
             return;
 

@@ -1,5 +1,4 @@
 using System.Globalization;
-using XCron.Daemon.Contract;
 using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
@@ -14,7 +13,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// members. A node whose state is stale reports on nobody else, and changes no open incident.
 /// </summary>
 internal sealed class NodeDetector(
-    ITaskReader tasks, OwnerSession self, AlertOptions options, NodeFigures figures, TimeProvider time) : IDetector
+    ITaskReader tasks, OwnerSession self, AlertOptions options, INodeFigures figures, TimeProvider time) : IDetector
 {
     /// <summary>The detail of an incident that ended because its node was removed.</summary>
     public const string Removed = "is no longer a member";
@@ -55,17 +54,17 @@ internal sealed class NodeDetector(
 
     public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
     {
-        var members = figures.Members();
+        var members = figures.ReadMembers();
         if (members.FirstOrDefault(member => member.Id == self.Node) is not { } own)
             yield break;
         foreach (var reading in ReadOwn(own))
         {
-            if (figures.IsUpToDate() || !open.ContainsKey((reading.Kind, reading.Subject)))
+            if (figures.IsUpToDate || !open.ContainsKey((reading.Kind, reading.Subject)))
                 yield return reading;
         }
 
         // To a node that does not follow the log, all others seem silent.
-        if (!figures.IsUpToDate())
+        if (!figures.IsUpToDate)
         {
             _watchedSince = null;
             yield break;
@@ -78,7 +77,7 @@ internal sealed class NodeDetector(
             // The earlier alert may have advised to remove the node.
             var isOutdated = reading.Detail == Findings.HoldsLostChanges && tasks.Version.Has(Rule.FindingsAsIncidents)
                 && open.GetValueOrDefault((reading.Kind, reading.Subject))?.Detail != reading.Detail;
-            if ((owner == self || owner.Node.Value == reading.Subject) && figures.IsUpToDate())
+            if ((owner == self || owner.Node.Value == reading.Subject) && figures.IsUpToDate)
                 yield return reading with { Replaces = isOutdated };
         }
 
@@ -97,23 +96,23 @@ internal sealed class NodeDetector(
     private IEnumerable<Reading> ReadOwn(MemberHealth own)
     {
         // A stale node waits for runs that others have long sent.
-        if (figures.IsUpToDate())
+        if (figures.IsUpToDate)
             yield return ReadLateness(own);
 
-        if (figures.FreeDiskShare() is { } free)
+        if (figures.FreeDiskShare is { } free)
             yield return Of(own, IncidentKind.DiskNearlyFull, free < NearlyFull, free >= SpaceAgain, DiskDetail(free));
         if (!tasks.Version.Has(Rule.MoreNodeIncidents))
             yield break;
 
-        var backups = figures.Backups() ?? new() { Works = true };
+        var backups = figures.Backups ?? new() { Works = true };
         if (backups.Works || backups.Failures >= FailedBackups)
             yield return Of(own, IncidentKind.BackupFailing, !backups.Works, backups.Works, backups.Error);
 
-        var missed = figures.MissedServices();
+        var missed = figures.MissedServices;
         yield return Of(own, IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");
 
         // A node without keys is the wrong one even if most nodes are like it.
-        if ((figures.LacksKeys() ? [Findings.NoKeys] : figures.OddSettings()) is { } odd)
+        if ((figures.LacksKeys ? [Findings.NoKeys] : figures.FindOddSettings()) is { } odd)
         {
             _oddSince = odd.Count == 0 ? null : _oddSince ?? time.GetTimestamp();
             var hasLasted = _oddSince is { } since && time.GetElapsedTime(since) >= DifferAfter;
@@ -129,7 +128,7 @@ internal sealed class NodeDetector(
             _longestWait.NoteTakeover(nowMs);
         _ownership = ownership;
 
-        var overdueMs = figures.OldestOverdueMs();
+        var overdueMs = figures.OldestOverdueMs;
         var atStartMs = figures.TakeLateAtStartMs();
         var waitMs = _longestWait.Look(overdueMs, nowMs);
         var late = TimeSpan.FromMilliseconds(Math.Max(overdueMs, atStartMs));
@@ -176,64 +175,4 @@ internal sealed class NodeDetector(
         var isDown = !member.IsReached && (!silence.IsRepeated || silence.LastPiece >= GoneAfter);
         return Of(member, IncidentKind.MemberGone, isGone, ends: false, isDown ? "" : Findings.NotDown);
     }
-}
-
-/// <summary>The situation of this node and the others.</summary>
-internal sealed record NodeFigures
-{
-    /// <summary>How long the oldest unsent run of this node has been due.</summary>
-    public required Func<long> OldestOverdueMs { get; init; }
-
-    /// <summary>How late an outage has made the runs that were claimed since the last call, after a start.</summary>
-    public Func<long> TakeLateAtStartMs { get; init; } = static () => 0;
-
-    /// <summary>The free share of the disk with the data, 0 to 1. Null if it is unknown.</summary>
-    public required Func<double?> FreeDiskShare { get; init; }
-
-    /// <summary>The services that this node cannot reach although others can, with the errors. Null if none.</summary>
-    public Func<string?> MissedServices { get; init; } = static () => null;
-
-    /// <summary>The names of the settings in which this node differs from the others. Null if unknown.</summary>
-    public Func<IReadOnlyList<string>?> OddSettings { get; init; } = static () => null;
-
-    /// <summary>Whether this node needs no key although another member does.</summary>
-    public Func<bool> LacksKeys { get; init; } = static () => false;
-
-    /// <summary>Null if this node writes no backups.</summary>
-    public Func<BackupFigures?> Backups { get; init; } = static () => null;
-
-    /// <summary>How many bytes the tasks may use: the lowest limit in the cluster.</summary>
-    public Func<long> TaskMemoryLimit { get; init; } = static () => long.MaxValue;
-
-    /// <summary>False while the state of this node can be stale, including which shards it owns.</summary>
-    public Func<bool> IsUpToDate { get; init; } = static () => true;
-
-    /// <summary>The problems of status that no other detector reports: those of a team, or all.</summary>
-    public Func<NamePrefix?, IEnumerable<Finding>> Problems { get; init; } = static _ => [];
-
-    /// <summary>True while data is lost, and in a new cluster until it has looked for backups.</summary>
-    public Func<bool> MayHaveLostData { get; init; } = static () => false;
-
-    /// <summary>Empty before this node runs.</summary>
-    public required Func<IReadOnlyList<MemberHealth>> Members { get; init; }
-}
-
-/// <summary>A member as this node sees it.</summary>
-/// <param name="Id">The node.</param>
-/// <param name="Host">Its address.</param>
-/// <param name="IsUp">Whether it was heard in the log recently.</param>
-/// <param name="LastRenewal">When it last renewed its session, if this process has read that in the log.</param>
-internal sealed record MemberHealth(NodeId Id, string Host, bool IsUp, DateTimeOffset? LastRenewal = null)
-{
-    /// <summary>How long ago this process applied its last renewal. Zero if it has applied none.</summary>
-    public TimeSpan SilentFor { get; init; }
-
-    /// <summary>Whether some node can call it. Then it is not down, even if it is silent.</summary>
-    public bool IsReached { get; init; }
-
-    /// <summary>Whether it says that it is getting the state from the leader.</summary>
-    public bool IsLoading { get; init; }
-
-    /// <summary>Whether it says that it may have the only copy of some changes.</summary>
-    public bool HoldsLostChanges { get; init; }
 }

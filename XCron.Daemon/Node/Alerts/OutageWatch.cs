@@ -17,11 +17,10 @@ namespace XCron.Daemon.Node.Alerts;
 /// </summary>
 /// <param name="tasks">The state.</param>
 /// <param name="replica">Takes the report.</param>
-/// <param name="isAlone">A single node renews only when it starts and stops, so a gap alone says nothing.</param>
 /// <param name="settled">Completes when the time can be trusted.</param>
 /// <param name="time">The time of the cluster.</param>
 internal sealed class OutageWatch(
-    ITaskReader tasks, IReplica replica, Func<bool> isAlone, Task settled, TimeProvider time)
+    ITaskReader tasks, IReplica replica, IClusterWrites cluster, Task settled, TimeProvider time)
     : IStateObserver
 {
     private const long MinGapMs = 60_000;
@@ -51,9 +50,6 @@ internal sealed class OutageWatch(
     /// <summary>The time between two turns.</summary>
     public required TimeSpan Look { get; init; }
 
-    /// <summary>From when to when writes have failed on most nodes, as long as they do.</summary>
-    public required Func<(long FirstMs, long LastMs)?> FailingWrites { get; init; }
-
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
     public void SessionRenewed(LiveSession session)
@@ -71,7 +67,7 @@ internal sealed class OutageWatch(
 
         if (_afterGap is { } frozen)
         {
-            var isExact = _aliveMs != 0 && (_hasStopped || !isAlone());
+            var isExact = _aliveMs != 0 && (_hasStopped || !cluster.IsAlone);
             Interlocked.Exchange(ref _gap, new Gap(_aliveMs, atMs, minMs, isExact, frozen))?.Tasks.Dispose();
             _afterGap = null;
         }
@@ -119,7 +115,7 @@ internal sealed class OutageWatch(
     /// <summary>Each node has measured slightly different times, so they report one after another.</summary>
     private void WatchWrites()
     {
-        if (FailingWrites() is var (firstMs, lastMs) && lastMs - firstMs >= MinGapMs)
+        if (cluster.FindWritesFailingOnMost() is var (firstMs, lastMs) && lastMs - firstMs >= MinGapMs)
         {
             var soFar = new Finding
             {

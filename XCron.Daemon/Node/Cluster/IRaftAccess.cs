@@ -21,15 +21,12 @@ internal interface IRaftAccess : IReplica
 }
 
 /// <summary>The local node as a whole. Unlike all others, these members can be read before the node runs.</summary>
-internal interface ILocalNode : IRaftAccess
+internal interface ILocalNode : IRaftAccess, ILocalMembership
 {
     /// <summary>Null until the node runs.</summary>
     RaftStatus? Status { get; }
 
     bool IsLeader { get; }
-
-    /// <summary>Whether this node is the only member in the newest configuration.</summary>
-    bool IsAlone { get; }
 
     /// <summary>Whether there is no space for another log file.</summary>
     bool IsDiskFull { get; }

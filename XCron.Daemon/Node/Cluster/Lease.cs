@@ -18,8 +18,12 @@ namespace XCron.Daemon.Node.Cluster;
 /// state: if the session ended and was opened again in between, the state then shows all claims of others.
 /// </remarks>
 internal sealed class Lease(
-    IReplica replica, ITaskReader tasks, OwnerSession self, TimeSpan ownerTimeout, TimeProvider time)
-    : IStateObserver
+    IReplica replica,
+    ILocalMembership membership,
+    ITaskReader tasks,
+    OwnerSession self,
+    TimeSpan ownerTimeout,
+    TimeProvider time) : IStateObserver
 {
     private const int RenewalsInTimeout = 4;
     private const int RetriesInTimeout = 16;
@@ -63,11 +67,6 @@ internal sealed class Lease(
     /// </summary>
     public event Action? Regained;
 
-    /// <summary>
-    /// Whether this node is the only member in the newest configuration. Then no other node can take over anything.
-    /// </summary>
-    public required Func<bool> IsAlone { get; init; }
-
     /// <summary>How long a proposal waits until it is applied here.</summary>
     public TimeSpan RequestTimeout { get; init; }
 
@@ -81,14 +80,14 @@ internal sealed class Lease(
     public bool StaysLearner { get; init; }
 
     /// <summary>Whether callbacks may be sent now.</summary>
-    public bool MaySend => time.GetTimestamp() < Volatile.Read(ref _until) || IsAlone();
+    public bool MaySend => time.GetTimestamp() < Volatile.Read(ref _until) || membership.IsAlone;
 
     /// <summary>
     /// Whether this process may decide that others are silent. After a pause or a network failure, it has not heard the
     /// others itself, so it must first have been able to send for a while.
     /// </summary>
-    public bool MayJudge =>
-        MaySend && (IsAlone() || time.GetElapsedTime(Volatile.Read(ref _heldSince)) >= ownerTimeout / 2);
+    public bool MayJudge => MaySend
+        && (membership.IsAlone || time.GetElapsedTime(Volatile.Read(ref _heldSince)) >= ownerTimeout / 2);
 
     /// <summary>How long the slowest renewal of the last two owner timeouts took; 0 if there was none.</summary>
     public long SlowestMs => Volatile.Read(ref _slowestMs);
@@ -100,7 +99,7 @@ internal sealed class Lease(
         _woken.Set();
     }
 
-    public async Task RunAsync(OwnerCondition condition, CancellationToken stopping)
+    public async Task RunAsync(IOwnerCondition condition, CancellationToken stopping)
     {
         while (true)
         {
@@ -181,7 +180,7 @@ internal sealed class Lease(
     public void MembersChanged()
     {
         Hurry();
-        if (IsAlone())
+        if (membership.IsAlone)
             Regained?.Invoke();
     }
 
@@ -213,7 +212,7 @@ internal sealed class Lease(
             return Timeout.InfiniteTimeSpan; // others have taken over
         if (!isOpen || live!.LastRenewal.Draining != _isDraining)
             return TimeSpan.Zero;
-        if (IsAlone())
+        if (membership.IsAlone)
             return Timeout.InfiniteTimeSpan;
 
         var next = (ownerTimeout / RenewalsInTimeout) - time.GetElapsedTime(_lastProposed);
@@ -224,7 +223,7 @@ internal sealed class Lease(
     /// After a renewal that was not applied, the next one waits until this node follows the log, unless the process
     /// <see cref="IsFinishing"/>.
     /// </summary>
-    private async Task RenewAsync(OwnerCondition condition, CancellationToken stopping)
+    private async Task RenewAsync(IOwnerCondition condition, CancellationToken stopping)
     {
         if (!_isInDoubt || IsFinishing(condition) || await replica.ReadBarrierAsync(stopping))
         {
@@ -246,11 +245,11 @@ internal sealed class Lease(
     /// Whether this process only waits for its last callbacks, because its disk is full. It may soon stop following the
     /// log, but its renewals and results still reach the leader. It keeps its session, so no callback is repeated.
     /// </summary>
-    private bool IsFinishing(OwnerCondition condition) =>
-        condition.IsDiskFull() && condition.IsCalling() && !tasks.Ownership.Owners.Contains(self)
+    private bool IsFinishing(IOwnerCondition condition) =>
+        condition.IsDiskFull && condition.IsCalling && !tasks.Ownership.Owners.Contains(self)
         && time.GetElapsedTime(Volatile.Read(ref _until)) < FinishLimit;
 
-    private RenewSession Next(OwnerCondition condition)
+    private RenewSession Next(IOwnerCondition condition)
     {
         _isHurried = false;
 
@@ -272,13 +271,13 @@ internal sealed class Lease(
                 SlowestMs = _slowestMs,
                 Applied = applied,
                 Draining = _isDraining || (isFinishing && _isInDoubt), // it would not learn of new shards
-                Unfit = condition.IsUnfit(),
-                DiskFull = condition.IsDiskFull(),
-                Busy = condition.IsBusy(),
+                Unfit = condition.IsUnfit,
+                DiskFull = condition.IsDiskFull,
+                Busy = condition.IsBusy,
                 Rules = ShardRules.Newest,
                 TaskMemoryBytes = TaskMemoryBytes,
                 StaysLearner = StaysLearner,
-                YieldsTo = { condition.YieldsTo().Select(static node => node.Value) },
+                YieldsTo = { condition.YieldsTo.Select(static node => node.Value) },
                 NowMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
             };
 

@@ -44,7 +44,7 @@ internal sealed class Liveness(
     /// behind it. This counts the clocks that could not be compared yet, because a machine often starts with a wrong
     /// clock.
     /// </summary>
-    public bool IsClockInDoubt
+    public bool IsClockSuspect
     {
         get
         {

@@ -10,12 +10,12 @@ namespace XCron.Daemon.Node.Cluster;
 /// urgency, so all others allocate nothing. Thread-safe.
 /// </summary>
 /// <param name="replica">Gets the proposals.</param>
-/// <param name="isAlone">Whether this node is the only member.</param>
 /// <param name="look">The time between two turns.</param>
 /// <param name="requestTimeout">How long a proposal waits for its outcome.</param>
 /// <param name="time">The time of the cluster.</param>
 internal sealed class WriteWatch(
-    IReplica replica, Func<bool> isAlone, TimeSpan look, TimeSpan requestTimeout, TimeProvider time) : IReplica
+    IReplica replica, ILocalMembership membership, TimeSpan look, TimeSpan requestTimeout, TimeProvider time)
+    : IReplica
 {
     private const int AllUrgencies = ~0;
 
@@ -70,7 +70,7 @@ internal sealed class WriteWatch(
 
         // A single node does not renew its session. In place of renewals, it writes a command that changes nothing.
         _hasFailed = false;
-        if (isAlone())
+        if (membership.IsAlone)
             await FollowAsync(TaskCommands.EncodeProbe(), ProposalUrgency.Vital);
     }
 

@@ -1,6 +1,7 @@
 using System.Collections.Immutable;
 using XCron.Daemon.Node.Callbacks;
 using XCron.Daemon.Node.Cluster;
+using XCron.Daemon.State.Tables;
 using XCron.Proto.Cluster;
 using XCron.Raft;
 
@@ -8,7 +9,6 @@ namespace XCron.Daemon.Node.Reach;
 
 /// <summary>Finds out which nodes reach a service, and answers that question for the others. Thread-safe.</summary>
 /// <param name="self">This node.</param>
-/// <param name="others">The other members that are alive.</param>
 /// <param name="dialer">Asks them.</param>
 /// <param name="secrets">Those of the cluster.</param>
 /// <param name="probe">See <see cref="CallbackSender.ProbeAsync"/>.</param>
@@ -16,7 +16,8 @@ namespace XCron.Daemon.Node.Reach;
 /// <param name="time">The clock.</param>
 internal sealed class Probes(
     NodeId self,
-    Func<IEnumerable<Member>> others,
+    IRaftAccess raft,
+    ITaskReader tasks,
     IPeerDialer dialer,
     SharedSecrets secrets,
     Func<Service, TimeSpan, CancellationToken, Task<string?>> probe,
@@ -47,7 +48,7 @@ internal sealed class Probes(
             UsesToken = service.UsesToken,
             HasFailed = hasFailed,
         };
-        Member[] members = [.. others()];
+        Member[] members = [.. LiveOthers()];
         var errors = await Task.WhenAll(members.Select(member => AskAsync(member, request, stopping))
             .Append(ProbeAsync(service, hasFailed ? Limit / 5 : Limit, stopping)));
         var nodes = members.Select(static member => member.Id).Append(self).Zip(errors);
@@ -80,6 +81,9 @@ internal sealed class Probes(
             ReachedForOther?.Invoke(service);
         return error is null ? new ProbeReply() : new ProbeReply { Error = error };
     }
+
+    private IEnumerable<Member> LiveOthers() =>
+        raft.Membership.Members.Where(member => member.Id != self && tasks.Ownership.Find(member.Id) is not null);
 
     private async Task<string?> ProbeAsync(Service service, TimeSpan limit, CancellationToken stopping)
     {
