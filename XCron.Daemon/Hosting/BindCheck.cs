@@ -10,7 +10,6 @@ namespace XCron.Daemon.Hosting;
 /// Notices that this node does not listen at the address that the other nodes use for it. That is no error, because a
 /// proxy may forward the connections. So the node warns, and adds the cause to its reason until it is ready.
 /// </summary>
-/// <param name="bind">The setting.</param>
 /// <param name="self">This node's address, as its peers use it.</param>
 /// <param name="machine">The addresses of this machine.</param>
 internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAddress> machine)
@@ -27,7 +26,7 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
     public string? FindFaultWithoutLookup() =>
         IPEndPoint.TryParse(self, out var own) ? FindFault([own.Address]) : null;
 
-    /// <summary>Looks at least once, and until the node is ready, because its name may not exist at first.</summary>
+    /// <summary>Checks at least once, and until the node is ready, because its name may not exist at first.</summary>
     public async Task RunAsync(
         NameLookups names, Func<bool> isReady, TimeProvider time, ILogger logger, CancellationToken stopping)
     {

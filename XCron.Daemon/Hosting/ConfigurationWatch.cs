@@ -5,14 +5,14 @@ using XCron.Daemon.Node.Diagnostics;
 namespace XCron.Daemon.Hosting;
 
 /// <summary>
-/// Lets a <see cref="Configuration.Reloader"/> look at the file regularly, and on SIGHUP. It lives as long as the
+/// Lets a <see cref="Configuration.Reloader"/> check the file regularly, and on SIGHUP. It lives as long as the
 /// process, so that SIGHUP never ends a node, and a node that starts again in this process keeps its latest keys.
 /// </summary>
 internal sealed partial class ConfigurationWatch : IDisposable
 {
     private const int HangUp = 1;
 
-    /// <summary>A change is applied at the second look that finds it.</summary>
+    /// <summary>A change is applied at the second check that finds it.</summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
 
     private readonly SemaphoreSlim _asked = new(0);
@@ -82,7 +82,7 @@ internal sealed partial class ConfigurationWatch : IDisposable
                 var isAsked = await _asked.WaitAsync(Interval, stopping);
                 if (isAsked)
                     onSignal();
-                Reloader.Look(isAsked, apply, logger);
+                Reloader.Check(isAsked, apply, logger);
             }
             catch (OperationCanceledException) when (stopping.IsCancellationRequested)
             {

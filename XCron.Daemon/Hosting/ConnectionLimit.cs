@@ -30,7 +30,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     private readonly LogThrottle _warnings = new(time);
 
     // How many more connections are accepted to get an error response. Further ones are closed without a response.
-    private readonly int _told = most / 8;
+    private readonly int _maxRefused = most / 8;
 
     // Set by the stop, and read by each request.
     private volatile bool _endsKeepAlive;
@@ -42,7 +42,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     public int Most => most;
 
     /// <summary>The highest number of accepted connections, including those that are being closed.</summary>
-    public int MostAccepted => most + _told + 16;
+    public int MostAccepted => most + _maxRefused + 16;
 
     public int Open
     {
@@ -59,7 +59,6 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     public void Watch(ListenOptions listen) => listen.Use(next => connection => ServeAsync(connection, next));
 
     /// <summary>Tracks which connections are busy. Map this first, because it must see every request.</summary>
-    /// <param name="app">The server.</param>
     /// <param name="refuse">Responds to a request on a refused connection.</param>
     public static void Map(IApplicationBuilder app, RequestDelegate refuse) =>
         app.Use(next => context => context.Features.Get<Connection>() switch
@@ -90,7 +89,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     public async Task ServeAsync(ConnectionContext context, ConnectionDelegate next)
     {
         // In a burst of new connections none of them is idle yet, but many soon are.
-        if (!HasPlace())
+        if (!HasSlot())
             await Task.Delay(LeastIdle, time);
         var connection = new Connection(this, context, time);
         if (!TryEnter(connection))
@@ -127,7 +126,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
             return [.. _open];
     }
 
-    private bool HasPlace()
+    private bool HasSlot()
     {
         lock (_gate)
             return _open.Count < most || _open.Any(static connection => connection.IdleFor >= LeastIdle);
@@ -145,7 +144,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
             if (_open.Count >= most)
                 another = TakeLongestIdle(); // some were accepted only to be refused
             connection.IsRefused = _open.Count >= most && idle is null;
-            isLetIn = !connection.IsRefused || _open.Count < most + _told;
+            isLetIn = !connection.IsRefused || _open.Count < most + _maxRefused;
             if (isLetIn)
                 _open.Add(connection);
             count = _open.Count;
@@ -263,7 +262,7 @@ internal sealed class BoundedListeners(SocketTransportFactory sockets, IEnumerab
 
     private sealed class Listener(IConnectionListener inner, int most) : IConnectionListener
     {
-        private readonly SemaphoreSlim _places = new(most);
+        private readonly SemaphoreSlim _slots = new(most);
         private readonly CancellationTokenSource _unbound = new();
 
         public EndPoint EndPoint => inner.EndPoint;
@@ -272,7 +271,7 @@ internal sealed class BoundedListeners(SocketTransportFactory sockets, IEnumerab
         {
             try
             {
-                await _places.WaitAsync(_unbound.Token);
+                await _slots.WaitAsync(_unbound.Token);
             }
             catch (OperationCanceledException)
             {
@@ -282,7 +281,7 @@ internal sealed class BoundedListeners(SocketTransportFactory sockets, IEnumerab
             try
             {
                 var accepted = await inner.AcceptAsync(cancellationToken);
-                return accepted is null ? null : new Accepted(accepted, _places);
+                return accepted is null ? null : new Accepted(accepted, _slots);
             }
             catch (OutOfMemoryException failure)
             {
@@ -301,8 +300,8 @@ internal sealed class BoundedListeners(SocketTransportFactory sockets, IEnumerab
         public ValueTask DisposeAsync() => inner.DisposeAsync();
     }
 
-    /// <summary>An accepted connection. It releases its place when its socket is closed.</summary>
-    private sealed class Accepted(ConnectionContext inner, SemaphoreSlim places) : ConnectionContext
+    /// <summary>An accepted connection. It releases its slot when its socket is closed.</summary>
+    private sealed class Accepted(ConnectionContext inner, SemaphoreSlim slots) : ConnectionContext
     {
         public override string ConnectionId
         {
@@ -348,7 +347,7 @@ internal sealed class BoundedListeners(SocketTransportFactory sockets, IEnumerab
         {
             await inner.DisposeAsync();
             await base.DisposeAsync();
-            places.Release();
+            slots.Release();
         }
     }
 }

@@ -24,7 +24,6 @@ internal static class Daemon
     private const PosixSignal FileTooLarge = (PosixSignal)25;
 
     /// <summary>Runs the daemon. A node that has set its directory aside starts again as a new one.</summary>
-    /// <param name="run">The configuration.</param>
     /// <param name="stop">Does what SIGTERM does.</param>
     public static async Task<int> RunAsync(ConfigurationOutcome.Run run, CancellationToken stop)
     {

@@ -25,7 +25,6 @@ internal static class DaemonHost
 
     private static readonly TimeSpan StopLimit = TimeSpan.FromSeconds(5);
 
-    /// <param name="options">The configuration.</param>
     /// <param name="isDamaged">Opens only monitor_port, so that /readyz can say what the node is waiting for.</param>
     public static WebApplication Build(XCronOptions options, bool isDamaged = false)
     {

@@ -68,7 +68,6 @@ internal static class MeterWiring
     /// Adds the counters of the whole cluster. A node that is behind leaves them out. Otherwise they would fall at its
     /// start and rise while it catches up, and monitoring would take old events for new ones.
     /// </summary>
-    /// <param name="metrics">Gets the counters.</param>
     /// <param name="current">Returns null while this node is behind.</param>
     public static void Observe(DaemonMetrics metrics, Func<StateCounters?> current)
     {

@@ -40,7 +40,7 @@ internal static class RecoverCommand
                 return NotDone;
             }
 
-            return Tell(CarryOut(recovery, recover), recover, output, errors);
+            return Report(CarryOut(recovery, recover), recover, output, errors);
         }
         catch (IOException failure)
         {
@@ -77,7 +77,7 @@ internal static class RecoverCommand
             _ => throw new UnreachableException($"No action: {recover.Ask.Action}."),
         };
 
-    private static int Tell(
+    private static int Report(
         RecoveryOutcome outcome, ConfigurationOutcome.Recover recover, TextWriter output, TextWriter errors)
     {
         switch (outcome)

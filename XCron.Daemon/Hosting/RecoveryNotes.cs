@@ -23,7 +23,6 @@ internal sealed class RecoveryNotes(string directory)
 
     /// <param name="host">The address of this node.</param>
     /// <param name="note">The options of the command.</param>
-    /// <param name="time">The clock.</param>
     public void Add(string host, string note, TimeProvider time)
     {
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();

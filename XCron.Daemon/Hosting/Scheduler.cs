@@ -97,7 +97,7 @@ internal sealed class Scheduler : IAsyncDisposable
         {
             IsOn = options.Get(Settings.HandOver),
         };
-        _firingOptions.Sender.ConnectsSlowly = _handover.Doubt;
+        _firingOptions.Sender.ConnectsSlowly = _handover.SuspectServiceOf;
 
         // These two compare the clocks as they are, also while a jump is not accepted yet. So a node with a wrong clock
         // gives its tasks to others before it believes that clock.
@@ -162,7 +162,7 @@ internal sealed class Scheduler : IAsyncDisposable
         Status = StatusOf(null);
         _outages = new OutageWatch(_state, _replica, _clusterView, _time.Settled, _time)
         {
-            Self = Session.Node, Look = around.PollInterval,
+            Self = Session.Node, Interval = around.PollInterval,
         };
         Connect();
     }
@@ -281,7 +281,7 @@ internal sealed class Scheduler : IAsyncDisposable
     /// </summary>
     /// <param name="delay">The API works at least this long, within drain_timeout.</param>
     /// <param name="closeApi">Takes no more requests, and waits for those that have begun.</param>
-    /// <param name="atOnce">Stops waiting.</param>
+    /// <param name="atOnce">Cancel it to stop without waiting any longer.</param>
     public async Task StopAsync(TimeSpan delay, Func<CancellationToken, Task> closeApi, CancellationToken atOnce)
     {
         var start = _time.GetTimestamp();
@@ -357,7 +357,7 @@ internal sealed class Scheduler : IAsyncDisposable
         await _version.Settled;
     }
 
-    /// <summary>Not 1040, which tells the client of a create that the task exists.</summary>
+    /// <summary>The code must not be 1040: to the client of a create, that code means that the task exists.</summary>
     private ApiError? RefuseUndecided() => _raft.WhyUndecided is { } why
         ? new ApiError(ApiCode.NoLeader, $"{why}. Nothing was written", ApiReason.NotWritten)
         : null;

@@ -9,8 +9,7 @@ namespace XCron.Daemon.Hosting;
 /// down. For one thread at a time.
 /// </summary>
 /// <param name="sender">The issuer is reached with the proxy and the authority of callbacks.</param>
-/// <param name="time">The clock.</param>
-/// <param name="logger">Is told when the issuer fails.</param>
+/// <param name="logger">Gets the failures of the issuer.</param>
 internal sealed class SignInSetup(SenderOptions sender, TimeProvider time, ILogger logger) : IDisposable
 {
     private const int MaxDocumentBytes = 1024 * 1024;

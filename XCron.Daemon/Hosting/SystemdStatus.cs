@@ -4,7 +4,7 @@ using Microsoft.Extensions.Hosting.Systemd;
 namespace XCron.Daemon.Hosting;
 
 /// <summary>
-/// Tells systemd what /readyz says, so that "systemctl restart" returns when the next node may be restarted. It lives
+/// Passes the answer of /readyz to systemd, so that "systemctl restart" returns when the next node may be restarted. It lives
 /// as long as the process, and does nothing without a unit of Type=notify.
 /// </summary>
 internal sealed class SystemdStatus : IAsyncDisposable
@@ -40,16 +40,16 @@ internal sealed class SystemdStatus : IAsyncDisposable
     {
         var start = time.GetTimestamp();
         var hasStarted = false;
-        var told = "";
+        var reported = "";
         while (true)
         {
             var reason = _reasonNotReady();
             var status = reason is null ? "ready" : $"not ready: {reason.ReplaceLineEndings(" ")}";
             try
             {
-                if (status != told)
+                if (status != reported)
                     systemd.Notify(new ServiceState($"STATUS={status}"));
-                told = status;
+                reported = status;
                 if (!hasStarted && (reason is null || time.GetElapsedTime(start) > MaxStartTime))
                 {
                     systemd.Notify(ServiceState.Ready);

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Hosting;
 
 /// <summary>
 /// Keeps the tasks within the available memory: logs a warning, removes finished tasks early, and refuses new tasks.
-/// Every member holds all tasks, so the lowest limit in the cluster applies. The members tell each other their limits.
+/// Every member holds all tasks, so the lowest limit in the cluster applies. Renewals carry the limit of each member.
 /// </summary>
 internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimeProvider time, ILogger logger)
 {
@@ -31,13 +31,13 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
     /// <summary>
     /// Finding tasks to remove means reading all tasks. The pause after that is this many times as long.
     /// </summary>
-    private const int PauseAfterLook = 4;
+    private const int PauseAfterCheck = 4;
 
     private readonly Limit _own = own;
 
     // Written by the loop, read by requests and metrics.
     private volatile Limit _limit = own;
-    private double _told;
+    private double _loggedLevel;
 
     public long LimitBytes => _limit.Bytes;
 
@@ -76,8 +76,8 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
             while (true)
             {
                 var start = time.GetTimestamp();
-                await LookAsync(sweep, others(), stopping);
-                var pause = time.GetElapsedTime(start) * PauseAfterLook;
+                await CheckAsync(sweep, others(), stopping);
+                var pause = time.GetElapsedTime(start) * PauseAfterCheck;
                 await Task.Delay(pause > interval ? pause : interval, time, stopping);
             }
         }
@@ -87,10 +87,10 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
         }
     }
 
-    public async Task LookAsync(EarlySweep sweep, IEnumerable<Limit> others, CancellationToken stopping)
+    public async Task CheckAsync(EarlySweep sweep, IEnumerable<Limit> others, CancellationToken stopping)
     {
         _limit = others.Append(_own).MinBy(static limit => limit.Bytes)!;
-        Tell();
+        LogLevelOfUse();
         var used = tasks.TaskBytes;
         if (used <= _limit.Bytes * SweepsAt || !HasFinished(tasks.Counters))
             return;
@@ -102,20 +102,20 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
     private static bool HasFinished(StateCounters counters) =>
         counters.Completed + counters.Failed + counters.Expired > 0;
 
-    private void Tell()
+    private void LogLevelOfUse()
     {
         var share = (double)tasks.TaskBytes / _limit.Bytes;
         var reached = share >= 1 ? 1 : share >= WarnsAt ? WarnsAt : 0;
-        if (reached == _told || (reached < _told && share > _told - Ease))
+        if (reached == _loggedLevel || (reached < _loggedLevel && share > _loggedLevel - Ease))
             return;
 
         if (reached == 1)
             logger.TaskMemoryFull(_limit.Bytes, _limit.Member);
-        else if (reached > _told)
+        else if (reached > _loggedLevel)
             logger.TaskMemoryLow(share, _limit.Bytes, _limit.Member);
         else
             logger.TaskMemoryFree(share);
-        _told = reached;
+        _loggedLevel = reached;
     }
 
     /// <summary>How much memory tasks may use on one member.</summary>

@@ -55,7 +55,7 @@ internal static class TlsListeners
             input.AdvanceTo(first.Buffer.Start);
             if (isPlain)
             {
-                tls.TellOfPlaintext(connection.RemoteEndPoint);
+                tls.ReportPlaintext(connection.RemoteEndPoint);
                 limit.CancelAfter(RefusalLimit);
                 await RefuseAsync(connection.Transport, limit.Token);
             }

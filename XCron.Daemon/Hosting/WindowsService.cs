@@ -13,7 +13,7 @@ namespace XCron.Daemon.Hosting;
 [SupportedOSPlatform("windows")]
 internal sealed class WindowsService(Func<CancellationToken, Task<int>> run) : ServiceBase
 {
-    /// <summary>How often Windows is told that the stop goes on.</summary>
+    /// <summary>How often the service reports to Windows that the stop goes on.</summary>
     private static readonly TimeSpan Beat = TimeSpan.FromSeconds(2);
 
     private readonly CancellationTokenSource _stop = new();

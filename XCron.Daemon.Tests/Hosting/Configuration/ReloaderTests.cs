@@ -186,6 +186,6 @@ internal sealed class ReloaderTests : IDisposable
     private void Look(int times = 1)
     {
         for (var look = 0; look < times; look++)
-            _reloader.Look(isAsked: false, _applied.Add, new Listener<Reloader>(_log));
+            _reloader.Check(isAsked: false, _applied.Add, new Listener<Reloader>(_log));
     }
 }

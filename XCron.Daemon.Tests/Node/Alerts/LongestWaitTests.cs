@@ -15,8 +15,8 @@ internal sealed class LongestWaitTests
         var (random, wait) = (new Random(seed), new LongestWait());
         List<(long DueMs, long FreeMs)> runs = [];
         var (emptyMs, hasMissed) = (StartMs, false);
-        wait.Look(0, StartMs - LookMs);
-        wait.Look(0, StartMs);
+        wait.Measure(0, StartMs - LookMs);
+        wait.Measure(0, StartMs);
 
         for (var nowMs = StartMs + LookMs; nowMs < StartMs + HourMs; nowMs += LookMs)
         {
@@ -27,7 +27,7 @@ internal sealed class LongestWaitTests
             hasMissed = !hasMissed && random.Next(10) == 0;
             var overdueMs = hasMissed || runs.Count == 0 ? 0 : nowMs - runs.Min(static run => run.DueMs);
 
-            var waitMs = wait.Look(overdueMs, nowMs);
+            var waitMs = wait.Measure(overdueMs, nowMs);
 
             var trueMs = overdueMs == 0 ? 0 : nowMs - runs.Min(static run => run.FreeMs);
             Assert.That(waitMs, Is.InRange(trueMs, nowMs - emptyMs + LookMs), $"at {nowMs - StartMs} ms");
@@ -38,11 +38,11 @@ internal sealed class LongestWaitTests
     public void A_wait_counts_after_the_clock_was_set_back()
     {
         var wait = new LongestWait();
-        wait.Look(0, StartMs + HourMs);
-        wait.Look(0, StartMs + HourMs + LookMs);
+        wait.Measure(0, StartMs + HourMs);
+        wait.Measure(0, StartMs + HourMs + LookMs);
 
-        wait.Look(0, StartMs);
+        wait.Measure(0, StartMs);
 
-        Assert.That(wait.Look(70_000, StartMs + 70_000), Is.EqualTo(70_000));
+        Assert.That(wait.Measure(70_000, StartMs + 70_000), Is.EqualTo(70_000));
     }
 }

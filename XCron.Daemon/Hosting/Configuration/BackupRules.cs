@@ -4,7 +4,7 @@ using static XCron.Daemon.Hosting.Configuration.Settings;
 
 namespace XCron.Daemon.Hosting.Configuration;
 
-/// <summary>What the place for backups needs. The store itself is not asked: a node must start without it.</summary>
+/// <summary>Checks the settings of [backup]. It does not call the store: a node must start without it.</summary>
 internal static class BackupRules
 {
     public static BackupOptions Read(ConfigurationValues values, ProcessEnvironment environment) => new()

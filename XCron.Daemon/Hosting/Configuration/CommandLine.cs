@@ -117,7 +117,6 @@ internal enum CommandLineAsk
 }
 
 /// <summary>What "xcron_server recover" should do with a data directory.</summary>
-/// <param name="Action">The action.</param>
 /// <param name="CutsDamage">Whether forcing a new cluster may drop the data after damage.</param>
 /// <param name="IsConfirmed">Whether to do it; otherwise the command only shows what it would do.</param>
 internal sealed record RecoverAsk(RecoverAction Action, bool CutsDamage, bool IsConfirmed)

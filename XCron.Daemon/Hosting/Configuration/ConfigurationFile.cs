@@ -35,7 +35,6 @@ internal sealed record ConfigurationFile(string? Name, string Text = "", string?
     }
 
     /// <param name="environment">Has the working directory.</param>
-    /// <param name="name">The path.</param>
     /// <param name="namedBy">Where the path was given. Null if the file may be missing.</param>
     public static ConfigurationFile Read(ProcessEnvironment environment, string name, string? namedBy)
     {

@@ -51,7 +51,7 @@ internal sealed partial record FileDescriptors(long Limit, int InUse)
     }
 
     /// <summary>
-    /// Returns how many are open now; null if the system does not tell, or if none is left to read the directory with.
+    /// Returns how many are open now; null if the system does not say, or if none is left to read the directory with.
     /// </summary>
     public static int? CountOpen()
     {

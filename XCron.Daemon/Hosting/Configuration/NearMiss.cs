@@ -9,10 +9,10 @@ internal static class NearMiss
     public static ConfigurationKey? Find(string path)
     {
         var written = Normalize(path);
-        var inPlace = Nearest(Settings.All, key => key.Path, written);
+        var byPath = Nearest(Settings.All, key => key.Path, written);
 
         // The key may be in the wrong [section], or in none. Then compare only the last part.
-        return inPlace ?? Nearest(Settings.All, key => key.Name, written[(written.LastIndexOf('.') + 1)..]);
+        return byPath ?? Nearest(Settings.All, key => key.Name, written[(written.LastIndexOf('.') + 1)..]);
     }
 
     /// <summary>Returns the candidate most similar to the given text, or null if none is similar.</summary>

@@ -7,12 +7,12 @@ namespace XCron.Daemon.Hosting.Configuration;
 /// Compared with that configuration, the file is in one of these states:
 /// <list type="bullet">
 /// <item>the same: nothing happens;</item>
-/// <item>changing, if it differs from the last look: somebody may still be writing it, so it is left alone;</item>
+/// <item>changing, if it differs from the last check: somebody may still be writing it, so it is left alone;</item>
 /// <item>changed and right: it is applied, and then it is the same;</item>
-/// <item>changed and wrong: the log says so once. Each look tries it again, because the cause can be outside the file,
+/// <item>changed and wrong: the log says so once. Each check tries it again, because the cause can be outside the file,
 /// such as a certificate that is missing.</item>
 /// </list>
-/// One thread at a time may look.
+/// One thread at a time may check.
 /// </summary>
 internal sealed class Reloader(ConfigurationOutcome.Run started)
 {
@@ -29,8 +29,7 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
 
     /// <param name="isAsked">Reloads at once and logs the result, even if nothing has changed.</param>
     /// <param name="apply">Gives the new options to the parts of the node.</param>
-    /// <param name="logger">Is told the result.</param>
-    public void Look(bool isAsked, Action<XCronOptions> apply, ILogger logger)
+    public void Check(bool isAsked, Action<XCronOptions> apply, ILogger logger)
     {
         var before = _seen;
         _seen = new Files(

@@ -12,7 +12,7 @@ namespace XCron.Daemon.Hosting.Configuration;
 /// <param name="Path">The name, such as "http_port" or "peer.self". It may not be a valid key.</param>
 /// <param name="Value">The value as it was written.</param>
 /// <param name="Origin">The source of the setting.</param>
-/// <param name="Where">The place for messages, such as "xcron.toml:12", "environment XCRON_HTTP_PORT" or "option
+/// <param name="Where">The source for messages, such as "xcron.toml:12", "environment XCRON_HTTP_PORT" or "option
 /// --http_port".</param>
 internal sealed record Setting(string Path, RawValue Value, SettingOrigin Origin, string Where)
 {

@@ -33,7 +33,6 @@ internal static partial class AlertFormat
     private static readonly JsonWriterOptions Json = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
 
     /// <param name="to">The address of the receiver.</param>
-    /// <param name="message">The message.</param>
     /// <param name="id">The same for each attempt at one message.</param>
     /// <param name="now">The current time, for signatures that are valid for an hour.</param>
     public static Notice Write(AlertAddress to, AlertMessage message, string id, DateTimeOffset now) =>

@@ -38,13 +38,9 @@ internal sealed class AlertLoop
     private long _arrived;
     private long _failed;
 
-    /// <param name="tasks">The state.</param>
     /// <param name="replica">Writes incidents and sent messages to the log.</param>
-    /// <param name="self">This process.</param>
     /// <param name="options">The addresses, and when runs are late.</param>
     /// <param name="send">Sends messages with the same rules as callbacks.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="logger">Where traces go.</param>
     public AlertLoop(
         ITaskReader tasks,
         IReplica replica,

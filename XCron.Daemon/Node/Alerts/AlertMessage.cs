@@ -22,14 +22,14 @@ internal sealed class AlertMessage
 
     private readonly AlertOptions _options;
     private readonly ITaskReader? _tasks;
-    private readonly long _told;
+    private readonly long _received;
     private readonly long _nowMs;
     private readonly NamePrefix? _team;
     private readonly Dictionary<Incident, FamilyNews> _families = [];
     private readonly Dictionary<Incident, TaskAlert> _details = new(ReferenceEqualityComparer.Instance);
 
     private AlertMessage(
-        AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long told, long upTo,
+        AlertOptions options, ITaskReader? tasks, IReadOnlyList<Incident> incidents, long received, long upTo,
         long nowMs = 0, NamePrefix? team = null, IEnumerable<Incident>? all = null)
     {
         _nowMs = nowMs;
@@ -38,14 +38,14 @@ internal sealed class AlertMessage
         _families = FamilyNews.Of(AllIncidents, tasks);
         _options = options;
         _tasks = tasks;
-        _told = told;
+        _received = received;
         Incidents = incidents;
         Count = incidents.Count;
         UpTo = upTo;
         Lines = [.. incidents.Index().GroupBy(one => CauseOf(one.Item, one.Index), static one => one.Item)
             .Select(same =>
                 same.Key is FamilyNews news && same.Count() > 1 ? LineOf(news, [.. same]) : LineOf([.. same]))];
-        Summary = SummaryOf(incidents, told);
+        Summary = SummaryOf(incidents, received);
     }
 
     private AlertMessage(AlertOptions options)
@@ -59,7 +59,6 @@ internal sealed class AlertMessage
 
     public Language Language => _options.Language;
 
-    /// <summary>A short summary.</summary>
     public string Summary { get; private init; }
 
     /// <summary>The summary with the name of the cluster.</summary>
@@ -82,29 +81,26 @@ internal sealed class AlertMessage
     /// <summary>
     /// Creates a message with all events that an address has not received yet. Null if there are none.
     /// </summary>
-    /// <param name="state">The incidents.</param>
-    /// <param name="told">The last event that the address has received. Null for a new address, which receives all
+    /// <param name="received">The last event that the address has received. Null for a new address, which receives all
     /// current incidents.</param>
-    /// <param name="options">The options of alerts.</param>
     /// <param name="tasks">Has the details of the tasks. Null for a message without them.</param>
     /// <param name="nowMs">Up to when the details count the times that wait.</param>
     /// <param name="team">The prefix of the address. The details name no task outside it.</param>
     public static AlertMessage? Compose(
-        AlertState state, long? told, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0,
+        AlertState state, long? received, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0,
         NamePrefix? team = null)
     {
         // Long lists are cut, so nodes come first, then outstanding times, and then failures, those of orders last.
         var news = state.Incidents
-            .Where(incident => told is null ? incident.Closed == 0 : incident.LastNews() > told)
+            .Where(incident => received is null ? incident.Closed == 0 : incident.LastNews() > received)
             .OrderBy(static incident =>
                 (IsOver(incident), incident.IsOfTask(), incident.Kind == IncidentKind.TaskFailing, incident.Final))
             .ToArray();
         return news.Length == 0
             ? null
-            : new AlertMessage(options, tasks, news, told ?? 0, state.News, nowMs, team, state.Incidents);
+            : new AlertMessage(options, tasks, news, received ?? 0, state.News, nowMs, team, state.Incidents);
     }
 
-    /// <summary>A test message.</summary>
     public static AlertMessage Test(AlertOptions options) => new(options);
 
     /// <summary>The page of the console about an incident. Null without a console_url.</summary>
@@ -132,7 +128,7 @@ internal sealed class AlertMessage
     /// <summary>The words for one incident.</summary>
     public Message MessageOf(Incident incident, string[]? waiters = null) => incident switch
     {
-        _ when DetailsOf(incident) is { } task => task.ToMessage(isNew: incident.Opened > _told, waiters ?? []),
+        _ when DetailsOf(incident) is { } task => task.ToMessage(isNew: incident.Opened > _received, waiters ?? []),
         { Kind: IncidentKind.MoreFailing } => AlertMessages.OfFurtherTasks(incident.Outstanding, incident.Count),
         _ when IsOver(incident) =>
             AlertMessages.OfEnd(incident.ToFinding(), incident.Detail == NodeDetector.Removed, _options.Zone),
@@ -140,7 +136,7 @@ internal sealed class AlertMessage
     };
 
     /// <summary>Whether the address has received this open incident before.</summary>
-    public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _told;
+    public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _received;
 
     /// <summary>Whether the incident has ended and this has to be reported.</summary>
     public static bool IsOver(Incident incident) => incident.Closed > incident.Opened;
@@ -159,8 +155,8 @@ internal sealed class AlertMessage
         var refused = Say(AlertMessages.Refused);
         return
         [
-            new(_options, null, [.. listed], _told, UpTo) { Summary = Summary, Count = Count },
-            new(_options, null, [], _told, UpTo) { Summary = refused, Count = Count },
+            new(_options, null, [.. listed], _received, UpTo) { Summary = Summary, Count = Count },
+            new(_options, null, [], _received, UpTo) { Summary = refused, Count = Count },
         ];
     }
 
@@ -178,10 +174,10 @@ internal sealed class AlertMessage
     private string? LinkTo(string page) =>
         _options.ConsoleUrl.Length == 0 ? null : $"{_options.ConsoleUrl.TrimEnd('/')}/{page}";
 
-    private string SummaryOf(IReadOnlyList<Incident> incidents, long told)
+    private string SummaryOf(IReadOnlyList<Incident> incidents, long received)
     {
         var tasks = incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing).ToArray();
-        var opened = tasks.Where(incident => incident.Opened > told)
+        var opened = tasks.Where(incident => incident.Opened > received)
             .ToLookup(incident => DetailsOf(incident)!.Own.Cause == RunCauses.Retrying);
         var recovered = tasks.Where(IsOver).ToLookup(static incident => incident.Dismissed);
         var owing = incidents.Where(static incident => incident.Kind == IncidentKind.RunsOutstanding).ToLookup(IsOver);
@@ -208,10 +204,10 @@ internal sealed class AlertMessage
     }
 
     /// <summary>The same for all open incidents that one run causes, and for the same news of one family.</summary>
-    private object CauseOf(Incident incident, int place) => (object?)_families.GetValueOrDefault(incident)
+    private object CauseOf(Incident incident, int index) => (object?)_families.GetValueOrDefault(incident)
         ?? (!IsOver(incident) && DetailsOf(incident)?.Run is { } run
             ? $"{run.TaskId} {run.Name} {run.ScheduledTime.UnixMs}"
-            : $"{place}");
+            : $"{index}");
 
     private AlertLine LineOf(FamilyNews news, Incident[] same)
     {

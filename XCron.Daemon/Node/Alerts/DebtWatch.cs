@@ -62,7 +62,7 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
         var due = _schedules.FindDueTimes(task, tasks.Calendars);
         watch.Owed = DebtPlanner.Name(task, due, nowMs);
 
-        // Without the time zone, this node knows only the next due time, and looks again later.
+        // Without the time zone, this node knows only the next due time, and checks again later.
         watch.NextOwedMs = due is null ? 0 : due.NextAfter(nowMs) is not 0 and var nextMs ? nextMs : UnixTime.LastDueMs;
         return watch;
     }

@@ -57,10 +57,10 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 
     private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
 
-    /// <summary>Waiting incidents keep their places in the table, and a failed settlement must find one.</summary>
+    /// <summary>Waiting incidents keep their entries in the table, and a failed settlement must find one.</summary>
     private const int MaxWaiting = IncidentTable.MostTasks / 2;
 
-    private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause, long Told)> _sent = [];
+    private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause, long Count)> _sent = [];
     private long? _gathersSince;
 
     /// <summary>
@@ -78,7 +78,7 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 
     public bool Delays(AlertMessage message) => message.Count < MaxWaiting && NewsOf(message).All(same =>
         same.Key is { } news && _sent.TryGetValue(news, out var last) && time.GetElapsedTime(last.SentAt) < last.Pause
-        && (news.IsOver || !Findings.IsMuchWorse(last.Told + same.Count(), last.Told)));
+        && (news.IsOver || !Findings.IsMuchWorse(last.Count + same.Count(), last.Count)));
 
     public void NoteSent(AlertMessage message)
     {
@@ -90,23 +90,23 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 
     /// <summary>
     /// For a node that gets the turn: learns the pauses from the messages in the log. The state forgets an incident
-    /// when its end has been told, so the news of further ends can come one message early.
+    /// when its end has been reported, so the news of further ends can come one message early.
     /// </summary>
     public void Recall(AlertState state, ulong address)
     {
         _sent.Clear();
         var families = FamilyNews.Of(state.Incidents, tasks);
-        var toldBefore = 0L;
+        var receivedBefore = 0L;
         foreach (var sent in state.Messages.Where(one => one.Address == address && one.Error == ""))
         {
-            var told = state.Incidents
-                .Where(one => one.Closed == 0 && one.Opened > toldBefore && one.Opened <= sent.Told);
+            var reported = state.Incidents
+                .Where(one => one.Closed == 0 && one.Opened > receivedBefore && one.Opened <= sent.Told);
 
             // A clock that was far ahead must not make the pause longer.
             var age = time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(sent.SentMs);
             if (age > -Notifier.Together && age <= 2 * Longest)
-                Note(NewsOf(told, families), time.GetTimestamp() - (long)(age.TotalSeconds * time.TimestampFrequency));
-            toldBefore = sent.Told;
+                Note(NewsOf(reported, families), time.GetTimestamp() - (long)(age.TotalSeconds * time.TimestampFrequency));
+            receivedBefore = sent.Told;
         }
     }
 
@@ -125,7 +125,7 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
         foreach (var same in news.Where(static same => same.Key is not null))
         {
             var pause = _sent.TryGetValue(same.Key!, out var last) ? last.Pause * 2 : First;
-            _sent[same.Key!] = (sentAt, pause < Longest ? pause : Longest, last.Told + same.Count());
+            _sent[same.Key!] = (sentAt, pause < Longest ? pause : Longest, last.Count + same.Count());
         }
     }
 }

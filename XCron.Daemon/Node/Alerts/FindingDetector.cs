@@ -15,11 +15,7 @@ namespace XCron.Daemon.Node.Alerts;
 /// incidents. The owner of <see cref="Notifier.Shard"/> watches the whole list. An address with a prefix has incidents
 /// of its own, its shares, and the node that sends to it watches the list of that team.
 /// </summary>
-/// <param name="tasks">The state.</param>
-/// <param name="self">This process.</param>
-/// <param name="options">The addresses.</param>
 /// <param name="problems">Those of a team, or all. One with a cause begins no incident, and ends none.</param>
-/// <param name="time">The clock.</param>
 internal sealed class FindingDetector(
     ITaskReader tasks, OwnerSession self, AlertOptions options, Func<NamePrefix?, IEnumerable<Finding>> problems,
     TimeProvider time) : IDetector
@@ -35,7 +31,7 @@ internal sealed class FindingDetector(
     private readonly ReusedResults<Audience, Finding[]> _problems = new(to => [.. problems(to.Team)], time);
     private readonly FindingSubjects _subjects = new();
 
-    // By the number of each open incident: its lowest count since it was told. A node that takes over begins again.
+    // By the number of each open incident: its lowest count since its last alert. A takeover starts the count anew.
     private Dictionary<long, long> _lowestCounts = [];
 
     public IEnumerable<Reading> Read(IReadOnlyDictionary<(IncidentKind Kind, ulong Subject), Incident> open)
@@ -90,11 +86,11 @@ internal sealed class FindingDetector(
     private IEnumerable<Reading> Read(Audience audience, IEnumerable<Incident> open)
     {
         var reported = open.ToDictionary(static incident => incident.Subject);
-        var told = reported.Values.OrderBy(static one => one.Opened)
+        var openFindings = reported.Values.OrderBy(static one => one.Opened)
             .Select(static one => (one, one.ToFinding())).ToList();
         var current = Array.FindAll(
             _problems.Find(audience), found => tasks.Version.Has(Rule.AllProblemsAlert) || AlertsIn07(found));
-        foreach (var same in current.GroupBy(found => _subjects.Of(found, current, told, audience.Share)))
+        foreach (var same in current.GroupBy(found => _subjects.Of(found, current, openFindings, audience.Share)))
         {
             var found = same.First();
             var reading = ReadingOf(found, audience.Share) with { Subject = same.Key };
@@ -115,13 +111,13 @@ internal sealed class FindingDetector(
         }
     }
 
-    /// <summary>One order that fails for days keeps its incident open. A second outage must still be told.</summary>
+    /// <summary>One order that fails for days keeps its incident open. A second outage must still be reported.</summary>
     private bool IsNews(Incident incident, Finding found)
     {
-        var told = incident.ToFinding();
-        var lowest = Math.Min(_lowestCounts[incident.Opened], Math.Min(told.Count, found.Count));
+        var reported = incident.ToFinding();
+        var lowest = Math.Min(_lowestCounts[incident.Opened], Math.Min(reported.Count, found.Count));
         _lowestCounts[incident.Opened] = lowest;
-        return Findings.IsMuchWorse(found.Count, lowest) || HasTurnedInto(told, found);
+        return Findings.IsMuchWorse(found.Count, lowest) || HasTurnedInto(reported, found);
     }
 
     private IEnumerable<Reading> EndSharesWithoutAddress(Incident[] findings)

@@ -14,8 +14,8 @@ internal sealed class FindingSubjects
     private readonly Dictionary<long, string> _patterns = [];
 
     /// <summary>Whether the problem has taken in that of an incident.</summary>
-    public static bool Includes(Finding found, Finding told) =>
-        found.Kind == told.Kind && Covers(found.Match, told.Name);
+    public static bool Includes(Finding found, Finding reported) =>
+        found.Kind == reported.Kind && Covers(found.Match, reported.Name);
 
     public void KeepOnly(IEnumerable<Incident> open)
     {
@@ -24,22 +24,21 @@ internal sealed class FindingSubjects
     }
 
     /// <summary>The subject of its incident, which may not be open yet.</summary>
-    /// <param name="found">The problem.</param>
     /// <param name="current">All problems.</param>
-    /// <param name="open">The incidents of the share, with what they have told.</param>
+    /// <param name="open">The incidents of the share, with what they have reported.</param>
     /// <param name="share">Empty unless it is the share of an address with a prefix.</param>
-    public ulong Of(Finding found, Finding[] current, List<(Incident Incident, Finding Told)> open, string share)
+    public ulong Of(Finding found, Finding[] current, List<(Incident Incident, Finding Reported)> open, string share)
     {
         var own = StoredFindings.SubjectOf(found, share);
         Incident? incident = open.Find(one => one.Incident.Subject == own).Incident
-            ?? open.Find(one => Includes(found, one.Told) || IsLeftOf(one.Incident, one.Told)).Incident;
+            ?? open.Find(one => Includes(found, one.Reported) || IsLeftOf(one.Incident, one.Reported)).Incident;
         if (incident is not null && found.Match is { } pattern)
             _patterns[incident.Opened] = pattern;
         return incident?.Subject ?? own;
 
         // While the merged item is there, a family beside it calls another endpoint.
-        bool IsLeftOf(Incident former, Finding told) => found.Kind == told.Kind
-            && (_patterns.GetValueOrDefault(former.Opened) ?? told.Match) is var merged && Covers(merged, found.Name)
+        bool IsLeftOf(Incident former, Finding reported) => found.Kind == reported.Kind
+            && (_patterns.GetValueOrDefault(former.Opened) ?? reported.Match) is var merged && Covers(merged, found.Name)
             && !Array.Exists(current, other => other.Kind == found.Kind && other.Match == merged);
     }
 

@@ -8,7 +8,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Requests heartbeat_url while the cluster can write, so that a service outside can tell people when it cannot. The
+/// Requests heartbeat_url while the cluster can write, so that a service outside can alert people when it cannot. The
 /// nodes take turns as for an alert address.
 /// </summary>
 internal sealed class Heartbeat(

@@ -50,8 +50,6 @@ internal interface INodeFigures
 }
 
 /// <summary>A member as this node sees it.</summary>
-/// <param name="Id">The node.</param>
-/// <param name="Host">Its address.</param>
 /// <param name="IsUp">Whether it was heard in the log recently.</param>
 /// <param name="LastRenewal">When it last renewed its session, if this process has read that in the log.</param>
 internal sealed record MemberHealth(NodeId Id, string Host, bool IsUp, DateTimeOffset? LastRenewal = null)

@@ -21,9 +21,9 @@ internal sealed class LongestWait
     /// <summary>Call this about once a second. Returns the wait in milliseconds.</summary>
     /// <param name="overdueMs">How long the oldest unsent run has been due.</param>
     /// <param name="nowMs">The wall clock.</param>
-    public long Look(long overdueMs, long nowMs)
+    public long Measure(long overdueMs, long nowMs)
     {
-        // One look can miss a run that is just being tried again, so two in a row must agree.
+        // One measurement can miss a run that is just being tried again, so two in a row must agree.
         var dueMs = nowMs - overdueMs;
         var oldestDueMs = Math.Min(dueMs, _formerDueMs);
         _formerDueMs = dueMs;

@@ -20,7 +20,7 @@ internal sealed class MemoryDetector(ITaskReader tasks, OwnerSession self, Func<
     /// </summary>
     private const int MaxDonePercent = 16;
 
-    /// <summary>When the use has changed by this much, the tasks are looked at again.</summary>
+    /// <summary>When the use has changed by this much, the detail is computed again.</summary>
     private const int StepPercent = 5;
 
     private const int MaxNamed = 3;

@@ -130,7 +130,7 @@ internal sealed class NodeDetector(
 
         var overdueMs = figures.OldestOverdueMs;
         var atStartMs = figures.TakeLateAtStartMs();
-        var waitMs = _longestWait.Look(overdueMs, nowMs);
+        var waitMs = _longestWait.Measure(overdueMs, nowMs);
         var late = TimeSpan.FromMilliseconds(Math.Max(overdueMs, atStartMs));
         var begins = TimeSpan.FromMilliseconds(Math.Max(waitMs, atStartMs)) > options.LateAfter;
         return Of(own, IncidentKind.RunsLate, begins, ends: late <= options.LateAfter / OnTimeShare, LateDetail(late));
@@ -158,7 +158,7 @@ internal sealed class NodeDetector(
             return Of(member, IncidentKind.MemberGone, begins: false, isBack, "");
         }
 
-        // It cannot write to the log yet. If that lasts, node_not_ready tells.
+        // A loading member cannot write to the log yet. If that lasts, status reports node_not_ready.
         if (member.IsLoading)
         {
             silence.NoteHeard();

@@ -47,8 +47,8 @@ internal sealed class Notifier(
     private TimeSpan _wait;
     private (long News, long Since)? _toSkip;
 
-    // The first message that the address has refused since it received the event Told.
-    private (long? Told, AlertMessage Message)? _refused;
+    // The first message that the address has refused, and the last event that it had received then.
+    private (long? Received, AlertMessage Message)? _refused;
 
     // The result of the last message, until it is in the log. No other message is sent before that.
     private RecordAlert? _unrecorded;
@@ -96,15 +96,15 @@ internal sealed class Notifier(
             return;
         }
 
-        var told = ToldOf(state);
-        if (AlertMessage.Compose(state, told, options) is not { } waiting)
+        var received = LastReceivedOf(state);
+        if (AlertMessage.Compose(state, received, options) is not { } waiting)
         {
             _newsSince = null;
 
             // A failure ends too if its message is no longer needed.
-            if (told is null || AlertTurns.LastFailure(to.Hash, state) is not null)
-                await RecordAsync(RecordOf(told ?? state.News));
-            else if (told < state.News)
+            if (received is null || AlertTurns.LastFailure(to.Hash, state) is not null)
+                await RecordAsync(RecordOf(received ?? state.News));
+            else if (received < state.News)
                 await SkipAsync(state.News);
             return;
         }
@@ -113,7 +113,7 @@ internal sealed class Notifier(
         var pause = AlertTurns.LastFailure(to.Hash, state) is { } failure
             ? TimeSpan.FromMilliseconds(failure.WaitMs)
             : Together;
-        var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, told ?? 0) > pause;
+        var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, received ?? 0) > pause;
         if (!isTime || IsWaiting() || IsFeishuBusy() || IsRobotBusy())
             return;
         if (IsForPeople && (_families.Delays(waiting) || _families.Gathers(waiting)))
@@ -124,8 +124,8 @@ internal sealed class Notifier(
             return;
         state = ReadState();
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        if (AlertMessage.Compose(state, ToldOf(state), options, tasks, nowMs, to.Tasks) is { } message)
-            await TellAsync(message, ToldOf(state), stopping);
+        if (AlertMessage.Compose(state, LastReceivedOf(state), options, tasks, nowMs, to.Tasks) is { } message)
+            await DeliverAsync(message, LastReceivedOf(state), stopping);
     }
 
     /// <summary>
@@ -173,14 +173,14 @@ internal sealed class Notifier(
     /// events get a message of their own. If the address refuses these too, it is broken, and nothing is given up.
     /// </summary>
     private async Task<(AlertMessage Sent, CallbackAnswer Answer)> OfferAsync(
-        AlertMessage message, long? told, CancellationToken stopping)
+        AlertMessage message, long? received, CancellationToken stopping)
     {
         var answer = await send(message, IdOf(message), stopping);
         if (!IsRefusal(answer))
             return (message, answer);
-        if (_refused is not { } first || first.Told != told)
+        if (_refused is not { } first || first.Received != received)
         {
-            _refused = (told, message);
+            _refused = (received, message);
             return (message, answer);
         }
 
@@ -204,9 +204,9 @@ internal sealed class Notifier(
         answer is { IsOk: false, HttpStatus: (>= 200 and < 300) or (>= 400 and < 500 and not (408 or 429)) }
             or { IsOk: false, HttpStatus: 0, IsFinal: true };
 
-    private async Task TellAsync(AlertMessage news, long? told, CancellationToken stopping)
+    private async Task DeliverAsync(AlertMessage news, long? received, CancellationToken stopping)
     {
-        var (message, answer) = await OfferAsync(news, told, stopping);
+        var (message, answer) = await OfferAsync(news, received, stopping);
         if (answer.IsCutOff)
             return;
         var record = RecordOf(answer.IsOk ? message.UpTo : 0);
@@ -243,10 +243,10 @@ internal sealed class Notifier(
     /// The time since the oldest event or the last message, whichever is later. This includes the time in which other
     /// nodes had the turn, so restarts do not postpone a message. The node's own timer is for clocks that are behind.
     /// </summary>
-    private TimeSpan WaitedByLog(AlertState state, AlertMessage message, long told)
+    private TimeSpan WaitedByLog(AlertState state, AlertMessage message, long received)
     {
         var eventMs = message.Incidents.Min(incident =>
-            incident.Opened > told ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
+            incident.Opened > received ? incident.BeganMs : Math.Max(incident.EndedMs, incident.RenewedMs));
         var sentMs = state.Messages.LastOrDefault(sent => sent.Address == to.Hash)?.SentMs ?? 0;
         return TimeSpan.FromMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds() - Math.Max(eventMs, sentMs));
     }
@@ -278,11 +278,11 @@ internal sealed class Notifier(
         return IsForPeople && sharing.Length > 1 && sharing[turn % sharing.Length] != to.Hash;
     }
 
-    private long? ToldOf(AlertState state) => state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
+    private long? LastReceivedOf(AlertState state) => state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
 
-    private RecordAlert RecordOf(long told)
+    private RecordAlert RecordOf(long received)
     {
-        var record = new RecordAlert { Address = to.Hash, Told = told };
+        var record = new RecordAlert { Address = to.Hash, Told = received };
         if (tasks.Version.Has(Rule.AlertsTakeTurns))
             record.NodeId = self.Node.Value;
         else

@@ -15,8 +15,6 @@ namespace XCron.Daemon.Node.Alerts;
 /// sees that renewal when it is new reports the gap, and the state keeps the first report. Or the log went on, but
 /// writes failed on most nodes. Register it as an observer of the state.
 /// </summary>
-/// <param name="tasks">The state.</param>
-/// <param name="replica">Takes the report.</param>
 /// <param name="settled">Completes when the time can be trusted.</param>
 /// <param name="time">The time of the cluster.</param>
 internal sealed class OutageWatch(
@@ -26,7 +24,7 @@ internal sealed class OutageWatch(
     private const long MinGapMs = 60_000;
 
     /// <summary>Long enough for one node's report to reach the others.</summary>
-    private const int LooksBetweenReports = 5;
+    private const int TurnsBetweenReports = 5;
 
     // Only for the applier: the last sign of life in the log, the entry before it, and whether it was a stop.
     private long _aliveMs;
@@ -48,7 +46,7 @@ internal sealed class OutageWatch(
     public required NodeId Self { get; init; }
 
     /// <summary>The time between two turns.</summary>
-    public required TimeSpan Look { get; init; }
+    public required TimeSpan Interval { get; init; }
 
     private long NowMs => time.GetUtcNow().ToUnixTimeMilliseconds();
 
@@ -127,7 +125,7 @@ internal sealed class OutageWatch(
         else if (_failing is var (outage, seen) && _unreported is null)
         {
             var rank = 1 + tasks.Ownership.Live.Count(live => live.Session.Node.Value < Self.Value);
-            if (time.GetElapsedTime(seen) >= rank * LooksBetweenReports * Look)
+            if (time.GetElapsedTime(seen) >= rank * TurnsBetweenReports * Interval)
             {
                 _unreported = outage;
                 _failing = null;

@@ -57,7 +57,7 @@ internal sealed class ProblemWatch(IDetector detector, ITaskReader tasks, IRepli
         await replica.ProposeAsync(reading.Encode(time.GetUtcNow().ToUnixTimeMilliseconds()));
 }
 
-/// <summary>Looks for problems of some kinds. It writes nothing.</summary>
+/// <summary>Detects problems of some kinds. It writes nothing.</summary>
 internal interface IDetector
 {
     /// <summary>An incident without a reading stays. Each reading is reported before the next is read.</summary>

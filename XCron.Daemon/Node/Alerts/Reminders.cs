@@ -19,8 +19,8 @@ internal sealed class Reminders(
     /// </summary>
     public static readonly TimeSpan FurtherAfter = TimeSpan.FromHours(1);
 
-    // By the latest news of each incident: how many runs were outstanding when this node first saw it told.
-    private Dictionary<long, long> _toldCounts = [];
+    // By the latest news of each incident: the outstanding runs when this node first saw that news delivered.
+    private Dictionary<long, long> _reportedCounts = [];
 
     /// <summary>Call this about once a second. A command that fails is repeated by the next call.</summary>
     public async Task TurnAsync()
@@ -31,10 +31,10 @@ internal sealed class Reminders(
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
 
         // What no address has received yet is still news.
-        var told = state.Addresses.Select(static address => address.Told).DefaultIfEmpty().Max();
-        Incident[] known = [.. state.Incidents.Where(incident => incident.Closed == 0 && incident.LastNews() <= told)];
-        _toldCounts = known.ToDictionary(
-            Incidents.LastNews, incident => _toldCounts.GetValueOrDefault(incident.LastNews(), incident.Outstanding));
+        var received = state.Addresses.Select(static address => address.Told).DefaultIfEmpty().Max();
+        Incident[] known = [.. state.Incidents.Where(incident => incident.Closed == 0 && incident.LastNews() <= received)];
+        _reportedCounts = known.ToDictionary(
+            Incidents.LastNews, incident => _reportedCounts.GetValueOrDefault(incident.LastNews(), incident.Outstanding));
         var due = known.Where(incident => IsDue(incident, nowMs));
         var command = new RemindIncidents { NowMs = nowMs, News = { due.Select(Incidents.LastNews) } };
         if (command.News.Count > 0)
@@ -44,7 +44,7 @@ internal sealed class Reminders(
     private bool IsDue(Incident incident, long nowMs)
     {
         var silence = TimeSpan.FromMilliseconds(nowMs - Math.Max(incident.BeganMs, incident.RenewedMs));
-        var isMuchWorse = Findings.IsMuchWorse(incident.Outstanding, _toldCounts[incident.LastNews()]);
+        var isMuchWorse = Findings.IsMuchWorse(incident.Outstanding, _reportedCounts[incident.LastNews()]);
         return (incident.HasNews && (silence >= FurtherAfter || isMuchWorse))
             || (options.RemindAfter != TimeSpan.Zero && silence >= options.RemindAfter && CanEnd(incident));
     }

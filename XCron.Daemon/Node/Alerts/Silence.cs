@@ -8,7 +8,7 @@ internal sealed class Silence
     /// <summary>Less silence than this is a start or a restart, and no reason to expect more.</summary>
     private static readonly TimeSpan Harmless = TimeSpan.FromSeconds(10);
 
-    // Oldest first. Each look adds at most one, and those that ended before the window are dropped.
+    // Oldest first. Each check adds at most one, and those that ended before the window are dropped.
     private readonly List<(TimeSpan From, TimeSpan To)> _pieces = [];
     private bool _isSilent;
 
@@ -20,7 +20,7 @@ internal sealed class Silence
 
     /// <param name="since">When the member was last heard.</param>
     /// <param name="watchedSince">Since when this node has followed the log. It could not hear anybody before.</param>
-    /// <param name="now">The time of this look.</param>
+    /// <param name="now">The time of this check.</param>
     public void NoteSilent(TimeSpan since, TimeSpan watchedSince, TimeSpan now)
     {
         if (_isSilent && _pieces[^1].To >= watchedSince)

@@ -35,8 +35,6 @@ internal sealed class AccessTokens(OAuthClient client)
     /// <summary>Returns a token, or why there is none. Cancelling ends only the wait of this caller.</summary>
     /// <param name="url">Where the token will be sent.</param>
     /// <param name="send">Sends a request to the token server.</param>
-    /// <param name="time">The clock.</param>
-    /// <param name="cancellationToken">Ends the wait.</param>
     public async Task<TokenReply> GetAsync(
         string url, TokenRequest.Send send, TimeProvider time, CancellationToken cancellationToken)
     {

@@ -18,7 +18,7 @@ internal sealed class CallbackConnector(
     Action<TaskDefinition>? connectsSlowly)
 {
     /// <summary>How long to wait for the address of a host behind the proxy. Often, only the proxy knows it.</summary>
-    private static readonly TimeSpan LookBehindProxy = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LookupLimitBehindProxy = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan SlowAfter = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan ProbeListens = TimeSpan.FromMilliseconds(100);
@@ -181,7 +181,7 @@ internal sealed class CallbackConnector(
     /// <summary>Empty if this machine cannot resolve the name.</summary>
     private async ValueTask<IPAddress[]> FindBehindProxyAsync(string host, CancellationToken cancellationToken)
     {
-        using var patience = new CancellationTokenSource(LookBehindProxy, time);
+        using var patience = new CancellationTokenSource(LookupLimitBehindProxy, time);
         using var linked = CancellationTokenSource.CreateLinkedTokenSource(patience.Token, cancellationToken);
         try
         {

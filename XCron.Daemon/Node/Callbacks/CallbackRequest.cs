@@ -71,7 +71,6 @@ internal static class CallbackRequest
         return request;
     }
 
-    /// <param name="notice">The message to send.</param>
     /// <param name="nowMs">The time of sending.</param>
     /// <param name="options">The User-Agent and the secrets to sign with.</param>
     public static HttpRequestMessage Build(Notice notice, long nowMs, SenderOptions options)
@@ -135,7 +134,6 @@ internal static class CallbackRequest
 }
 
 /// <summary>A message that does not belong to a task, such as an alert.</summary>
-/// <param name="Url">Where to.</param>
 /// <param name="Body">JSON, or empty for a GET request.</param>
 /// <param name="Id">The id of the message, which is the same for each attempt.</param>
 internal sealed record Notice(Uri Url, ReadOnlyMemory<byte> Body, string Id)

@@ -50,10 +50,7 @@ internal sealed class CallbackSender(
     };
 
     /// <param name="record">The task, with the run to send as its <see cref="TaskRecord.Run"/>.</param>
-    /// <param name="definition">The task's.</param>
-    /// <param name="traceParent">The header.</param>
     /// <param name="route">Makes the last check, and learns the address.</param>
-    /// <param name="stopping">Cuts it off.</param>
     public ValueTask<CallbackAnswer> SendAsync(
         TaskRecord record, TaskDefinition definition, string traceParent, AttemptRoute route,
         CancellationToken stopping) =>

@@ -16,7 +16,6 @@ internal static class ExpectedResponse
 
     /// <param name="answer">The success that the status alone would mean.</param>
     /// <param name="body">Everything that was read.</param>
-    /// <param name="definition">The task's.</param>
     public static CallbackAnswer Judge(CallbackAnswer answer, ResponseBody body, TaskDefinition definition)
     {
         if (body.WhyUnknown is { } why)

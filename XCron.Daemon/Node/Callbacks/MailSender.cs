@@ -18,7 +18,7 @@ namespace XCron.Daemon.Node.Callbacks;
 /// </summary>
 internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogger logger)
 {
-    /// <summary>Many servers wait before they greet, and look at a mail before they accept it.</summary>
+    /// <summary>Many servers wait before they greet, and scan a mail before they accept it.</summary>
     private static readonly TimeSpan MaxTime = TimeSpan.FromSeconds(30);
 
     private static readonly TimeSpan MaxFarewell = TimeSpan.FromSeconds(1);
@@ -26,9 +26,7 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
     private readonly CallbackConnector _connector = CallbackConnector.Of(options, time, logger);
 
     /// <param name="server">An smtp or smtps URL with a port.</param>
-    /// <param name="mail">What to send.</param>
     /// <param name="id">The same for each attempt, so that a mailbox can drop a second copy.</param>
-    /// <param name="stopping">Cuts it off.</param>
     public async Task<CallbackAnswer> SendAsync(Uri server, Mail mail, string id, CancellationToken stopping)
     {
         using var late = new CancellationTokenSource(MaxTime, time);

@@ -48,7 +48,7 @@ internal sealed class SenderOptions
         set => _signingSecrets = value;
     }
 
-    /// <summary>Is told of an attempt that has no connection after a second. Must return at once.</summary>
+    /// <summary>Is called for an attempt that has no connection after a second. Must return at once.</summary>
     public Action<TaskDefinition>? ConnectsSlowly { get; set; }
 
     public ServiceAccounts Accounts { get; } = new();

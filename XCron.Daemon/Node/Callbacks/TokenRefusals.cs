@@ -32,7 +32,7 @@ internal sealed partial class TokenRefusals
     /// <summary>Notes the response to the current token, which has this age.</summary>
     public void Note(string url, HttpStatusCode status, TimeSpan age)
     {
-        // A gateway can fail before anything has looked at the token.
+        // A gateway can fail before anything has checked the token.
         if (status >= HttpStatusCode.InternalServerError)
             return;
         var last = LastStatusOf(url);

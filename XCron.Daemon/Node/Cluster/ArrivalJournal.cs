@@ -11,10 +11,9 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Cluster;
 
 /// <summary>
-/// Tells the journal and the audit log of each node that has joined or moved by itself. No call of the API is behind
+/// Writes to the journal and the audit log each node that has joined or moved by itself. No call of the API is behind
 /// such a change, so the leader that has admitted the node writes the entry. Thread-safe.
 /// </summary>
-/// <param name="raft">The local node.</param>
 /// <param name="tasks">The state, with the journal.</param>
 /// <param name="time">The time of the cluster.</param>
 /// <param name="audit">Null without [log] audit.</param>
@@ -77,7 +76,7 @@ internal sealed class ArrivalJournal(IRaftAccess raft, ITaskReader tasks, TimePr
         };
     }
 
-    /// <summary>An earlier attempt may have worked although its outcome was unknown, so look first.</summary>
+    /// <summary>An earlier attempt may have worked although its outcome was unknown, so check first.</summary>
     private async Task<bool> TryRecordAsync(TaskCommand command, CancellationToken stopping)
     {
         if (!await raft.ReadBarrierAsync(stopping) || !tasks.Version.Has(Rule.DrainedNodes))

@@ -78,7 +78,6 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     /// Notes the time of another node. Its last trusted reading stays possible too. So neither one delayed renewal nor
     /// a jump that the node itself does not believe yet counts against this node's clock.
     /// </summary>
-    /// <param name="other">The other node.</param>
     /// <param name="reading">What its clock showed.</param>
     /// <param name="age">How long ago that was, at most.</param>
     /// <param name="isTrusted">Whether that node trusts its clock.</param>

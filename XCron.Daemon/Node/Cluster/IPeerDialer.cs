@@ -18,15 +18,14 @@ internal interface IPeerDialer
 
     Task<CopyReply> CopyHistoryAsync(string address, CopyRequest request, CancellationToken cancellationToken);
 
-    /// <summary>Returns null unless this very member answers at its address.</summary>
+    /// <summary>Returns null if nobody answers at the address of the member, or if a different node does.</summary>
     sealed async Task<NodeDescription?> FindAsync(Member member, CancellationToken cancellationToken)
     {
         try
         {
-            // A node that has lost its data answers at the address of a member, but is none.
-            return await IdentifyAsync(member.Address, cancellationToken) is var node && node.Id == member.Id
-                ? node
-                : null;
+            // A node that has lost its data still answers at its old address, but it no longer has the member's id.
+            var node = await IdentifyAsync(member.Address, cancellationToken);
+            return node.Id == member.Id ? node : null;
         }
         catch (PeerCallException)
         {

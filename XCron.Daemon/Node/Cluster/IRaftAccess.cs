@@ -46,7 +46,6 @@ internal interface ILocalNode : IRaftAccess, ILocalMembership
     /// <inheritdoc cref="ClusterNode.Claims"/>
     IReadOnlyList<SeatClaim> Claims { get; }
 
-    /// <param name="action">The change.</param>
     /// <param name="host">The member concerned, as "host:port" of its peer port.</param>
     /// <param name="cancellationToken">Abandons the wait, not the change.</param>
     Task<MemberOutcome> ChangeMembersAsync(MemberAction action, string host, CancellationToken cancellationToken);

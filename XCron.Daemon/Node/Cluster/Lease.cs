@@ -28,7 +28,7 @@ internal sealed class Lease(
     private const int RenewalsInTimeout = 4;
     private const int RetriesInTimeout = 16;
     private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(30);
-    private static readonly TimeSpan DrainLook = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(10);
 
     /// <summary>Draining takes much less time. If it takes longer, there is no majority.</summary>
     private static readonly TimeSpan DrainLimit = TimeSpan.FromSeconds(5);
@@ -53,7 +53,7 @@ internal sealed class Lease(
     private long _slowestMs;
 
     // Only used by the loop: whether this node may be cut off from the log. Then it must not appear alive.
-    private bool _isInDoubt = true;
+    private bool _mayBeCutOff = true;
 
     // Written by the loop, awaited by EndAsync.
     private volatile Task _renewing = Task.CompletedTask;
@@ -126,7 +126,7 @@ internal sealed class Lease(
                 return owners.Owners.Any(static owner => !owner.IsNone);
             if (time.GetElapsedTime(start) > (MaySend ? DrainLimit : ownerTimeout / 2))
                 break;
-            await Task.Delay(DrainLook, time, CancellationToken.None);
+            await Task.Delay(DrainPollInterval, time, CancellationToken.None);
         }
 
         return false;
@@ -225,10 +225,10 @@ internal sealed class Lease(
     /// </summary>
     private async Task RenewAsync(IOwnerCondition condition, CancellationToken stopping)
     {
-        if (!_isInDoubt || IsFinishing(condition) || await replica.ReadBarrierAsync(stopping))
+        if (!_mayBeCutOff || IsFinishing(condition) || await replica.ReadBarrierAsync(stopping))
         {
             var outcome = await replica.ProposeAsync(TaskCommands.EncodeRenew(Next(condition)));
-            _isInDoubt = outcome is not ProposeOutcome.Applied;
+            _mayBeCutOff = outcome is not ProposeOutcome.Applied;
             if (outcome is ProposeOutcome.Rejected)
             {
                 // No node will apply it, and it says nothing about the speed of the disks.
@@ -237,7 +237,7 @@ internal sealed class Lease(
             }
         }
 
-        if (_isInDoubt)
+        if (_mayBeCutOff)
             await Task.Delay(ownerTimeout / RetriesInTimeout, time, stopping);
     }
 
@@ -270,7 +270,7 @@ internal sealed class Lease(
                 OwnerTimeoutMs = (long)ownerTimeout.TotalMilliseconds,
                 SlowestMs = _slowestMs,
                 Applied = applied,
-                Draining = _isDraining || (isFinishing && _isInDoubt), // it would not learn of new shards
+                Draining = _isDraining || (isFinishing && _mayBeCutOff), // it would not learn of new shards
                 Unfit = condition.IsUnfit,
                 DiskFull = condition.IsDiskFull,
                 Busy = condition.IsBusy,

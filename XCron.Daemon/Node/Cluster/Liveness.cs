@@ -16,7 +16,7 @@ internal sealed class Liveness(
     IRaftAccess raft, ITaskReader tasks, Lease lease, TimeSpan ownerTimeout, TimeProvider time, PeersTrace trace)
     : IStateObserver
 {
-    private const int LooksInTimeout = 16;
+    private const int ChecksInTimeout = 16;
 
     /// <summary>A smaller difference between clocks does less harm than waiting until somebody corrects it.</summary>
     private static readonly TimeSpan RoughlyEqual = TimeSpan.FromSeconds(10);
@@ -175,7 +175,7 @@ internal sealed class Liveness(
             next = left < next ? left : next;
         }
 
-        var least = ownerTimeout / LooksInTimeout;
+        var least = ownerTimeout / ChecksInTimeout;
         return next > least ? next : least;
     }
 }

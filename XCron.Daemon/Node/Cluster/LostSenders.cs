@@ -34,7 +34,7 @@ internal sealed class LostSenders(
         {
             var silent = raft.Membership.Members.Where(IsWorthAsking).ToArray();
             var refuses = await Task.WhenAll(silent.Select(member => RefusesAsync(member, stopping)));
-            _exited = [.. silent.Where((_, place) => refuses[place]).Select(static member => member.Id)];
+            _exited = [.. silent.Where((_, index) => refuses[index]).Select(static member => member.Id)];
             await Task.Delay(options.OwnerTimeout / 4, time, stopping);
         }
     }

@@ -10,7 +10,7 @@ internal enum Protection : byte
 {
     None = 0,
 
-    /// <summary>Or [auth.oidc].</summary>
+    /// <summary>The node has API keys, or a sign-in through [auth.oidc].</summary>
     ApiKeys = 1,
 
     SigningSecrets = 2,
@@ -80,7 +80,10 @@ internal sealed class MemberRules(
                 + "the configuration of a member");
     }
 
-    /// <summary>What all members have that tell it, and the new node lacks.</summary>
+    /// <summary>
+    /// The protections that the new node lacks and all members have. A member that does not report its protections is
+    /// left out.
+    /// </summary>
     private async Task<Protection> MissingAsync(NodeDescription node, CancellationToken cancellationToken)
     {
         var missing = (_protection & ~ProtectionOf(node)) ?? Protection.None;

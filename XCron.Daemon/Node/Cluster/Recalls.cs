@@ -6,7 +6,7 @@ namespace XCron.Daemon.Node.Cluster;
 /// <summary>
 /// Delays the response to the delete of a task, or to the pause of a queue, until none of its attempts can start any
 /// more. Another process that claimed an attempt may not have applied the command yet. Its next renewal after that
-/// tells that it has. A process that is cut off cannot renew, but it loses its right to send after a while. There is no
+/// shows that it has. A process that is cut off cannot renew, but it loses its right to send after a while. There is no
 /// need to wait for this process, because it checks its own state right before it sends. Thread-safe.
 /// </summary>
 internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider time) : IStateObserver
@@ -28,7 +28,7 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
 
         lock (_gate)
             _waiting.Add(recall);
-        Look();
+        CheckWaiting();
         await using var late = time.CreateTimer(
             static state => ((Recall)state!).Known.TrySetResult(),
             recall, recall.Sessions.Max(static session => session.Hold) * 5 / 8, Timeout.InfiniteTimeSpan);
@@ -45,16 +45,16 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
         }
     }
 
-    public void SessionRenewed(LiveSession session) => Look();
+    public void SessionRenewed(LiveSession session) => CheckWaiting();
 
-    public void OwnersChanged() => Look();
+    public void OwnersChanged() => CheckWaiting();
 
-    public void StateReplaced() => Look();
+    public void StateReplaced() => CheckWaiting();
 
     private bool HasNotConfirmed(LiveSession session) =>
         session.Session != self && session.LastRenewal.Applied < session.Recalled;
 
-    private void Look()
+    private void CheckWaiting()
     {
         var owners = tasks.Ownership;
         lock (_gate)

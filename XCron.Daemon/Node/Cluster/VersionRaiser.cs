@@ -29,17 +29,17 @@ internal sealed class VersionRaiser(
     /// <summary>Ends when the cluster has the newest version.</summary>
     public async Task RunAsync(CancellationToken stopping)
     {
-        MemberOutcome? told = null;
+        MemberOutcome? logged = null;
         while (await RaiseAsync(stopping) is not MemberOutcome.Done and var answer)
         {
-            if (answer is MemberOutcome.Refused refused && refused != told)
+            if (answer is MemberOutcome.Refused refused && refused != logged)
             {
                 trace.VersionStays(tasks.Version.Name(), refused.Why);
-                told = refused;
+                logged = refused;
                 _settled.TrySetResult();
             }
 
-            await Task.Delay(told is null ? options.LeastBackoff : options.MostBackoff, time, stopping);
+            await Task.Delay(logged is null ? options.LeastBackoff : options.MostBackoff, time, stopping);
         }
 
         trace.VersionInForce(tasks.Version.Name());

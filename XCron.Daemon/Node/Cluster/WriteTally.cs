@@ -5,18 +5,18 @@ namespace XCron.Daemon.Node.Cluster;
 /// the successes have caught up with the failures, or when nothing has failed for a while. All times count from one
 /// origin. Not thread-safe.
 /// </summary>
-/// <param name="look">The time between two outcomes if there are many writes. All limits are multiples of it.</param>
+/// <param name="interval">The time between two outcomes if there are many writes. All limits are multiples of it.</param>
 /// <param name="requestTimeout">How long a failure can take.</param>
-internal sealed class WriteTally(TimeSpan look, TimeSpan requestTimeout)
+internal sealed class WriteTally(TimeSpan interval, TimeSpan requestTimeout)
 {
     /// <summary>An election or a restart takes less time.</summary>
-    private const int MinSpellLooks = 10;
+    private const int MinSpellIntervals = 10;
 
     /// <summary>Failures that are further apart have nothing to do with each other.</summary>
-    private const int MaxGapLooks = 30;
+    private const int MaxGapIntervals = 30;
 
-    /// <summary>So many successes in a row end a spell. After a success, so many looks without a failure do.</summary>
-    private const int RecoveryLooks = 5;
+    /// <summary>So many successes in a row end a spell. After a success, so many intervals without a failure do.</summary>
+    private const int RecoveryIntervals = 5;
 
     private const int MinLead = 3;
     private const int MaxLead = 10;
@@ -28,11 +28,11 @@ internal sealed class WriteTally(TimeSpan look, TimeSpan requestTimeout)
     private TimeSpan _last;
     private TimeSpan _longestGap;
 
-    private TimeSpan MaxGap => (MaxGapLooks * look) + requestTimeout;
+    private TimeSpan MaxGap => (MaxGapIntervals * interval) + requestTimeout;
 
     /// <summary>How long the last failure counts. If clients write rarely, their next write is waited for.</summary>
     private TimeSpan Patience =>
-        TimeSpan.FromTicks(Math.Clamp(2 * _longestGap.Ticks, MinSpellLooks * look.Ticks, MaxGap.Ticks));
+        TimeSpan.FromTicks(Math.Clamp(2 * _longestGap.Ticks, MinSpellIntervals * interval.Ticks, MaxGap.Ticks));
 
     public void NoteFailure(TimeSpan proposed, TimeSpan now)
     {
@@ -56,13 +56,13 @@ internal sealed class WriteTally(TimeSpan look, TimeSpan requestTimeout)
     public void NoteSuccess(TimeSpan now)
     {
         if (_lead > 0)
-            _lead = ++_successesInRow == RecoveryLooks || now - _last > Patience ? 0 : _lead - 1;
+            _lead = ++_successesInRow == RecoveryIntervals || now - _last > Patience ? 0 : _lead - 1;
     }
 
     /// <summary>From the first failure to the latest one. Null unless the writes mostly fail.</summary>
     public (TimeSpan First, TimeSpan Last)? FindSpell(TimeSpan now) =>
-        _lead >= MinLead && _last - _first >= MinSpellLooks * look
-        && now - _last <= (_successesInRow > 0 ? RecoveryLooks * look : Patience)
+        _lead >= MinLead && _last - _first >= MinSpellIntervals * interval
+        && now - _last <= (_successesInRow > 0 ? RecoveryIntervals * interval : Patience)
             ? (_first, _last)
             : null;
 }

@@ -6,15 +6,14 @@ namespace XCron.Daemon.Node.Cluster;
 
 /// <summary>
 /// Passes this node's proposals on, and knows whether they mostly fail. Each urgency has its own tally, so renewals
-/// that succeed do not hide creates or claims that fail. In each look, it follows only the first proposal of each
+/// that succeed do not hide creates or claims that fail. In each interval, it follows only the first proposal of each
 /// urgency, so all others allocate nothing. Thread-safe.
 /// </summary>
-/// <param name="replica">Gets the proposals.</param>
-/// <param name="look">The time between two turns.</param>
+/// <param name="interval">The time between two turns.</param>
 /// <param name="requestTimeout">How long a proposal waits for its outcome.</param>
 /// <param name="time">The time of the cluster.</param>
 internal sealed class WriteWatch(
-    IReplica replica, ILocalMembership membership, TimeSpan look, TimeSpan requestTimeout, TimeProvider time)
+    IReplica replica, ILocalMembership membership, TimeSpan interval, TimeSpan requestTimeout, TimeProvider time)
     : IReplica
 {
     private const int AllUrgencies = ~0;
@@ -24,7 +23,7 @@ internal sealed class WriteWatch(
 
     // Guarded by _gate. One for each urgency.
     private readonly WriteTally[] _tallies =
-        Array.ConvertAll(Enum.GetValues<ProposalUrgency>(), _ => new WriteTally(look, requestTimeout));
+        Array.ConvertAll(Enum.GetValues<ProposalUrgency>(), _ => new WriteTally(interval, requestTimeout));
 
     // A bit for each urgency whose next proposal is followed. The turn sets the bits, and proposals clear them.
     private int _wanted = AllUrgencies;
@@ -61,7 +60,7 @@ internal sealed class WriteWatch(
         long UnixMsOf(TimeSpan at) => (origin + at).ToUnixTimeMilliseconds();
     }
 
-    /// <summary>Call this once in each look, from one thread at a time.</summary>
+    /// <summary>Call this once in each interval, from one thread at a time.</summary>
     public async Task TurnAsync()
     {
         Volatile.Write(ref _wanted, AllUrgencies);

@@ -72,7 +72,7 @@ internal static class TelemetryExport
         services.GetRequiredService<MeterProvider>();
     }
 
-    /// <summary>The library never frees the place of a name, and by default has 2,000 for each metric.</summary>
+    /// <summary>The library never frees the slot of a name, and by default has 2,000 for each metric.</summary>
     private static MetricStreamConfiguration ByTaskName() => new() { CardinalityLimit = MaxTaskNames };
 
     /// <summary>

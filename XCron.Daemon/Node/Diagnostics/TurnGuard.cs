@@ -5,8 +5,6 @@ namespace XCron.Daemon.Node.Diagnostics;
 /// Loops that cannot go on after an exception stop the node instead.
 /// </summary>
 /// <param name="job">What the loop does, for the log.</param>
-/// <param name="time">The clock.</param>
-/// <param name="logger">Is told of failures.</param>
 internal sealed class TurnGuard(string job, TimeProvider time, ILogger logger)
 {
     private readonly LogThrottle _throttle = new(time);

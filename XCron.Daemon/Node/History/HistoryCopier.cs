@@ -11,7 +11,7 @@ namespace XCron.Daemon.Node.History;
 /// rows from the same log, so any node will do.
 /// </summary>
 internal sealed class HistoryCopier(
-    HistoryWriter station, HistoryReader reader, Func<IEnumerable<Member>> others, IPeerDialer dialer,
+    HistoryWriter writer, HistoryReader reader, Func<IEnumerable<Member>> others, IPeerDialer dialer,
     PeerOptions peer, TimeProvider time)
 {
     /// <summary>If no node has the rows of a gap, one may get them later. They are asked again after so many turns.
@@ -27,26 +27,26 @@ internal sealed class HistoryCopier(
     /// after their next write.
     /// </summary>
     public bool IsCopying => others().Any()
-        && (station.Coverage.Until < station.Recorder.RestoredAt
-            || station.Wanted.Any(gap => !_hopeless.Contains(gap)));
+        && (writer.Coverage.Until < writer.Recorder.RestoredAt
+            || writer.Wanted.Any(gap => !_hopeless.Contains(gap)));
 
     /// <summary>Copies until no node gives more. Call this from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
         HashSet<Gap> tried = ++_turns % TurnsBetweenTries == 0 ? [] : [.. _hopeless];
         HashSet<NodeId> silent = [];
-        while (station.Wanted.FirstOrDefault(gap => !tried.Contains(gap)) is var gap && gap != default)
+        while (writer.Wanted.FirstOrDefault(gap => !tried.Contains(gap)) is var gap && gap != default)
         {
             if (await FindAsync(gap, silent, stopping) is { } piece)
             {
-                if (!await station.FillAsync(piece, stopping))
+                if (!await writer.FillAsync(piece, stopping))
                     return;
                 continue;
             }
 
             tried.Add(gap);
             if (silent.Count == 0 && others().Any())
-                _hopeless = [gap, .. _hopeless.Intersect(station.Wanted)];
+                _hopeless = [gap, .. _hopeless.Intersect(writer.Wanted)];
         }
     }
 
@@ -55,12 +55,12 @@ internal sealed class HistoryCopier(
     {
         var gap = new Gap(Position.Of(request.After), Position.Of(request.Until));
         var reply = new CopyReply { AskAgain = true };
-        if (station.ClusterId?.ToString() != request.Cluster || station.Recorder.Applied.Until < gap.Until)
+        if (writer.ClusterId?.ToString() != request.Cluster || writer.Recorder.Applied.Until < gap.Until)
             return reply;
-        await station.CatchUpAsync(gap.Until, cancellationToken);
-        if (station.Coverage.Until < gap.Until)
+        await writer.CatchUpAsync(gap.Until, cancellationToken);
+        if (writer.Coverage.Until < gap.Until)
             return reply;
-        if (station.Coverage.Files.FirstOrDefault(file => file.Span.Within(gap) is not null) is not { } newest)
+        if (writer.Coverage.Files.FirstOrDefault(file => file.Span.Within(gap) is not null) is not { } newest)
             return new CopyReply();
         await reader.SearchAsync(() => reply = ReadPiece(newest, gap) ?? reply, cancellationToken);
         return reply;
@@ -103,15 +103,13 @@ internal sealed class HistoryCopier(
         }
     }
 
-    /// <param name="gap">The gap.</param>
     /// <param name="silent">Gets the nodes that cannot answer now. They are not asked again in this turn.</param>
-    /// <param name="stopping">Ends the call.</param>
     private async Task<HistoryPiece?> FindAsync(Gap gap, HashSet<NodeId> silent, CancellationToken stopping)
     {
         var request = new CopyRequest
         {
             SharedSecret = peer.Secrets.Presented,
-            Cluster = station.ClusterId.ToString(),
+            Cluster = writer.ClusterId.ToString(),
             After = gap.After.ToMessage(),
             Until = gap.Until.ToMessage(),
         };
@@ -122,7 +120,7 @@ internal sealed class HistoryCopier(
                 Position.Of(reply.After), Position.Of(reply.Until), reply.SinceMs, reply.UntilMs, reply.OldestMs);
             if (reply.AskAgain)
                 silent.Add(member.Id);
-            else if (span.After < span.Until && span.Within(gap) is not null && span.UntilMs > station.KeptSinceMs)
+            else if (span.After < span.Until && span.Within(gap) is not null && span.UntilMs > writer.KeptSinceMs)
                 return new HistoryPiece(span with { ImportedMs = reply.ImportedMs }, reply.Rows.Memory);
         }
 

@@ -5,7 +5,7 @@ namespace XCron.Daemon.Node.History;
 
 /// <summary>Searches the files, from the newest to the oldest. Thread-safe.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The semaphore has no handle, and a search can outlast the node.")]
-internal sealed class HistoryReader(HistoryWriter station, TimeSpan timeLimit, TimeProvider time)
+internal sealed class HistoryReader(HistoryWriter writer, TimeSpan timeLimit, TimeProvider time)
 {
     /// <summary>Each search has a thread, and competes with the runs for the processor.</summary>
     public const int MaxSearches = 2;
@@ -27,8 +27,8 @@ internal sealed class HistoryReader(HistoryWriter station, TimeSpan timeLimit, T
         {
             if (Interlocked.Increment(ref _callers) > MaxWaiting)
                 return null;
-            var applied = station.Recorder.Applied.Until;
-            await station.CatchUpAsync(applied, cancellationToken);
+            var applied = writer.Recorder.Applied.Until;
+            await writer.CatchUpAsync(applied, cancellationToken);
             await SearchAsync(() => page = Find(query, limit, applied), cancellationToken);
             return page;
         }
@@ -45,7 +45,7 @@ internal sealed class HistoryReader(HistoryWriter station, TimeSpan timeLimit, T
             return;
         try
         {
-            await station.Store.RunAsync(Search).WaitAsync(3 * timeLimit, time, cancellationToken);
+            await writer.Store.RunAsync(Search).WaitAsync(3 * timeLimit, time, cancellationToken);
         }
         catch (TimeoutException)
         {
@@ -70,20 +70,20 @@ internal sealed class HistoryReader(HistoryWriter station, TimeSpan timeLimit, T
     {
         try
         {
-            _ = station.Store.Read(file, query).All(take);
+            _ = writer.Store.Read(file, query).All(take);
             return null;
         }
         catch (IOException failure)
         {
             if (failure is DamagedHistoryException)
-                station.NoteDamage(file, failure.Message);
+                writer.NoteDamage(file, failure.Message);
             return failure.Message;
         }
     }
 
     private HistoryPage Find(HistoryQuery query, int limit, Position applied)
     {
-        var coverage = station.Coverage;
+        var coverage = writer.Coverage;
         var started = time.GetTimestamp();
         var isCurrent = coverage.Spans.Count > 0 && coverage.Until >= applied;
         var page = new HistoryPage { Newest = isCurrent ? coverage.Spans[0] : null };

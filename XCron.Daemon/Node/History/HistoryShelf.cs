@@ -18,7 +18,7 @@ internal sealed class HistoryShelf(
     private const int IndexShare = 3;
 
     /// <summary>Age removes at most a day per hour of uptime, so a wrong clock does not erase the history.</summary>
-    private const int MaxExpiryPace = 24;
+    private const int MaxExpiryRate = 24;
 
     /// <summary>More than disk_nearly_full needs to begin or to end.</summary>
     private const double FreeDiskShare = 0.13;
@@ -109,7 +109,7 @@ internal sealed class HistoryShelf(
         Leave(name, store.SetAside);
     }
 
-    /// <summary>Looks for new and lost files, deletes what has expired, and seals what is finished.</summary>
+    /// <summary>Checks for new and lost files, deletes what has expired, and seals what is finished.</summary>
     public void Tidy()
     {
         var listed = List();
@@ -177,7 +177,7 @@ internal sealed class HistoryShelf(
     private void Expire(IReadOnlyList<ListedFile> listed)
     {
         var now = time.GetTimestamp();
-        var earnedMs = (long)(MaxExpiryPace * time.GetElapsedTime(_tidied, now).TotalMilliseconds);
+        var earnedMs = (long)(MaxExpiryRate * time.GetElapsedTime(_tidied, now).TotalMilliseconds);
         _expiryCreditMs = Math.Min(DayMs, _expiryCreditMs + earnedMs);
         _tidied = now;
 
@@ -290,7 +290,7 @@ internal sealed class HistoryShelf(
     }
 }
 
-/// <summary>What the last look at the files has found.</summary>
+/// <summary>What the last scan of the files has found.</summary>
 internal sealed record ShelfCondition
 {
     /// <summary>Why a file cannot be opened or sealed, or null.</summary>

@@ -10,13 +10,8 @@ namespace XCron.Daemon.Node.History;
 /// Brings the rows of the recorder into the files. Whoever needs them there calls this, and waits only for a limited
 /// time. No failure leaves this class. docs/internals/history.md says what a crash leaves. Thread-safe.
 /// </summary>
-/// <param name="store">The files.</param>
-/// <param name="options">The settings.</param>
-/// <param name="self">This process.</param>
 /// <param name="clusterId">Null until the node runs.</param>
 /// <param name="interval">The time between two writes, unless many rows wait.</param>
-/// <param name="time">The clock.</param>
-/// <param name="logger">Is told of failures.</param>
 internal sealed class HistoryWriter(
     IHistoryStore store, HistoryOptions options, OwnerSession self, Func<Guid?> clusterId, TimeSpan interval,
     TimeProvider time, ILogger logger) : IAsyncDisposable

@@ -30,7 +30,7 @@ internal sealed class Handover(
     private readonly HashSet<NodeId> _surveyed = [];
     private readonly HashSet<Service> _justChecked = [];
 
-    // One for each attempt that waits for a verdict. They may take a quarter of all places.
+    // One for each attempt that waits for a verdict. They may take a quarter of all slots.
     private readonly List<ChangeSignal> _waiting = [];
     private Verdict _verdict = Verdict.None;
     private bool _hasProbed;
@@ -80,11 +80,11 @@ internal sealed class Handover(
         if (answer.HttpStatus != 0)
             Suspects.NoteResponse(target);
         else
-            Doubt(definition);
+            SuspectServiceOf(definition);
     }
 
     /// <summary>Asks for a check of the service that this task calls.</summary>
-    public void Doubt(TaskDefinition definition)
+    public void SuspectServiceOf(TaskDefinition definition)
     {
         if (!CanCompare || Service.Of(definition, options.Sender.Accounts) is not { } service)
             return;
@@ -98,7 +98,7 @@ internal sealed class Handover(
         if (!CanCompare || Service.Of(definition, options.Sender.Accounts) is not { } service)
             return false;
 
-        // The signal is in the list before the first look, so no change between a look and the wait is missed.
+        // The signal is in the list before the first check, so no change between a check and the wait is missed.
         var changed = new ChangeSignal();
         var started = time.GetTimestamp();
         lock (_gate)
@@ -192,7 +192,8 @@ internal sealed class Handover(
                 if (!sample.Reaching.Contains(self.Node))
                     continue;
 
-                // One doubt keeps work away from a node. Only a confirmed one takes it away again.
+                // A survey takes only one sample. A miss in it keeps a node from becoming a taker. A node that was
+                // surveyed before may have work already, so its miss counts only when a check has confirmed it.
                 _table.Note(service, sample with { Missing = sample.Missing.Except(_surveyed) });
                 heard.IntersectWith(sample.Reaching.Union(sample.Missing));
             }

@@ -8,12 +8,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Reach;
 
 /// <summary>Finds out which nodes reach a service, and answers that question for the others. Thread-safe.</summary>
-/// <param name="self">This node.</param>
-/// <param name="dialer">Asks them.</param>
-/// <param name="secrets">Those of the cluster.</param>
 /// <param name="probe">See <see cref="CallbackSender.ProbeAsync"/>.</param>
 /// <param name="second">The unit of all waits. A simulation stretches it.</param>
-/// <param name="time">The clock.</param>
 internal sealed class Probes(
     NodeId self,
     IRaftAccess raft,
@@ -35,9 +31,7 @@ internal sealed class Probes(
     private TimeSpan Limit => second * 1.5;
 
     /// <summary>All nodes probe once, at the same moment.</summary>
-    /// <param name="service">What they probe.</param>
     /// <param name="hasFailed">An attempt of this node has just failed, so its own probe gets little time.</param>
-    /// <param name="stopping">Ends the wait.</param>
     public async Task<Sample> TakeAsync(Service service, bool hasFailed, CancellationToken stopping)
     {
         var request = new ProbeRequest

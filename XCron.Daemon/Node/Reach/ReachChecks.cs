@@ -6,7 +6,7 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Node.Reach;
 
-/// <summary>The loop that decides what to probe and when. It tells <see cref="Handover"/> the results.</summary>
+/// <summary>The loop that decides what to probe and when. <see cref="Handover"/> gets the results.</summary>
 /// <remarks>
 /// A <em>check</em> probes one service on all nodes: after a failed attempt, and again and again while the service is
 /// disputed. A <em>survey</em> probes all services that tasks call, and no node gets work before it has taken part in
@@ -36,7 +36,7 @@ internal sealed class ReachChecks(
         if (!handover.IsOn)
             return;
 
-        probes.ReachedForOther += DoubtTakers;
+        probes.ReachedForOther += RecheckTakers;
         while (!tasks.Ownership.IsAlive(self))
             await Task.Delay(second / 2, time, stopping);
         if (handover.MissedBeforeStart is not null)
@@ -132,7 +132,7 @@ internal sealed class ReachChecks(
         handover.NoteSurvey(asked, services.Zip(samples));
     }
 
-    private void DoubtTakers(Service service)
+    private void RecheckTakers(Service service)
     {
         if (!handover.Verdict.Takers.IsEmpty)
             handover.Suspects.Add(new Suspect(service));

@@ -63,10 +63,10 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
         foreach (var service in services)
             _all.Remove(service);
 
-        var isLooking = Verdict.Of(self, Rows, ImmutableHashSet<NodeId>.Empty).SeeksTakers;
+        var seeksTakers = Verdict.Of(self, Rows, ImmutableHashSet<NodeId>.Empty).SeeksTakers;
         foreach (var (service, row) in _all)
         {
-            if (row.Known.Missing.IsEmpty || !(isLooking || IsOwn(row)))
+            if (row.Known.Missing.IsEmpty || !(seeksTakers || IsOwn(row)))
                 _all.Remove(service);
         }
     }

@@ -16,7 +16,6 @@ internal sealed record Verdict(
 
     public static Verdict None { get; } = new(null, false, [], []);
 
-    /// <summary>A pure function.</summary>
     public static Verdict Of(NodeId self, IEnumerable<Reachability> services, IReadOnlySet<NodeId> surveyed)
     {
         var byOwn = services.ToLookup(one => one.Known.Missing.Contains(self));

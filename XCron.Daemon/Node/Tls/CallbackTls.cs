@@ -80,7 +80,7 @@ internal sealed class CallbackTls
 
     /// <summary>For one handshake.</summary>
     /// <param name="host">The name that the certificate must have.</param>
-    /// <param name="objected">Is told why the certificate is not accepted.</param>
+    /// <param name="objected">Is called with the reason if the certificate is not accepted.</param>
     public SslClientAuthenticationOptions OptionsFor(string host, Action<string> objected)
     {
         var credentials = _credentials.Current;

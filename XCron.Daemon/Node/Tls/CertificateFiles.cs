@@ -153,7 +153,6 @@ internal static class CertificateChain
         chain.ChainStatus.All(static status => (status.Status & WithoutRoot) == 0);
 
     /// <summary>Returns what is wrong with an invalid chain, as a text that begins with "it".</summary>
-    /// <param name="chain">The chain.</param>
     /// <param name="trusted">Where the chain should end, such as "a root of …".</param>
     public static string Objection(X509Chain chain, string trusted)
     {

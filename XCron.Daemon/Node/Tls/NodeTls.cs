@@ -27,7 +27,6 @@ internal sealed class NodeTls : IDisposable
     /// <param name="peer">Null if peer_port does not use TLS.</param>
     /// <param name="http">Null if http_port does not use TLS.</param>
     /// <param name="callback">The files for callbacks, if any.</param>
-    /// <param name="loggers">Where warnings go.</param>
     /// <param name="time">The clock for expiry dates.</param>
     /// <exception cref="CertificateFileException">The files are wrong.</exception>
     public NodeTls(
@@ -39,7 +38,7 @@ internal sealed class NodeTls : IDisposable
         Http = http is null ? null : new HttpTls(http, loggers, time);
         Callback = new CallbackTls(callback, loggers, time);
         _watch = time.CreateTimer(
-            static state => ((NodeTls)state!).Look(), this, WatchInterval, Timeout.InfiniteTimeSpan);
+            static state => ((NodeTls)state!).CheckFiles(), this, WatchInterval, Timeout.InfiniteTimeSpan);
     }
 
     public PeerTls? Peer { get; }
@@ -62,7 +61,7 @@ internal sealed class NodeTls : IDisposable
 
     public void Dispose() => _watch.Dispose();
 
-    private void Look()
+    private void CheckFiles()
     {
         if (OpenSsl.IsThere)
             RefreshRoots();

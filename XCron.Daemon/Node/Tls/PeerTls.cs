@@ -65,7 +65,7 @@ internal sealed class PeerTls
     };
 
     /// <summary>Logs that a peer tried to connect without TLS.</summary>
-    public void TellOfPlaintext(EndPoint? remote)
+    public void ReportPlaintext(EndPoint? remote)
     {
         if (_seldom.MaySay($"plain {HostOf(remote)}"))
             TlsTrace.CallerWithoutTls(_logger, HostOf(remote));

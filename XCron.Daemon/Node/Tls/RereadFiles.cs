@@ -7,7 +7,6 @@ namespace XCron.Daemon.Node.Tls;
 /// value is used, but at most every 10 s. Wrong files are reported once, and the old value stays. The content is
 /// compared and not the date, because a changed symbolic link may point to an old file. Thread-safe.
 /// </summary>
-/// <param name="paths">The files.</param>
 /// <param name="read">Reads all files. Throws <see cref="CertificateFileException"/> if they are wrong.</param>
 /// <param name="changed">Called with each new value.</param>
 /// <param name="refused">Called with the reason if new files are wrong.</param>
@@ -22,7 +21,7 @@ internal sealed class RereadFiles<T>(
     private readonly Lock _gate = new();
     private byte[] _seen = DigestOf(paths);
     private volatile T _current = read();
-    private long _lookedAt = time.GetTimestamp();
+    private long _checkedAt = time.GetTimestamp();
 
     public T Current
     {
@@ -34,7 +33,7 @@ internal sealed class RereadFiles<T>(
             try
             {
                 if (IsDue)
-                    Look();
+                    CheckFiles();
             }
             finally
             {
@@ -45,11 +44,11 @@ internal sealed class RereadFiles<T>(
         }
     }
 
-    private bool IsDue => time.GetElapsedTime(Volatile.Read(ref _lookedAt)) >= Interval;
+    private bool IsDue => time.GetElapsedTime(Volatile.Read(ref _checkedAt)) >= Interval;
 
-    private void Look()
+    private void CheckFiles()
     {
-        Volatile.Write(ref _lookedAt, time.GetTimestamp());
+        Volatile.Write(ref _checkedAt, time.GetTimestamp());
         try
         {
             var digest = DigestOf(paths);
