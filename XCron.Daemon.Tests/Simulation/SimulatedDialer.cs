@@ -27,14 +27,20 @@ internal sealed class SimulatedDialer(NodeId self, SimulationWorld world) : IPee
 
     public Task<ProbeReply> ProbeServiceAsync(
         string address, ProbeRequest request, CancellationToken cancellationToken) =>
-        CallAsync(address, there => there.Scheduler.Cluster.Probe(request, CancellationToken.None), cancellationToken);
+        CallAsync(
+            address, there => there.Scheduler.PeerRequests.ProbeServiceAsync(request, CancellationToken.None),
+            cancellationToken);
 
     public Task<TestReply> TestCallbackAsync(
         string address, TestRequest request, CancellationToken cancellationToken) =>
-        CallAsync(address, there => there.Scheduler.Cluster.Test(request, CancellationToken.None), cancellationToken);
+        CallAsync(
+            address, there => there.Scheduler.PeerRequests.TestCallbackAsync(request, CancellationToken.None),
+            cancellationToken);
 
     public Task<CopyReply> CopyHistoryAsync(string address, CopyRequest request, CancellationToken cancellationToken) =>
-        CallAsync(address, there => there.Scheduler.Cluster.Copy!(request, CancellationToken.None), cancellationToken);
+        CallAsync(
+            address, there => there.Scheduler.PeerRequests.CopyHistoryAsync(request, CancellationToken.None),
+            cancellationToken);
 
     public Task<MemberReply> ChangeMembersAsync(
         string address, MemberRequest request, CancellationToken cancellationToken) =>

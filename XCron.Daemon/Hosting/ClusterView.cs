@@ -70,6 +70,8 @@ internal sealed class ClusterView(
     public (long FirstMs, long LastMs)? FindWritesFailingOnMost()
     {
         var voters = raft.Status?.Membership.Voters ?? [];
+
+        // The voters are sorted by how long their writes have failed. A majority has failed as long as the middle one.
         var spell = voters
             .Select(id => id == raft.Self ? Writes.Read() : poll.RecentAnswerOf(id)?.Reply.Condition?.FailingWrites)
             .OrderByDescending(static one => one?.LastMs - one?.FirstMs).ElementAtOrDefault(voters.Length / 2);
@@ -174,8 +176,14 @@ internal sealed class ClusterView(
     /// <summary>
     /// Offsets count from the time of the cluster, which is this node's unless the others overrule it.
     /// </summary>
-    private TimeSpan OwnOffset => Clock.GetUtcNow() - time.GetUtcNow() is var offset
-        && offset.Duration() > TimeSpan.FromSeconds(1) ? offset : TimeSpan.Zero;
+    private TimeSpan OwnOffset
+    {
+        get
+        {
+            var offset = Clock.GetUtcNow() - time.GetUtcNow();
+            return offset.Duration() > TimeSpan.FromSeconds(1) ? offset : TimeSpan.Zero;
+        }
+    }
 
     private ClusterFigures Unknown() => new()
     {
@@ -270,9 +278,7 @@ internal sealed class ClusterView(
             Machine = answer is null ? null : LoadOf(answer.Reply.Machine),
             IsDrained = tasks.Ownership.Drained.Contains(member.Id),
             FollowsLog = condition?.FollowsLog ?? Renews(member.Id),
-            NotReady = condition is not null ? ResponseValue.OrNull(condition.NotReady)
-                : isUp && readiness.IsUpToDate && !Renews(member.Id) ? "it writes nothing to the log"
-                : null,
+            NotReady = WhyNotReady(member.Id, condition, isUp),
             Stranger = answer is null ? poll.StrangerAt(member.Id) : null,
             SecondCluster = ResponseValue.OrNull(condition?.SecondCluster ?? ""),
             NamesNoPeers = condition is { NamesNoPeers: true },
@@ -304,6 +310,14 @@ internal sealed class ClusterView(
                 ? new MemberBackups { Newest = Moment.OrNull(own.NewestMs), Error = ResponseValue.OrNull(own.Error) }
                 : null,
         };
+    }
+
+    /// <param name="condition">What the member has reported. Null if it has not answered, or is older than 0.5.</param>
+    private string? WhyNotReady(NodeId member, NodeCondition? condition, bool isUp)
+    {
+        if (condition is not null)
+            return ResponseValue.OrNull(condition.NotReady);
+        return isUp && readiness.IsUpToDate && !Renews(member) ? "it writes nothing to the log" : null;
     }
 
     private static string RoleOf(RaftStatus raft, Member member)

@@ -11,7 +11,9 @@ internal static class MemoryShares
     private const long KiB = 1024;
     private const long MiB = 1024 * KiB;
 
-    /// <summary>A claim, and entries in the lists from the timing wheel to the result, which grow by doubling.</summary>
+    /// <summary>
+    /// A claim, and its entries in the lists from the timing wheel to the result. Lists grow by doubling.
+    /// </summary>
     private const long DueRunBytes = 500;
 
     /// <summary>The limit of the container, DOTNET_GCHeapHardLimit, or the memory of the machine.</summary>

@@ -150,8 +150,8 @@ internal sealed class Scheduler : IAsyncDisposable
             around, Readiness, _firing, _handover, _memory, _poll, _clusterView, _backups, StatusOf);
         _alerts = new AlertLoop(_state, _replica, Session, options.Alerts, figures, _firing.SendAsync, _time, _logger);
         _tests = new TestCalls(_firing, _alerts, _raft, around.Dialer, around.Peer, _time);
-        Cluster = new ClusterPeerService(
-            around.Peer, new PeerRequests(_raft, _portLock, _clusterView, _probes, _tests, _history));
+        PeerRequests = new PeerRequests(_raft, _portLock, _clusterView, _probes, _tests, _history);
+        Cluster = new ClusterPeerService(around.Peer, PeerRequests);
         _runs = new RecentRuns(_state)
         {
             MostCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
@@ -178,6 +178,9 @@ internal sealed class Scheduler : IAsyncDisposable
     public ClusterRules Rules => _rules;
 
     public ClusterPeerService Cluster { get; }
+
+    /// <summary>What <see cref="Cluster"/> calls after it has checked the caller.</summary>
+    public IPeerRequests PeerRequests { get; }
 
     public Readiness Readiness { get; }
 
@@ -294,7 +297,8 @@ internal sealed class Scheduler : IAsyncDisposable
             // From now on, other nodes handle due runs, including those that this node has claimed but not started.
             await _lease.DrainAsync(atOnce);
             await HandOverLeadershipAsync(atOnce);
-            if (_firing.Figures.AttemptsInFlight is > 0 and var callbacks)
+            var callbacks = _firing.Figures.AttemptsInFlight;
+            if (callbacks > 0)
                 _logger.Draining(callbacks, _options.Get(Settings.DrainTimeout).TotalSeconds);
             await PollUntilAsync(() => !_firing.IsBusy || _firing.Failure.IsCompleted, limit.Token);
             await PollUntilAsync(() => _time.GetElapsedTime(start) >= delay, limit.Token);
@@ -388,11 +392,17 @@ internal sealed class Scheduler : IAsyncDisposable
     private async Task<MemberOutcome> ChangeMembersAsync(
         MemberAction action, string host, CancellationToken cancellationToken)
     {
-        var mayChange = _raft.Status is not null && (action != MemberAction.Remove
-            || await new MemberDrain(_raft, _state, _around.Peer, _time).TryDrainAsync(host, cancellationToken));
-        return mayChange
-            ? await _raft.ChangeMembersAsync(action, host, cancellationToken)
-            : new MemberOutcome.NoLeader();
+        if (_raft.Status is null)
+            return new MemberOutcome.NoLeader();
+
+        if (action == MemberAction.Remove)
+        {
+            var drain = new MemberDrain(_raft, _state, _around.Peer, _time);
+            if (!await drain.TryDrainAsync(host, cancellationToken))
+                return new MemberOutcome.NoLeader();
+        }
+
+        return await _raft.ChangeMembersAsync(action, host, cancellationToken);
     }
 
     private ApiParts ApiPartsOf(XCronOptions options, StateAccess stateAccess)

@@ -4,8 +4,8 @@ using Microsoft.Extensions.Hosting.Systemd;
 namespace XCron.Daemon.Hosting;
 
 /// <summary>
-/// Passes the answer of /readyz to systemd, so that "systemctl restart" returns when the next node may be restarted. It lives
-/// as long as the process, and does nothing without a unit of Type=notify.
+/// Passes the answer of /readyz to systemd, so that "systemctl restart" returns when the next node may be restarted.
+/// It lives as long as the process, and does nothing without a unit of Type=notify.
 /// </summary>
 internal sealed class SystemdStatus : IAsyncDisposable
 {

@@ -37,6 +37,8 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
 
     // Written by the loop, read by requests and metrics.
     private volatile Limit _limit = own;
+
+    // The level of use that the log has reported last: 0, WarnsAt, or 1 for full.
     private double _loggedLevel;
 
     public long LimitBytes => _limit.Bytes;
@@ -48,8 +50,15 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
     public bool IsFull => Refusal(UsualTaskBytes) is not null;
 
     /// <summary>A report always counts, so its message must not take memory that there is not.</summary>
-    public int MaxMessageBytes =>
-        !IsScarce ? ReportRules.MaxMessageBytes : tasks.TaskBytes < _limit.Bytes ? ShortMessageBytes : 0;
+    public int MaxMessageBytes
+    {
+        get
+        {
+            if (!IsScarce)
+                return ReportRules.MaxMessageBytes;
+            return tasks.TaskBytes < _limit.Bytes ? ShortMessageBytes : 0;
+        }
+    }
 
     /// <summary>Returns why tasks cannot be created or grow now; null if they can.</summary>
     /// <param name="moreBytes">What counts as used in addition to the stored tasks.</param>
@@ -90,7 +99,7 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
     public async Task CheckAsync(EarlySweep sweep, IEnumerable<Limit> others, CancellationToken stopping)
     {
         _limit = others.Append(_own).MinBy(static limit => limit.Bytes)!;
-        LogLevelOfUse();
+        ReportUse();
         var used = tasks.TaskBytes;
         if (used <= _limit.Bytes * SweepsAt || !HasFinished(tasks.Counters))
             return;
@@ -102,10 +111,15 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
     private static bool HasFinished(StateCounters counters) =>
         counters.Completed + counters.Failed + counters.Expired > 0;
 
-    private void LogLevelOfUse()
+    private void ReportUse()
     {
         var share = (double)tasks.TaskBytes / _limit.Bytes;
-        var reached = share >= 1 ? 1 : share >= WarnsAt ? WarnsAt : 0;
+        var reached = share switch
+        {
+            >= 1 => 1,
+            >= WarnsAt => WarnsAt,
+            _ => 0,
+        };
         if (reached == _loggedLevel || (reached < _loggedLevel && share > _loggedLevel - Ease))
             return;
 

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging.Abstractions;
 using XCron.Daemon.Node.Alerts;
 using XCron.Daemon.Node.Callbacks;
-using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
@@ -127,7 +126,8 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task A_stale_node_reports_only_its_disk_and_does_not_count_the_silence_of_that_time()
     {
-        (_figures.FreeDiskShare, _figures.Members) = (0.05, [_figures.Members[0], _figures.Members[1] with { IsUp = false }]);
+        _figures.FreeDiskShare = 0.05;
+        _figures.Members = [_figures.Members[0], _figures.Members[1] with { IsUp = false }];
         await TurnAsync();
         _figures.IsUpToDate = false;
         _clock.Advance(100_000);
@@ -139,7 +139,8 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task A_member_that_loads_its_snapshot_is_not_silent()
     {
-        _figures.Members = [_figures.Members[0], _figures.Members[1] with { IsUp = false, IsReached = true, IsLoading = true }];
+        _figures.Members =
+            [_figures.Members[0], _figures.Members[1] with { IsUp = false, IsReached = true, IsLoading = true }];
         await TurnAsync();
 
         _clock.Advance(120_000);
@@ -185,7 +186,11 @@ internal sealed class NodeDetectorTests
     [Test]
     public async Task The_silence_of_a_member_counts_from_before_this_node_started()
     {
-        _figures.Members = [_figures.Members[0], _figures.Members[1] with { IsUp = false, LastRenewal = _clock.GetUtcNow().AddMinutes(-1) }];
+        _figures.Members =
+        [
+            _figures.Members[0],
+            _figures.Members[1] with { IsUp = false, LastRenewal = _clock.GetUtcNow().AddMinutes(-1) },
+        ];
         Assert.That(await TurnAsync(), Is.Empty, "it may be starting too");
         _clock.Advance(10_000);
 

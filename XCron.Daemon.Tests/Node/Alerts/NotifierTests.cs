@@ -401,7 +401,7 @@ internal sealed class NotifierTests
         End(1, ok: false);
         Assert.That(AlertAddress.TryParse($"{product}https://a.test/", out var to));
 
-        var message = AlertMessage.Compose(_log.Tasks.Alerts, told: 0, new AlertOptions(), _log.Tasks)!;
+        var message = AlertMessage.Compose(_log.Tasks.Alerts, received: 0, new AlertOptions(), _log.Tasks)!;
 
         var notice = AlertFormat.Write(to!, message, "1", _clock.GetUtcNow());
         Assert.That(Encoding.UTF8.GetString(notice.Body.Span), Does.Contain(expected));

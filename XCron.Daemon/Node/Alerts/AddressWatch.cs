@@ -42,17 +42,28 @@ internal sealed class AddressWatch(
 
         foreach (var removed in listed.Where(node => !isMember(node.Key) && tasks.Ownership.Find(node.Key) is null))
             await ProposeAsync(new RecordAlert { NodeId = removed.Key.Value });
-        if (state.Addresses.All(known => state.Routes.Any(route => route.Address == known.Hash)))
+
+        var areAllListed = state.Addresses.All(known => state.Routes.Any(route => route.Address == known.Hash));
+        if (areAllListed)
+        {
             _unlistedSince = null;
-        else if (time.GetElapsedTime(_unlistedSince ??= time.GetTimestamp()) >= ForgetsAfter)
+            return;
+        }
+
+        // An empty record makes the state forget the addresses that no node lists.
+        _unlistedSince ??= time.GetTimestamp();
+        if (time.GetElapsedTime(_unlistedSince.Value) >= ForgetsAfter)
             await ProposeAsync(new RecordAlert());
     }
 
     /// <summary>Before 0.5, only the owner sends alerts. If it has no address, no message waits any more.</summary>
     private async Task ForgetAllAsync()
     {
-        if (tasks.Ownership.Of(Notifier.Shard) == self && options.To.Count == 0 && tasks.Alerts.Addresses.Count > 0
-            && await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert())) is ProposeOutcome.Applied)
+        var isSender = tasks.Ownership.Of(Notifier.Shard) == self;
+        if (!isSender || options.To.Count > 0 || tasks.Alerts.Addresses.Count == 0)
+            return;
+
+        if (await replica.ProposeAsync(TaskCommands.EncodeAlert(new RecordAlert())) is ProposeOutcome.Applied)
             logger.AlertsOff();
     }
 

@@ -105,7 +105,11 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
             // A clock that was far ahead must not make the pause longer.
             var age = time.GetUtcNow() - DateTimeOffset.FromUnixTimeMilliseconds(sent.SentMs);
             if (age > -Notifier.Together && age <= 2 * Longest)
-                Note(NewsOf(reported, families), time.GetTimestamp() - (long)(age.TotalSeconds * time.TimestampFrequency));
+            {
+                var ageTicks = (long)(age.TotalSeconds * time.TimestampFrequency);
+                Note(NewsOf(reported, families), time.GetTimestamp() - ageTicks);
+            }
+
             receivedBefore = sent.Told;
         }
     }

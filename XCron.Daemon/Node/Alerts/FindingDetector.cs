@@ -15,7 +15,10 @@ namespace XCron.Daemon.Node.Alerts;
 /// incidents. The owner of <see cref="Notifier.Shard"/> watches the whole list. An address with a prefix has incidents
 /// of its own, its shares, and the node that sends to it watches the list of that team.
 /// </summary>
-/// <param name="problems">Those of a team, or all. One with a cause begins no incident, and ends none.</param>
+/// <param name="problems">
+/// Returns the problems of a team, or all problems for null. A problem that another one causes neither begins nor ends
+/// an incident.
+/// </param>
 internal sealed class FindingDetector(
     ITaskReader tasks, OwnerSession self, AlertOptions options, Func<NamePrefix?, IEnumerable<Finding>> problems,
     TimeProvider time) : IDetector
@@ -72,11 +75,17 @@ internal sealed class FindingDetector(
         or FindingKinds.RestoreUnfinished or FindingKinds.AheadOfClock or FindingKinds.BackfillStopped
         or FindingKinds.RunsRetrying;
 
-    /// <summary>As when a certificate expires. The titles of other kinds have numbers that keep changing.</summary>
-    private static bool HasTurnedInto(Finding former, Finding found) =>
-        found.Kind == FindingKinds.QueueBacklog ? found.RunningOut && !former.RunningOut
-        : found.Kind is FindingKinds.CertificateExpiring or FindingKinds.WritesRefused or FindingKinds.WritesFailing
-            && !TitleOf(former).Equals(TitleOf(found));
+    /// <summary>
+    /// Whether the problem has changed so that it needs a new alert, as when a certificate that was about to expire has
+    /// expired. The titles of other kinds cannot be compared, because they have numbers that keep changing.
+    /// </summary>
+    private static bool HasTurnedInto(Finding former, Finding found) => found.Kind switch
+    {
+        FindingKinds.QueueBacklog => found.RunningOut && !former.RunningOut,
+        FindingKinds.CertificateExpiring or FindingKinds.WritesRefused or FindingKinds.WritesFailing =>
+            !TitleOf(former).Equals(TitleOf(found)),
+        _ => false,
+    };
 
     private static Wording TitleOf(Finding found) => FindingMessages.Of(found, Zone.Utc).Title;
 
@@ -111,7 +120,7 @@ internal sealed class FindingDetector(
         }
     }
 
-    /// <summary>One order that fails for days keeps its incident open. A second outage must still be reported.</summary>
+    /// <summary>One order that fails for days keeps its incident open. A second outage still needs an alert.</summary>
     private bool IsNews(Incident incident, Finding found)
     {
         var reported = incident.ToFinding();

@@ -13,7 +13,7 @@ internal sealed class FindingSubjects
     // By the number of each open incident: the pattern for which it has stood. A node that takes over begins again.
     private readonly Dictionary<long, string> _patterns = [];
 
-    /// <summary>Whether the problem has taken in that of an incident.</summary>
+    /// <summary>Whether the problem that was found has a pattern that covers the name of the reported one.</summary>
     public static bool Includes(Finding found, Finding reported) =>
         found.Kind == reported.Kind && Covers(found.Match, reported.Name);
 
@@ -23,7 +23,7 @@ internal sealed class FindingSubjects
             _patterns.Remove(number);
     }
 
-    /// <summary>The subject of its incident, which may not be open yet.</summary>
+    /// <summary>The subject of the incident for a problem. That incident may not be open yet.</summary>
     /// <param name="current">All problems.</param>
     /// <param name="open">The incidents of the share, with what they have reported.</param>
     /// <param name="share">Empty unless it is the share of an address with a prefix.</param>
@@ -36,10 +36,19 @@ internal sealed class FindingSubjects
             _patterns[incident.Opened] = pattern;
         return incident?.Subject ?? own;
 
-        // While the merged item is there, a family beside it calls another endpoint.
-        bool IsLeftOf(Incident former, Finding reported) => found.Kind == reported.Kind
-            && (_patterns.GetValueOrDefault(former.Opened) ?? reported.Match) is var merged && Covers(merged, found.Name)
-            && !Array.Exists(current, other => other.Kind == found.Kind && other.Match == merged);
+        // Whether the problem is what remains after the merged problem of the incident has fallen apart.
+        bool IsLeftOf(Incident former, Finding reported)
+        {
+            if (found.Kind != reported.Kind)
+                return false;
+
+            var merged = _patterns.GetValueOrDefault(former.Opened) ?? reported.Match;
+            if (!Covers(merged, found.Name))
+                return false;
+
+            // While the merged problem still exists, a family beside it calls another endpoint.
+            return !Array.Exists(current, other => other.Kind == found.Kind && other.Match == merged);
+        }
     }
 
     private static bool Covers(string? pattern, string? name) =>

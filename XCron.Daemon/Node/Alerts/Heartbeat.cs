@@ -26,6 +26,7 @@ internal sealed class Heartbeat(
     /// <summary>One lost request should not look like an outage.</summary>
     public static readonly TimeSpan AgainAfter = TimeSpan.FromSeconds(10);
 
+    // When the last request began, and how long the next one waits. Null if the next one is due at once.
     private (long Since, TimeSpan Wait)? _last;
     private string _url = "";
     private bool _isFailing;
@@ -43,14 +44,22 @@ internal sealed class Heartbeat(
 
         if (_url.Length == 0 || Notifier.SenderOf(AlertTurns.Heartbeat, tasks) != self)
         {
-            // If all nodes fail, the turn comes back at once.
-            _last = _isFailing ? _last : null;
+            // If all nodes fail, the turn comes back at once. So a node that has failed keeps its wait.
+            if (!_isFailing)
+                _last = null;
             return;
         }
 
         var start = time.GetTimestamp();
-        if ((_last is { } last && time.GetElapsedTime(last.Since) < last.Wait) || figures.MayHaveLostData
-            || await replica.ProposeAsync(TaskCommands.EncodeProbe()) is not ProposeOutcome.Applied)
+        if (_last is { } last && time.GetElapsedTime(last.Since) < last.Wait)
+            return;
+
+        // An empty cluster beside the backups of a lost cluster must not send the heartbeat of the lost cluster.
+        if (figures.MayHaveLostData)
+            return;
+
+        var canWrite = await replica.ProposeAsync(TaskCommands.EncodeProbe()) is ProposeOutcome.Applied;
+        if (!canWrite)
             return;
 
         var answer = await send(new Notice(new Uri(_url), default, "heartbeat"), stopping);

@@ -1,5 +1,4 @@
 using System.Globalization;
-using XCron.Daemon.Node.Diagnostics;
 using XCron.Daemon.State;
 using XCron.Daemon.State.Tables;
 using XCron.Daemon.StatusMessages;
@@ -100,24 +99,37 @@ internal sealed class NodeDetector(
             yield return ReadLateness(own);
 
         if (figures.FreeDiskShare is { } free)
-            yield return Of(own, IncidentKind.DiskNearlyFull, free < NearlyFull, free >= SpaceAgain, DiskDetail(free));
+        {
+            yield return Of(
+                own, IncidentKind.DiskNearlyFull, begins: free < NearlyFull, ends: free >= SpaceAgain,
+                DiskDetail(free));
+        }
+
         if (!tasks.Version.Has(Rule.MoreNodeIncidents))
             yield break;
 
         var backups = figures.Backups ?? new() { Works = true };
         if (backups.Works || backups.Failures >= FailedBackups)
-            yield return Of(own, IncidentKind.BackupFailing, !backups.Works, backups.Works, backups.Error);
+            yield return Of(own, IncidentKind.BackupFailing, !backups.Works, ends: backups.Works, backups.Error);
 
         var missed = figures.MissedServices;
-        yield return Of(own, IncidentKind.NodeCannotReach, missed is not null, missed is null, missed ?? "");
+        yield return Of(own, IncidentKind.NodeCannotReach, missed is not null, ends: missed is null, missed ?? "");
 
         // A node without keys is the wrong one even if most nodes are like it.
-        if ((figures.LacksKeys ? [Findings.NoKeys] : figures.FindOddSettings()) is { } odd)
-        {
-            _oddSince = odd.Count == 0 ? null : _oddSince ?? time.GetTimestamp();
-            var hasLasted = _oddSince is { } since && time.GetElapsedTime(since) >= DifferAfter;
-            yield return Of(own, IncidentKind.SettingsDiffer, hasLasted, odd.Count == 0, string.Join(", ", odd));
-        }
+        var odd = figures.LacksKeys ? [Findings.NoKeys] : figures.FindOddSettings();
+        if (odd is not null)
+            yield return ReadSettings(own, odd);
+    }
+
+    private Reading ReadSettings(MemberHealth own, IReadOnlyList<string> odd)
+    {
+        var areSame = odd.Count == 0;
+        if (areSame)
+            _oddSince = null;
+        else
+            _oddSince ??= time.GetTimestamp();
+        var hasLasted = _oddSince is { } since && time.GetElapsedTime(since) >= DifferAfter;
+        return Of(own, IncidentKind.SettingsDiffer, begins: hasLasted, ends: areSame, string.Join(", ", odd));
     }
 
     private Reading ReadLateness(MemberHealth own)
@@ -140,7 +152,8 @@ internal sealed class NodeDetector(
     private Reading[] ReadMembers(IReadOnlyList<MemberHealth> members)
     {
         var now = time.GetElapsedTime(_origin);
-        var watchedSince = _watchedSince ??= now;
+        _watchedSince ??= now;
+        var watchedSince = _watchedSince.Value;
         _silences = members.ToDictionary(static one => one.Id, one => _silences.GetValueOrDefault(one.Id) ?? new());
         return [.. members.Select(member => ReadMember(member, watchedSince, now))];
     }

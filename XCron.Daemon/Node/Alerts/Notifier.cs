@@ -42,9 +42,15 @@ internal sealed class Notifier(
 
     private readonly FamilyPauses _families = new(tasks, time);
     private bool _hasTurn;
+
+    // When this node first saw news that waits for a message. Null if none waits.
     private long? _newsSince;
+
+    // When the last message failed, and how long this node waits after that. Null and zero after a success.
     private long? _waitsSince;
     private TimeSpan _wait;
+
+    // The newest event that is not for this address, and when this node saw it. See SkipsAfter.
     private (long News, long Since)? _toSkip;
 
     // The first message that the address has refused, and the last event that it had received then.
@@ -72,16 +78,7 @@ internal sealed class Notifier(
 
         if (SenderOf(to.Hash, tasks) != self)
         {
-            _hasTurn = false;
-            _newsSince = null;
-
-            // Another node has delivered, so earlier failures must not delay the next message.
-            if (_waitsSince is not null && AlertTurns.LastFailure(to.Hash, tasks.Alerts) is null)
-            {
-                _waitsSince = null;
-                _wait = TimeSpan.Zero;
-            }
-
+            GiveUpTurn();
             return;
         }
 
@@ -109,14 +106,7 @@ internal sealed class Notifier(
             return;
         }
 
-        _newsSince ??= time.GetTimestamp();
-        var pause = AlertTurns.LastFailure(to.Hash, state) is { } failure
-            ? TimeSpan.FromMilliseconds(failure.WaitMs)
-            : Together;
-        var isTime = time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, waiting, received ?? 0) > pause;
-        if (!isTime || IsWaiting() || IsFeishuBusy() || IsRobotBusy())
-            return;
-        if (IsForPeople && (_families.Delays(waiting) || _families.Gathers(waiting)))
+        if (MustWait(state, waiting, received))
             return;
 
         // Another node may have taken over and sent the message. Only the log shows this.
@@ -124,8 +114,41 @@ internal sealed class Notifier(
             return;
         state = ReadState();
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        if (AlertMessage.Compose(state, LastReceivedOf(state), options, tasks, nowMs, to.Tasks) is { } message)
-            await DeliverAsync(message, LastReceivedOf(state), stopping);
+        received = LastReceivedOf(state);
+        if (AlertMessage.Compose(state, received, options, tasks, nowMs, to.Tasks) is { } message)
+            await DeliverAsync(message, received, stopping);
+    }
+
+    private void GiveUpTurn()
+    {
+        _hasTurn = false;
+        _newsSince = null;
+
+        // Another node has delivered, so earlier failures must not delay the next message.
+        if (_waitsSince is not null && AlertTurns.LastFailure(to.Hash, tasks.Alerts) is null)
+        {
+            _waitsSince = null;
+            _wait = TimeSpan.Zero;
+        }
+    }
+
+    /// <summary>
+    /// Whether it is too early for this message. For example, one task fails at second 0 and another at second 4. The
+    /// message waits until second 10, and names both.
+    /// </summary>
+    private bool MustWait(AlertState state, AlertMessage message, long? received)
+    {
+        _newsSince ??= time.GetTimestamp();
+        var pause = AlertTurns.LastFailure(to.Hash, state) is { } failure
+            ? TimeSpan.FromMilliseconds(failure.WaitMs)
+            : Together;
+        var isPauseOver =
+            time.GetElapsedTime(_newsSince.Value) >= pause || WaitedByLog(state, message, received ?? 0) > pause;
+        if (!isPauseOver || IsBackingOff())
+            return true;
+        if (IsFeishuBusy() || IsRobotBusy())
+            return true;
+        return IsForPeople && (_families.Delays(message) || _families.Gathers(message));
     }
 
     /// <summary>
@@ -160,7 +183,8 @@ internal sealed class Notifier(
     /// <summary>Records events as received that are not for this address, so that the state can forget them.</summary>
     private async Task SkipAsync(long news)
     {
-        var (upTo, since) = _toSkip ??= (news, time.GetTimestamp());
+        _toSkip ??= (news, time.GetTimestamp());
+        var (upTo, since) = _toSkip.Value;
         if (time.GetElapsedTime(since) < SkipsAfter)
             return;
         _toSkip = null;
@@ -200,9 +224,14 @@ internal sealed class Notifier(
     private static string IdOf(AlertMessage message) => $"alert-{message.Incidents[0].BeganMs}-{message.UpTo}";
 
     /// <summary>Whether the address has read the message and said no. Some products do that with HTTP 200.</summary>
-    private static bool IsRefusal(CallbackAnswer answer) =>
-        answer is { IsOk: false, HttpStatus: (>= 200 and < 300) or (>= 400 and < 500 and not (408 or 429)) }
-            or { IsOk: false, HttpStatus: 0, IsFinal: true };
+    private static bool IsRefusal(CallbackAnswer answer) => !answer.IsOk && answer.HttpStatus switch
+    {
+        0 => answer.IsFinal, // no HTTP response, as for a mail
+        >= 200 and < 300 => true,
+        408 or 429 => false,
+        >= 400 and < 500 => true,
+        _ => false,
+    };
 
     private async Task DeliverAsync(AlertMessage news, long? received, CancellationToken stopping)
     {
@@ -224,19 +253,30 @@ internal sealed class Notifier(
         }
         else
         {
-            var asked = TimeSpan.FromMilliseconds(Math.Min(answer.RetryAfterMs, LongestWait.TotalMilliseconds));
-
-            // After a first failure without a response, the next node tries at once. Otherwise, rate limits count.
-            if (record.NodeId != 0 && (answer.HttpStatus != 0 || _wait != TimeSpan.Zero))
-                record.WaitMs = (long)Math.Max(asked.TotalMilliseconds, Together.TotalMilliseconds);
-            _newsSince = _waitsSince = time.GetTimestamp();
-            _wait = _wait == TimeSpan.Zero ? Together : _wait * 2;
-            _wait = TimeSpan.FromTicks(Math.Min(Math.Max(_wait.Ticks, asked.Ticks), LongestWait.Ticks));
-            logger.AlertFailed(to.ToString(), answer.Error, _wait.TotalSeconds);
+            BackOff(answer, record);
         }
 
         _unrecorded = record;
         await RecordAsync(record);
+    }
+
+    /// <summary>Doubles this node's wait after a failure, and notes in the record how long other nodes wait.</summary>
+    private void BackOff(CallbackAnswer answer, RecordAlert record)
+    {
+        var asked = TimeSpan.FromMilliseconds(Math.Min(answer.RetryAfterMs, LongestWait.TotalMilliseconds));
+        var isFirstFailure = _wait == TimeSpan.Zero;
+        var nodesTakeTurns = record.NodeId != 0;
+
+        // After a first failure without a response, the next node tries at once. Otherwise, rate limits count.
+        var nextNodeTriesAtOnce = isFirstFailure && answer.HttpStatus == 0;
+        if (nodesTakeTurns && !nextNodeTriesAtOnce)
+            record.WaitMs = (long)Math.Max(asked.TotalMilliseconds, Together.TotalMilliseconds);
+
+        _waitsSince = time.GetTimestamp();
+        _newsSince = _waitsSince;
+        var doubled = isFirstFailure ? Together : _wait * 2;
+        _wait = TimeSpan.FromTicks(Math.Min(Math.Max(doubled.Ticks, asked.Ticks), LongestWait.Ticks));
+        logger.AlertFailed(to.ToString(), answer.Error, _wait.TotalSeconds);
     }
 
     /// <summary>
@@ -251,7 +291,7 @@ internal sealed class Notifier(
         return TimeSpan.FromMilliseconds(time.GetUtcNow().ToUnixTimeMilliseconds() - Math.Max(eventMs, sentMs));
     }
 
-    private bool IsWaiting() => _waitsSince is { } since && time.GetElapsedTime(since) < _wait;
+    private bool IsBackingOff() => _waitsSince is { } since && time.GetElapsedTime(since) < _wait;
 
     /// <summary>
     /// Feishu is overloaded right after each full and half hour, when many cron jobs run, and asks senders to avoid
@@ -278,7 +318,9 @@ internal sealed class Notifier(
         return IsForPeople && sharing.Length > 1 && sharing[turn % sharing.Length] != to.Hash;
     }
 
-    private long? LastReceivedOf(AlertState state) => state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
+    /// <summary>The last event that this address has received. Null if the state does not know the address.</summary>
+    private long? LastReceivedOf(AlertState state) =>
+        state.Addresses.FirstOrDefault(known => known.Hash == to.Hash)?.Told;
 
     private RecordAlert RecordOf(long received)
     {

@@ -11,10 +11,17 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Reports an outage after its end. Either no node could send, and the log has a gap before a renewal. Every node that
-/// sees that renewal when it is new reports the gap, and the state keeps the first report. Or the log went on, but
-/// writes failed on most nodes. Register it as an observer of the state.
+/// Reports an outage after its end. Register it as an observer of the state. There are two kinds of outage:
+/// <list type="bullet">
+/// <item>No node could send, so the log has a gap before a renewal. Every node that sees that renewal when it is new
+/// reports the gap, and the state keeps the first report.</item>
+/// <item>The log went on, but writes failed on most nodes.</item>
+/// </list>
 /// </summary>
+/// <remarks>
+/// For example, all nodes lose power on Monday at 22:00, and start on Tuesday at 06:00. The first renewals of Tuesday
+/// show a gap of eight hours. The report names that gap, and counts the runs that were due in it.
+/// </remarks>
 /// <param name="settled">Completes when the time can be trusted.</param>
 /// <param name="time">The time of the cluster.</param>
 internal sealed class OutageWatch(
@@ -54,8 +61,8 @@ internal sealed class OutageWatch(
     {
         var atMs = session.LastRenewal.NowMs;
         var minMs = Math.Max(MinGapMs, 2 * session.LastRenewal.HoldMs);
-        if (atMs - _aliveMs >= minMs && Math.Abs(NowMs - atMs) < minMs && !session.LastRenewal.Draining
-            && tasks.Counters.Tasks > 0)
+        var followsGap = atMs - _aliveMs >= minMs;
+        if (followsGap && IsRecent(atMs, minMs) && !session.LastRenewal.Draining && tasks.Counters.Tasks > 0)
             _afterGap ??= tasks.Freeze();
 
         // Renewals are also proposed while nothing is committed, and enter the state afterwards. So a renewal is a sign
@@ -65,6 +72,7 @@ internal sealed class OutageWatch(
 
         if (_afterGap is { } frozen)
         {
+            // A single node renews only when it starts and stops. After a crash, the log does not show when it failed.
             var isExact = _aliveMs != 0 && (_hasStopped || !cluster.IsAlone);
             Interlocked.Exchange(ref _gap, new Gap(_aliveMs, atMs, minMs, isExact, frozen))?.Tasks.Dispose();
             _afterGap = null;
@@ -109,6 +117,9 @@ internal sealed class OutageWatch(
             || await replica.ProposeAsync(FindingDetector.ReadingOf(outage).Encode(NowMs)) is ProposeOutcome.Applied)
             _unreported = null;
     }
+
+    /// <summary>False for an old renewal that this node applies while it catches up.</summary>
+    private bool IsRecent(long atMs, long withinMs) => Math.Abs(NowMs - atMs) < withinMs;
 
     /// <summary>Each node has measured slightly different times, so they report one after another.</summary>
     private void WatchWrites()
@@ -161,8 +172,8 @@ internal sealed class OutageWatch(
         var firstMs = gap.ToMs;
         foreach (var task in gap.Tasks.Tasks())
         {
-            if (task.NextDueMs == 0 || task.NextRunMs > gap.ToMs || task.NextRunMs < gap.FromMs
-                || task.Phase == TaskPhase.Paused)
+            var wasDueInGap = task.NextDueMs != 0 && task.NextRunMs >= gap.FromMs && task.NextRunMs <= gap.ToMs;
+            if (!wasDueInGap || task.Phase == TaskPhase.Paused)
                 continue;
             count += Backlog.CountDue(task, tasks, gap.ToMs);
 
@@ -178,5 +189,9 @@ internal sealed class OutageWatch(
             : new() { Kind = FindingKinds.Outage, Since = new(fromMs), Until = new(gap.ToMs), Count = count };
     }
 
+    /// <param name="FromMs">The last sign of life before the gap. 0 if the log has none.</param>
+    /// <param name="MinMs">A shorter gap is no outage.</param>
+    /// <param name="IsExact">Whether the outage began at FromMs. Otherwise, the first missed run shows when.</param>
+    /// <param name="Tasks">The tasks as they were at the end of the gap.</param>
     private sealed record Gap(long FromMs, long ToMs, long MinMs, bool IsExact, FrozenTasks Tasks);
 }

@@ -37,7 +37,8 @@ internal sealed class ProblemWatch(IDetector detector, ITaskReader tasks, IRepli
                 continue;
 
             var key = (reading.Kind, reading.Subject, step);
-            var since = _neededSince[key] = former.GetValueOrDefault(key, time.GetTimestamp());
+            var since = former.GetValueOrDefault(key, time.GetTimestamp());
+            _neededSince[key] = since;
             if (time.GetElapsedTime(since) < reading.MustLast)
                 continue;
             if (step == Step.Replace)
@@ -46,12 +47,16 @@ internal sealed class ProblemWatch(IDetector detector, ITaskReader tasks, IRepli
         }
     }
 
-    private static Step StepFor(Reading reading, Incident? open) =>
-        open is null ? (reading.Begins ? Step.Begin : Step.None)
-        : reading.Ends ? Step.End
-        : reading.Replaces ? Step.Replace
-        : reading.Kind.FollowsDetail() && reading.Detail != open.Detail ? Step.Update
-        : Step.None;
+    private static Step StepFor(Reading reading, Incident? open)
+    {
+        if (open is null)
+            return reading.Begins ? Step.Begin : Step.None;
+        if (reading.Ends)
+            return Step.End;
+        if (reading.Replaces)
+            return Step.Replace;
+        return reading.Kind.FollowsDetail() && reading.Detail != open.Detail ? Step.Update : Step.None;
+    }
 
     private async Task ProposeAsync(Reading reading) =>
         await replica.ProposeAsync(reading.Encode(time.GetUtcNow().ToUnixTimeMilliseconds()));

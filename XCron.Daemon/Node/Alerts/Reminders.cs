@@ -32,9 +32,11 @@ internal sealed class Reminders(
 
         // What no address has received yet is still news.
         var received = state.Addresses.Select(static address => address.Told).DefaultIfEmpty().Max();
-        Incident[] known = [.. state.Incidents.Where(incident => incident.Closed == 0 && incident.LastNews() <= received)];
+        Incident[] known =
+            [.. state.Incidents.Where(incident => incident.Closed == 0 && incident.LastNews() <= received)];
         _reportedCounts = known.ToDictionary(
-            Incidents.LastNews, incident => _reportedCounts.GetValueOrDefault(incident.LastNews(), incident.Outstanding));
+            Incidents.LastNews,
+            incident => _reportedCounts.GetValueOrDefault(incident.LastNews(), incident.Outstanding));
         var due = known.Where(incident => IsDue(incident, nowMs));
         var command = new RemindIncidents { NowMs = nowMs, News = { due.Select(Incidents.LastNews) } };
         if (command.News.Count > 0)
@@ -45,12 +47,22 @@ internal sealed class Reminders(
     {
         var silence = TimeSpan.FromMilliseconds(nowMs - Math.Max(incident.BeganMs, incident.RenewedMs));
         var isMuchWorse = Findings.IsMuchWorse(incident.Outstanding, _reportedCounts[incident.LastNews()]);
-        return (incident.HasNews && (silence >= FurtherAfter || isMuchWorse))
-            || (options.RemindAfter != TimeSpan.Zero && silence >= options.RemindAfter && CanEnd(incident));
+        if (incident.HasNews && (silence >= FurtherAfter || isMuchWorse))
+            return true;
+
+        var areRemindersOn = options.RemindAfter != TimeSpan.Zero;
+        return areRemindersOn && silence >= options.RemindAfter && CanEnd(incident);
     }
 
-    private bool CanEnd(Incident incident) => incident.Kind != IncidentKind.TaskFailing
-        ? incident.ToFinding().Kind != FindingKinds.Outage
-        : tasks.Find(new TaskId((long)incident.Subject)) is { } task && !IncidentTable.FailsQuietly(task)
-            && (!task.IsFinished || tasks.Debts.HasDebts(task.Id));
+    /// <summary>Whether somebody can still fix the problem. An outage is reported only when it is over.</summary>
+    private bool CanEnd(Incident incident)
+    {
+        if (incident.Kind != IncidentKind.TaskFailing)
+            return incident.ToFinding().Kind != FindingKinds.Outage;
+
+        var task = tasks.Find(new TaskId((long)incident.Subject));
+        if (task is null || IncidentTable.FailsQuietly(task))
+            return false;
+        return !task.IsFinished || tasks.Debts.HasDebts(task.Id);
+    }
 }

@@ -11,7 +11,7 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.Cluster;
 
 /// <summary>
-/// Writes to the journal and the audit log each node that has joined or moved by itself. No call of the API is behind
+/// Records in the journal and the audit log that a node has joined or moved by itself. No call of the API is behind
 /// such a change, so the leader that has admitted the node writes the entry. Thread-safe.
 /// </summary>
 /// <param name="tasks">The state, with the journal.</param>

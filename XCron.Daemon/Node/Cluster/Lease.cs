@@ -16,6 +16,11 @@ namespace XCron.Daemon.Node.Cluster;
 /// <c>hold</c> after they applied the last renewal before they end this session. This process stops sending half a
 /// <c>hold</c> after it proposed that renewal. Before sending, first check <see cref="MaySend"/> and then read the
 /// state: if the session ended and was opened again in between, the state then shows all claims of others.
+/// <para>
+/// For example, this process proposes a renewal with a hold of 2 s at second 10, and is then cut off. It sends until
+/// second 11, and the others end its session at second 12 or later. This hold is the duration of the lease. It has
+/// nothing to do with the hold of a run in order.
+/// </para>
 /// </remarks>
 internal sealed class Lease(
     IReplica replica,
@@ -27,6 +32,7 @@ internal sealed class Lease(
 {
     private const int RenewalsInTimeout = 4;
     private const int RetriesInTimeout = 16;
+    private const int TripsInHold = 4;
     private static readonly TimeSpan LongestHold = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan DrainPollInterval = TimeSpan.FromMilliseconds(10);
 
@@ -104,10 +110,15 @@ internal sealed class Lease(
         while (true)
         {
             var wait = UntilNext();
-            if (wait != TimeSpan.Zero)
-                await _woken.WaitAsync(wait, time, stopping);
+            if (wait == TimeSpan.Zero)
+            {
+                _renewing = RenewAsync(condition, stopping);
+                await _renewing;
+            }
             else
-                await (_renewing = RenewAsync(condition, stopping));
+            {
+                await _woken.WaitAsync(wait, time, stopping);
+            }
         }
     }
 
@@ -120,8 +131,9 @@ internal sealed class Lease(
         _isDraining = true;
         Hurry();
         var start = time.GetTimestamp();
-        while (tasks.Ownership is var owners && !cancellationToken.IsCancellationRequested)
+        while (!cancellationToken.IsCancellationRequested)
         {
+            var owners = tasks.Ownership;
             if (!owners.Owners.Contains(self))
                 return owners.Owners.Any(static owner => !owner.IsNone);
             if (time.GetElapsedTime(start) > (MaySend ? DrainLimit : ownerTimeout / 2))
@@ -204,6 +216,7 @@ internal sealed class Lease(
         Hurry();
     }
 
+    /// <summary>The wait before the next renewal. <see cref="Hurry"/> ends the wait, and the loop asks again.</summary>
     private TimeSpan UntilNext()
     {
         var live = tasks.Ownership.Find(self.Node);
@@ -296,14 +309,19 @@ internal sealed class Lease(
 
         // A process that is finishing does not see its renewals. So the next one follows after the request timeout, and
         // its last results need another one. For all others, the renewals in progress show first that disks are slow.
-        var needed = isFinishing ? ownerTimeout + (2 * RequestTimeout)
-            : _underWay is [var oldest, ..] ? 4 * time.GetElapsedTime(oldest.Proposed) : TimeSpan.Zero;
+        var needed = TimeSpan.Zero;
+        if (isFinishing)
+            needed = ownerTimeout + (2 * RequestTimeout);
+        else if (_underWay is [var oldest, ..])
+            needed = TripsInHold * time.GetElapsedTime(oldest.Proposed);
+
         return TimeSpan.FromTicks(Math.Clamp(
-            Math.Max(needed.Ticks, 4 * tripTicks),
+            Math.Max(needed.Ticks, TripsInHold * tripTicks),
             ownerTimeout.Ticks,
             Math.Max(LongestHold.Ticks, ownerTimeout.Ticks)));
     }
 
+    /// <summary>Ends the right to send at the earliest time that a renewal allows, applied or not.</summary>
     private void LimitRight()
     {
         var until = _appliedUntil;

@@ -5,7 +5,11 @@ namespace XCron.Daemon.Node.Cluster;
 /// the successes have caught up with the failures, or when nothing has failed for a while. All times count from one
 /// origin. Not thread-safe.
 /// </summary>
-/// <param name="interval">The time between two outcomes if there are many writes. All limits are multiples of it.</param>
+/// <remarks>
+/// With an interval of a second: a write fails in each of the seconds 0 to 12, so <see cref="FindSpell"/> returns that
+/// spell. The writes of the seconds 13 to 17 succeed, and the spell is over.
+/// </remarks>
+/// <param name="interval">The time between two outcomes under many writes. All limits are multiples of it.</param>
 /// <param name="requestTimeout">How long a failure can take.</param>
 internal sealed class WriteTally(TimeSpan interval, TimeSpan requestTimeout)
 {
@@ -15,7 +19,10 @@ internal sealed class WriteTally(TimeSpan interval, TimeSpan requestTimeout)
     /// <summary>Failures that are further apart have nothing to do with each other.</summary>
     private const int MaxGapIntervals = 30;
 
-    /// <summary>So many successes in a row end a spell. After a success, so many intervals without a failure do.</summary>
+    /// <summary>
+    /// A spell ends after so many successes in a row, or if the last write succeeded and the last failure is so many
+    /// intervals old.
+    /// </summary>
     private const int RecoveryIntervals = 5;
 
     private const int MinLead = 3;
@@ -55,14 +62,21 @@ internal sealed class WriteTally(TimeSpan interval, TimeSpan requestTimeout)
 
     public void NoteSuccess(TimeSpan now)
     {
-        if (_lead > 0)
-            _lead = ++_successesInRow == RecoveryIntervals || now - _last > Patience ? 0 : _lead - 1;
+        if (_lead == 0)
+            return;
+
+        _successesInRow++;
+        var hasRecovered = _successesInRow == RecoveryIntervals || now - _last > Patience;
+        _lead = hasRecovered ? 0 : _lead - 1;
     }
 
     /// <summary>From the first failure to the latest one. Null unless the writes mostly fail.</summary>
-    public (TimeSpan First, TimeSpan Last)? FindSpell(TimeSpan now) =>
-        _lead >= MinLead && _last - _first >= MinSpellIntervals * interval
-        && now - _last <= (_successesInRow > 0 ? RecoveryIntervals * interval : Patience)
-            ? (_first, _last)
-            : null;
+    public (TimeSpan First, TimeSpan Last)? FindSpell(TimeSpan now)
+    {
+        var mostlyFails = _lead >= MinLead;
+        var hasLasted = _last - _first >= MinSpellIntervals * interval;
+        var failureCountsFor = _successesInRow > 0 ? RecoveryIntervals * interval : Patience;
+        var goesOn = now - _last <= failureCountsFor;
+        return mostlyFails && hasLasted && goesOn ? (_first, _last) : null;
+    }
 }

@@ -36,10 +36,7 @@ internal sealed class WriteWatch(
     public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
     {
         var urgency = CommandUrgency.Of(command.Span);
-        var bit = 1 << (int)urgency;
-        return (Volatile.Read(ref _wanted) & bit) != 0 && (Interlocked.And(ref _wanted, ~bit) & bit) != 0
-            ? FollowAsync(command, urgency)
-            : replica.ProposeAsync(command);
+        return TakeIfWanted(urgency) ? FollowAsync(command, urgency) : replica.ProposeAsync(command);
     }
 
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
@@ -73,12 +70,23 @@ internal sealed class WriteWatch(
             await FollowAsync(TaskCommands.EncodeProbe(), ProposalUrgency.Vital);
     }
 
+    /// <summary>True for the first caller with this urgency in each interval. The others usually only read.</summary>
+    private bool TakeIfWanted(ProposalUrgency urgency)
+    {
+        var bit = 1 << (int)urgency;
+        if ((Volatile.Read(ref _wanted) & bit) == 0)
+            return false;
+
+        var wantedBefore = Interlocked.And(ref _wanted, ~bit);
+        return (wantedBefore & bit) != 0;
+    }
+
     private async ValueTask<ProposeOutcome> FollowAsync(ReadOnlyMemory<byte> command, ProposalUrgency countsAs)
     {
         var proposed = Now;
         var outcome = await replica.ProposeAsync(command);
 
-        // These say nothing about the cluster.
+        // These two rejections say nothing about the cluster.
         if (outcome is ProposeOutcome.Rejected { Reason: RejectReason.Stopping or RejectReason.TooLarge })
             return outcome;
 

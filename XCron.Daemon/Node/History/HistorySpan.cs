@@ -5,8 +5,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.History;
 
 /// <summary>
-/// The position of a row, which is the same on every node. The term comes first, because a log that was cut by a recovery
-/// uses its indexes again, in a later term. The default is the beginning of the log.
+/// The position of a row, which is the same on every node. The term comes first, because a log that was cut by a
+/// recovery uses its indexes again, in a later term. The default is the beginning of the log.
 /// </summary>
 internal readonly record struct Position(long Term, long Entry, int Ordinal) : IComparable<Position>
 {

@@ -17,7 +17,13 @@ namespace XCron.Daemon.Node.Reach;
 /// <remarks>
 /// Failed attempts add <see cref="Suspects"/>. <see cref="ReachChecks"/> probes them, and notes the samples here. Each
 /// note makes a new verdict and wakes the attempts that wait for one. Nothing is stored.
+/// <para>
+/// For example, a firewall blocks a service for node 1 only. An attempt of node 1 fails, and the probes show that nodes
+/// 2 and 3 reach the service. A survey shows that they also reach all that node 1 reaches. They become its
+/// <em>takers</em>, and get its shards.
+/// </para>
 /// </remarks>
+/// <param name="second">The unit of all waits. A simulation stretches it.</param>
 internal sealed class Handover(
     ITaskReader tasks, OwnerSession self, FiringOptions options, TimeSpan second, TimeProvider time, ILogger logger)
     : IAttemptWatch, IStateObserver
@@ -109,9 +115,14 @@ internal sealed class Handover(
         }
 
         using var stop = stopping.Register(changed.Set);
-        while (!HasYielded && IsUndecided(service) && !stopping.IsCancellationRequested
-            && (second * MaxDecisionSeconds) - time.GetElapsedTime(started) is { Ticks: > 0 } left)
+        while (!HasYielded && IsUndecided(service) && !stopping.IsCancellationRequested)
+        {
+            var left = (second * MaxDecisionSeconds) - time.GetElapsedTime(started);
+            if (left <= TimeSpan.Zero)
+                break;
             await changed.WaitAsync(left, time, CancellationToken.None);
+        }
+
         lock (_gate)
             _waiting.Remove(changed);
         return HasYielded;

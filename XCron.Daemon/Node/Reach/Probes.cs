@@ -7,7 +7,10 @@ using XCron.Raft;
 
 namespace XCron.Daemon.Node.Reach;
 
-/// <summary>Finds out which nodes reach a service, and answers that question for the others. Thread-safe.</summary>
+/// <summary>
+/// Finds out which nodes reach a service, and answers that question for the others. The result of one probe is an
+/// error text. The text is empty if the node reaches the service, and null if there is no clear answer. Thread-safe.
+/// </summary>
 /// <param name="probe">See <see cref="CallbackSender.ProbeAsync"/>.</param>
 /// <param name="second">The unit of all waits. A simulation stretches it.</param>
 internal sealed class Probes(
@@ -45,11 +48,12 @@ internal sealed class Probes(
         Member[] members = [.. LiveOthers()];
         var errors = await Task.WhenAll(members.Select(member => AskAsync(member, request, stopping))
             .Append(ProbeAsync(service, hasFailed ? Limit / 5 : Limit, stopping)));
-        var nodes = members.Select(static member => member.Id).Append(self).Zip(errors);
+        IEnumerable<(NodeId Node, string? Error)> results =
+            members.Select(static member => member.Id).Append(self).Zip(errors);
         return new Sample(
-            [.. from node in nodes where node.Second is "" select node.First],
-            [.. from node in nodes where node.Second is { Length: > 0 } select node.First],
-            errors[^1] ?? "");
+            Reaching: [.. from result in results where result.Error is "" select result.Node],
+            Missing: [.. from result in results where result.Error is { Length: > 0 } select result.Node],
+            OwnError: errors[^1] ?? "");
     }
 
     /// <summary>

@@ -8,6 +8,11 @@ namespace XCron.Daemon.Node.Reach;
 /// The services that some nodes reach and others do not. A sample changes only what it is sure of, so a row
 /// outlasts an outage of its service. Not thread-safe.
 /// </summary>
+/// <remarks>
+/// If this node has missed a service, it must reach the service for a while before the table believes it. That time is
+/// the row's <em>proof</em>. For example, the first proof takes 10 s. If the node misses the same service again a
+/// minute later, the next proof takes 20 s.
+/// </remarks>
 internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time)
 {
     /// <summary>More services that the same nodes miss would change no decision.</summary>
@@ -40,12 +45,16 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
         {
             if (!IsNews(service, sample))
                 return;
-            _all[service] = row = new Row { Proof = ProofFor(service) };
+            row = new Row { Proof = ProofFor(service) };
+            _all[service] = row;
         }
 
         var known = row.Known;
         var wasOwn = IsOwn(row);
-        row.ReachedSince = sample.Reaching.Contains(self) ? row.ReachedSince ?? time.GetTimestamp() : null;
+        if (sample.Reaching.Contains(self))
+            row.ReachedSince ??= time.GetTimestamp();
+        else
+            row.ReachedSince = null;
         var isProven = row.ReachedSince is { } since && time.GetElapsedTime(since) >= second * row.Proof;
         var reaching = wasOwn && !isProven ? sample.Reaching.Remove(self) : sample.Reaching;
         row.Known = new Sample(
@@ -66,11 +75,13 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
         var seeksTakers = Verdict.Of(self, Rows, ImmutableHashSet<NodeId>.Empty).SeeksTakers;
         foreach (var (service, row) in _all)
         {
-            if (row.Known.Missing.IsEmpty || !(seeksTakers || IsOwn(row)))
+            var matters = seeksTakers || IsOwn(row);
+            if (row.Known.Missing.IsEmpty || !matters)
                 _all.Remove(service);
         }
     }
 
+    /// <summary>Whether this node is one of those that miss the service.</summary>
     private bool IsOwn(Row row) => row.Known.Missing.Contains(self);
 
     private bool HasRoomFor(Sample sample) =>

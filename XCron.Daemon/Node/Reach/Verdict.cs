@@ -18,9 +18,9 @@ internal sealed record Verdict(
 
     public static Verdict Of(NodeId self, IEnumerable<Reachability> services, IReadOnlySet<NodeId> surveyed)
     {
-        var byOwn = services.ToLookup(one => one.Known.Missing.Contains(self));
-        var missed = byOwn[true];
-        var reached = byOwn[false];
+        var byIsMissed = services.ToLookup(one => one.Known.Missing.Contains(self));
+        var missed = byIsMissed[true];
+        var reached = byIsMissed[false];
         ImmutableArray<NodeId> better =
         [
             .. missed.SelectMany(static one => one.Known.Reaching)
@@ -36,7 +36,11 @@ internal sealed record Verdict(
             .. missed.Select(static one => $"{one.Service.Origin} ({one.Known.OwnError})")
                 .Distinct().Order(StringComparer.Ordinal),
         ];
-        return all.Length == 0 ? null : string.Join(", ", all.Take(MaxNamed)) + (all.Length > MaxNamed ? ", …" : "");
+        if (all.Length == 0)
+            return null;
+
+        var named = string.Join(", ", all.Take(MaxNamed));
+        return all.Length > MaxNamed ? $"{named}, …" : named;
     }
 }
 
