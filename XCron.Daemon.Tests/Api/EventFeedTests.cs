@@ -150,7 +150,7 @@ internal sealed class EventFeedTests
     [Test]
     public void There_are_so_many_readers_and_no_more_until_one_leaves()
     {
-        var readers = Enumerable.Range(0, EventFeed.MostReaders).Select(_ => _feed.TryOpen()!).ToArray();
+        var readers = Enumerable.Range(0, EventFeed.MaxReaders).Select(_ => _feed.TryOpen()!).ToArray();
         var refused = _feed.TryOpen();
         _feed.Close(readers[7]);
 

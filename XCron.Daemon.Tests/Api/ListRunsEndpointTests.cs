@@ -170,14 +170,14 @@ internal sealed class ListRunsEndpointTests
     {
         var task = await _running.CreateAsync("t");
         _running.Run(task, 500);
-        for (var run = 0; run < RecentRuns.Kept; run++)
+        for (var run = 0; run < RecentRuns.MaxKeptRuns; run++)
             _running.Run(task);
 
         var failed = (await Host.GetAsync($"{Path}?status=failed")).Data.GetProperty("runs");
         var all = _running.Host.Parts.Runs.Read();
 
         Assert.That(NamesOf(failed), Is.EqualTo((string[])["t failed"]));
-        Assert.That(all, Has.Count.EqualTo(RecentRuns.Kept + 1));
+        Assert.That(all, Has.Count.EqualTo(RecentRuns.MaxKeptRuns + 1));
     }
 
     [Test]

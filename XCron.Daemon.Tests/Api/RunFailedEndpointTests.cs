@@ -152,13 +152,13 @@ internal sealed class RunFailedEndpointTests
     public async Task One_call_repeats_more_failed_runs_than_listRuns_shows()
     {
         var running = new RunningHost();
-        for (var task = 0; task < RecentRuns.Kept + 2; task++)
+        for (var task = 0; task < RecentRuns.MaxKeptRuns + 2; task++)
             running.Run(await running.CreateAsync(""), httpStatus: task == 1 ? 404 : 503);
         running.Host.Time.NowMs += 3_600_000;
 
         var answer = await running.Host.PostAsync(Call, """{"error":"HTTP 503"}""");
 
-        Assert.That(Counts(answer), Is.EqualTo((RecentRuns.Kept + 1, 0, 0)));
+        Assert.That(Counts(answer), Is.EqualTo((RecentRuns.MaxKeptRuns + 1, 0, 0)));
     }
 
     [Test]

@@ -366,7 +366,7 @@ internal sealed class ApiClientTests
                 await ResponseWriter.DataAsync(context, id, new ReportResponse { Stop = false });
                 break;
             case "leaderless" or "east":
-                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier);
+                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.NoMajority);
                 break;
             case "unconfirmed":
                 await ResponseWriter.ErrorAsync(context, id, WriteOutcome.Of(new ProposeOutcome.Unknown())!);
@@ -375,10 +375,10 @@ internal sealed class ApiClientTests
                 await context.Response.WriteAsJsonAsync(new { uuid = id, code = ApiCode.NoKey, message = "no issuer" });
                 break;
             case "reworded":
-                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier with { Text = "other words" });
+                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.NoMajority with { Text = "other words" });
                 break;
             case "halfway":
-                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.OfBarrier.AfterEarlierWrites());
+                await ResponseWriter.ErrorAsync(context, id, WriteOutcome.NoMajority.AfterEarlierWrites());
                 break;
             case "old-leaderless" or "old-unconfirmed":
                 var message = path[1] == "old-leaderless" ? "nothing was written" : "the outcome is unknown";

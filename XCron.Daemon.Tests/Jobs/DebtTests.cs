@@ -520,7 +520,8 @@ internal sealed class DebtTests : IDisposable
         var loaded = await StateFixture.Restored(await StateFixture.SnapshotOf(_world.State));
 
         // A paused task never changes, so only the load can tell the watch about it.
-        Assert.That(loaded.Debts.FindOver(JobWorld.StartMs + 15_000), Is.EqualTo([loaded.FindByName("job")!.Id]));
+        Assert.That(loaded.Debts.FindPastDeadline(JobWorld.StartMs + 15_000),
+            Is.EqualTo([loaded.FindByName("job")!.Id]));
     }
 
     public void Dispose() => _world.Dispose();

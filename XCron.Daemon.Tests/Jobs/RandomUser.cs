@@ -144,7 +144,7 @@ internal sealed class RandomUser(JobWorld world, int seed)
             fields += Any("", "", ",\"followers\":\"dismiss\"", ",\"followers\":\"run\"");
 
         // This call would wait for room, and the clock stands still.
-        if (call == "runFailed" && world.Tasks.FindByName(name)!.Runs.Count >= OpenRuns.Most)
+        if (call == "runFailed" && world.Tasks.FindByName(name)!.Runs.Count >= OpenRuns.MaxCount)
             return;
 
         await world.PostAsync(call, $"{{{fields}}}");

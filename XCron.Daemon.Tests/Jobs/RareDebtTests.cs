@@ -40,11 +40,11 @@ internal sealed class RareDebtTests
         using var world = Failing();
         await world.CreateAsync("job", Every10, $"{Watched}, \"only_latest\": true");
         await world.PassAsync(16);
-        var task = DebtRules.Name(world.Tasks.FindByName("job")!, Owed(seconds: 3600));
+        var task = DebtRules.AddDebts(world.Tasks.FindByName("job")!, Owed(seconds: 3600));
 
         var ledger = DebtRules.Dismiss(task.Ledger!, Ms(10), world.Clock.NowMs);
 
-        var later = DebtRules.Name(task with { Ledger = ledger }, Owed(seconds: 20)).Ledger!;
+        var later = DebtRules.AddDebts(task with { Ledger = ledger }, Owed(seconds: 20)).Ledger!;
         Assert.That((later.Owes(Ms(10)), later.Owes(Ms(20))), Is.EqualTo((false, true)));
 
         static OwedTimes Owed(int seconds) => new() { Times = { new EvenTimes { FirstMs = Ms(seconds) } } };

@@ -151,7 +151,9 @@ internal sealed class JobChecks(History history, FreeTimes quiet, SimulatedTimeo
                     _withoutImports,
                     Math.Min(
                         job.AcceptedMs + job.TimeoutMs,
-                        job.HeartbeatMs == 0 ? long.MaxValue : Math.Max(job.AcceptedMs, job.HeardMs) + job.HeartbeatMs),
+                        job.HeartbeatMs == 0
+                            ? long.MaxValue
+                            : Math.Max(job.AcceptedMs, job.LastReportMs) + job.HeartbeatMs),
                     job.HeartbeatMs == 0 ? LongJob.GraceMs : job.HeartbeatMs),
                 { State: RunState.Accepted } => IsStuck(quiet, run.RetryAtMs, 0),
                 { State: RunState.Claimed } => IsStuck(quiet, run.NotBeforeMs, 0),

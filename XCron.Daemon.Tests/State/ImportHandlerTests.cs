@@ -89,7 +89,7 @@ internal sealed class ImportHandlerTests
                     },
                     TestRuns.AwaitingRetry(3, 700, 4, retryAtMs: 950) with { Failures = 3 },
                 ]));
-            Assert.That(runs.HasForeign(Alpha));
+            Assert.That(runs.HasAttemptToTakeOver(Alpha));
             Assert.That(runs.FirstRetryMs(), Is.EqualTo(950));
             Assert.That(_fixture.State.Counters.Running, Is.EqualTo(1));
         }
@@ -115,7 +115,7 @@ internal sealed class ImportHandlerTests
         var deleted = _fixture.Apply(TaskCommands.EncodeDelete(new TaskId(7)));
 
         Assert.That(stale.Code, Is.Zero, "none is recorded");
-        Assert.That(_fixture.State.Ownership.Live.Single().Recalled, Is.Zero);
+        Assert.That(_fixture.State.Ownership.Live.Single().RecalledIndex, Is.Zero);
     }
 
     [TestCase(ClusterVersion.V05, 17)]

@@ -173,7 +173,7 @@ internal sealed class RunTaskHandlerTests
     public void Where_runs_may_overlap_it_is_opened_beside_the_others_up_to_the_limit()
     {
         _fixture.Apply(PutCommand(7, Definition(overlap: Overlap.Allow), firstDueMs: 60_000));
-        for (var i = 0; i < OpenRuns.Most; i++)
+        for (var i = 0; i < OpenRuns.MaxCount; i++)
             Assert.That(_fixture.Run(7, nowMs: 2000 + i).Code, Is.Zero);
 
         Assert.That(_fixture.Run(7, nowMs: 3000).Code, Is.EqualTo(ResultCode.TooManyRuns));

@@ -200,7 +200,7 @@ internal sealed class StateChecker(string context) : IStateObserver
 
         var mayOverlap = record.Definition.Overlap == Overlap.Allow;
         MostOpen = Math.Max(MostOpen, open.Count);
-        Require(open.Count <= OpenRuns.Most, "the open runs are bounded");
+        Require(open.Count <= OpenRuns.MaxCount, "the open runs are bounded");
         var claimed = record.Runs.CountUnderWay();
         var left = _claimedAtUpdate.GetValueOrDefault(record.Id);
         Require(mayOverlap || claimed <= Math.Max(1, left), "never two at once where runs may not overlap");

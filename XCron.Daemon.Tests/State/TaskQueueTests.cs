@@ -62,7 +62,7 @@ internal sealed class TaskQueueTests
     [Test]
     public void The_number_of_queues_is_bounded()
     {
-        for (var queue = 0; queue < QueueTable.Most; queue++)
+        for (var queue = 0; queue < QueueTable.MaxQueues; queue++)
             Set(new SetQueue { Name = $"queue-{queue}" });
 
         var result = _fixture.Apply(TaskCommands.EncodeQueue(new SetQueue { Name = "one-more" }));

@@ -121,7 +121,7 @@ internal sealed class TaskStoreTests
     public void A_task_takes_no_more_memory_in_a_queue_than_without([Values(1, 8, 128)] int nameBytes)
     {
         var (random, queues) = (new Random(nameBytes), new QueueTable());
-        for (var number = 1; number < QueueTable.Most; number++)
+        for (var number = 1; number < QueueTable.MaxQueues; number++)
             queues.Add($"other-{number}", new QueueLimits());
         var last = queues.Add(new string('q', nameBytes), new QueueLimits());
         var (without, within) = (new FramePages(queues), new FramePages(queues));

@@ -52,7 +52,7 @@ internal sealed class BeforeTheSwitchTests
             },
         };
 
-        var error = await state.RefuseUnknownAsync(new TaskCommand { Pause = new() { UntilMs = 1 } }.ToByteArray());
+        var error = await state.RefuseIfTooNewAsync(new TaskCommand { Pause = new() { UntilMs = 1 } }.ToByteArray());
 
         Assert.That(error is not null, Is.EqualTo(isRefused));
     }

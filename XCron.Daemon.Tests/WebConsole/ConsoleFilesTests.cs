@@ -11,8 +11,8 @@ namespace XCron.Daemon.Tests.WebConsole;
 /// <summary>How the console's files are served, and that they stay small.</summary>
 internal sealed partial class ConsoleFilesTests
 {
-    private const int MostBytes = 100_000;
-    private const int MostBytesOnDemand = 25_000;
+    private const int MaxBytes = 100_000;
+    private const int MaxBytesOnDemand = 25_000;
     private const int MostLinesOfModule = 400;
     private const int MostColumns = 120;
 
@@ -155,8 +155,8 @@ internal sealed partial class ConsoleFilesTests
         using (Assert.EnterMultipleScope())
         {
             Assert.That(SizeOf(_files.Files.Keys.Except(OnDemand.SelectMany(static part => part))),
-                Is.LessThan(MostBytes));
-            Assert.That(OnDemand.Select(SizeOf), Is.All.LessThan(MostBytesOnDemand));
+                Is.LessThan(MaxBytes));
+            Assert.That(OnDemand.Select(SizeOf), Is.All.LessThan(MaxBytesOnDemand));
             foreach (var (name, lines) in modules)
             {
                 Assert.That(lines, Has.Length.AtMost(MostLinesOfModule), name);

@@ -39,11 +39,11 @@ internal sealed class ApplyRequest
             },
             ItemsReader(MaxTasks, static request => request.Tasks))
         .Add(
-            new("queues", FieldType.Array, $"an array of at most {QueueTable.Most} queues")
+            new("queues", FieldType.Array, $"an array of at most {QueueTable.MaxQueues} queues")
             {
                 Fields = static () => QueueJson.Fields,
             },
-            ItemsReader(QueueTable.Most, static request => request.Queues))
+            ItemsReader(QueueTable.MaxQueues, static request => request.Queues))
         .Add(
             new("calendars", FieldType.Array, $"an array of at most {CalendarTable.MaxCalendars} calendars")
             {

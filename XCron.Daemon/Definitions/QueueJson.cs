@@ -14,22 +14,23 @@ internal static class QueueJson
             new("name", FieldType.Text, Names.Expected) { IsRequired = true, TakesNumber = true },
             static (queue, name) => queue.Name = name)
         .Integer(
-            new("max_concurrent", FieldType.Integer, FieldRefusals.Count(QueueLimits.MostConcurrent))
+            new("max_concurrent", FieldType.Integer, FieldRefusals.Count(QueueLimits.MaxConcurrentLimit))
             {
                 Doc = "Limit of callbacks at the same time, for the whole cluster.",
                 IsNullable = true,
             },
-            1, QueueLimits.MostConcurrent, static (queue, value) => queue.MaxConcurrent = value)
+            1, QueueLimits.MaxConcurrentLimit, static (queue, value) => queue.MaxConcurrent = value)
         .Number(
             new(
                 "max_per_second",
                 FieldType.Number,
-                FieldRefusals.Number(QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond))
+                FieldRefusals.Number(QueueLimits.MinPerSecondLimit, QueueLimits.MaxPerSecondLimit))
             {
                 Doc = "Limit of callbacks that start per second, for the whole cluster.",
                 IsNullable = true,
             },
-            QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond, static (queue, value) => queue.MaxPerSecond = value)
+            QueueLimits.MinPerSecondLimit, QueueLimits.MaxPerSecondLimit,
+            static (queue, value) => queue.MaxPerSecond = value)
         .Flag(
             "paused", "While a queue is paused, no callbacks start, and due runs wait.",
             static (queue, value) => queue.Paused = value);

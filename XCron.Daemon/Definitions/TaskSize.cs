@@ -20,7 +20,7 @@ internal static class TaskSize
     private const int BeyondRequestBytes = 1024;
 
     /// <summary>A single byte, DEL in the text of a body, becomes \u007F in a line.</summary>
-    private const int MostEscaped = 6;
+    private const int MaxEscaped = 6;
 
     /// <summary>The size of all field names, numbers and times of the task and its open runs.</summary>
     private const int BeyondDefinitionBytes = 16 * 1024;
@@ -32,7 +32,7 @@ internal static class TaskSize
 
     /// <summary>Each open run can have its own body.</summary>
     public static int MostLineBytes(int maxRequestBytes) =>
-        ((MostDefinitionBytes(maxRequestBytes) + (OpenRuns.Most * maxRequestBytes)) * MostEscaped)
+        ((MostDefinitionBytes(maxRequestBytes) + (OpenRuns.MaxCount * maxRequestBytes)) * MaxEscaped)
         + BeyondDefinitionBytes;
 
     /// <summary>Returns an error if open runs would keep more bodies than a restore can write, or null.</summary>

@@ -20,7 +20,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     /// <summary>
     /// A connection counts as idle after this time. Pauses between the requests of a busy client are shorter.
     /// </summary>
-    private static readonly TimeSpan LeastIdle = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan MinIdle = TimeSpan.FromMilliseconds(100);
 
     /// <summary>A connection also counts as idle if a request has waited this long for its body.</summary>
     private static readonly TimeSpan BodyPatience = TimeSpan.FromMilliseconds(500);
@@ -90,7 +90,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     {
         // In a burst of new connections none of them is idle yet, but many soon are.
         if (!HasSlot())
-            await Task.Delay(LeastIdle, time);
+            await Task.Delay(MinIdle, time);
         var connection = new Connection(this, context, time);
         if (!TryEnter(connection))
             return;
@@ -129,7 +129,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     private bool HasSlot()
     {
         lock (_gate)
-            return _open.Count < most || _open.Any(static connection => connection.IdleFor >= LeastIdle);
+            return _open.Count < most || _open.Any(static connection => connection.IdleFor >= MinIdle);
     }
 
     private bool TryEnter(Connection connection)
@@ -166,7 +166,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
     private Connection? TakeLongestIdle()
     {
         Connection? longest = null;
-        var idleFor = LeastIdle;
+        var idleFor = MinIdle;
         foreach (var connection in _open)
         {
             if (connection.IdleFor is not { } idle || idle < idleFor)

@@ -128,7 +128,7 @@ internal static class DaemonHost
         kestrel.Limits.MinRequestBodyDataRate = MinRate;
         kestrel.Limits.MinResponseDataRate = MinRate;
         kestrel.Limits.MaxRequestBodySize = null; // the API has its own limit and names it in the response
-        kestrel.Limits.Http2.MaxStreamsPerConnection = FirstPeerMessage.MostCalls;
+        kestrel.Limits.Http2.MaxStreamsPerConnection = FirstPeerMessage.MaxCalls;
         kestrel.Limits.Http2.InitialConnectionWindowSize = 8 << 20;
         kestrel.Limits.Http2.InitialStreamWindowSize = 4 << 20;
         var limits = kestrel.ApplicationServices.GetServices<ConnectionLimit>().ToDictionary(limit => limit.Port);

@@ -12,9 +12,9 @@ namespace XCron.Daemon.Hosting;
 internal static class FirstPeerMessage
 {
     /// <summary>The highest number of calls on one connection. Further ones wait at the caller.</summary>
-    public const int MostCalls = 8;
+    public const int MaxCalls = 8;
 
-    private const int MostBytes = 4096;
+    private const int MaxBytes = 4096;
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(5);
 
     public static async Task AwaitAsync(HttpContext context, RequestDelegate next)
@@ -43,8 +43,8 @@ internal static class FirstPeerMessage
                 var wanted = LengthOf(read.Buffer);
                 var arrived = read.Buffer.Length;
                 request.BodyReader.AdvanceTo(read.Buffer.Start, arrived < wanted ? read.Buffer.End : read.Buffer.Start);
-                if (wanted > MostBytes || arrived >= wanted || read.IsCompleted)
-                    return wanted <= Math.Min(MostBytes, arrived);
+                if (wanted > MaxBytes || arrived >= wanted || read.IsCompleted)
+                    return wanted <= Math.Min(MaxBytes, arrived);
             }
         }
         catch (Exception gone) when (gone is OperationCanceledException or IOException)

@@ -45,7 +45,7 @@ internal static class MemoryShares
 
     /// <summary>For each of the 70,000 URLs and responses in the lists of recent runs: an eighth together.</summary>
     public static int RecentRunCharacters =>
-        (int)Math.Max(TaskRun.ShortestCut, Available / 8 / 70_000 / sizeof(char));
+        (int)Math.Max(TaskRun.MinKeptCharacters, Available / 8 / 70_000 / sizeof(char));
 
     /// <summary>For proposals and log entries that are not yet committed and applied.</summary>
     public static long UncommittedLog => Math.Clamp(Available / 16, 8 * MiB, 64 * MiB);

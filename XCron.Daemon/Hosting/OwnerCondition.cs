@@ -18,7 +18,7 @@ internal sealed class OwnerCondition(
 {
     public bool IsBusy => firing.IsBusy;
 
-    public bool IsUnfit => firing.IsShort || MayHaveWrongClock || handover.MissedBeforeStart is not null;
+    public bool IsUnfit => firing.LacksResources || MayHaveWrongClock || handover.MissedBeforeStart is not null;
 
     public bool IsDiskFull => raft.IsDiskFull;
 
@@ -27,5 +27,5 @@ internal sealed class OwnerCondition(
     /// <summary>A person drains a node so that it sends nothing, even if no other node reaches a service.</summary>
     public IEnumerable<NodeId> YieldsTo => handover.Verdict.Takers.RemoveAll(tasks.Ownership.Drained.Contains);
 
-    private bool MayHaveWrongClock => steadyTime.IsInDoubt || liveness.IsClockSuspect;
+    private bool MayHaveWrongClock => steadyTime.HasPendingJump || liveness.IsClockSuspect;
 }

@@ -154,7 +154,7 @@ internal sealed class Scheduler : IAsyncDisposable
         Cluster = new ClusterPeerService(around.Peer, PeerRequests);
         _runs = new RecentRuns(_state)
         {
-            MostCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
+            MaxCharacters = MemoryShares.RecentRunCharacters, Time = _time, Start = around.Start,
         };
         _signIn = new SignInSetup(_firingOptions.Sender, _time, _logger);
         ApiParts = ApiPartsOf(options, stateAccess);
@@ -343,10 +343,10 @@ internal sealed class Scheduler : IAsyncDisposable
         }
 
         _raft.Changed += _lease.MembersChanged;
-        _lease.Regained += _firing.GoOn;
+        _lease.Regained += _firing.Resume;
         _handover.Changed += _lease.Hurry;
         _firing.Maker.Watch = _handover;
-        _liveness.TimeSettled += _firing.GoOn;
+        _liveness.TimeSettled += _firing.Resume;
     }
 
     /// <summary>Only the node that watches the cluster ends pauses.</summary>

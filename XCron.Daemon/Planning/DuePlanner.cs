@@ -28,7 +28,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// <summary>
     /// Fills in the claim for the task's next due time, or turns it into a skip. The first reason to skip decides.
     /// </summary>
-    public ClaimRun Consume(
+    public ClaimRun PlanDue(
         ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
         claim.ScheduledMs = record.NextDueMs;
@@ -102,7 +102,7 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     /// <summary>
     /// Fills in the claim for the due time that has waited for the previous run. It starts unless it is too late.
     /// </summary>
-    public ClaimRun ServeQueued(
+    public ClaimRun PlanQueued(
         ClaimRun claim, TaskRecord record, in ScheduleTerms terms, ISchedule? schedule, long nowMs)
     {
         claim.Action = ClaimAction.StartQueued;

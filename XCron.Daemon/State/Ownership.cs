@@ -17,7 +17,7 @@ internal sealed record LiveSession(OwnerSession Session, RenewSession LastRenewa
     /// The log index of the last command that has withdrawn an attempt which this session may have claimed: a delete, a
     /// cancel, or the pause of a queue. 0 for none. <c>Recalls</c> waits until the session has applied that command.
     /// </summary>
-    public long Recalled { get; init; }
+    public long RecalledIndex { get; init; }
 
     /// <summary>
     /// Whether the session is stopping or being removed. It owns no shards, and only finishes its claims.
@@ -28,7 +28,7 @@ internal sealed record LiveSession(OwnerSession Session, RenewSession LastRenewa
     public bool IsDrained { get; init; }
 
     /// <summary>How long the other nodes wait for the next renewal before they end the session.</summary>
-    public TimeSpan Hold => TimeSpan.FromMilliseconds(LastRenewal.HoldMs);
+    public TimeSpan RenewalTimeout => TimeSpan.FromMilliseconds(LastRenewal.HoldMs);
 }
 
 /// <summary>
@@ -141,7 +141,7 @@ internal sealed record Ownership
     {
         header.Live.Add(Live.Select(static live => new LiveSessionMessage
         {
-            LastRenewal = live.LastRenewal, DrainsFor = live.DrainsFor, Recalled = live.Recalled,
+            LastRenewal = live.LastRenewal, DrainsFor = live.DrainsFor, Recalled = live.RecalledIndex,
         }));
         header.Owners.Add(Homes.Select(owner => owner.IsNone ? NoOwner : Live.IndexOf(Find(owner.Node)!)));
         header.Rules = (uint)Rules;
@@ -167,7 +167,7 @@ internal sealed record Ownership
                 stored => new LiveSession(SessionMessage.Read(stored.LastRenewal.Session), stored.LastRenewal)
                 {
                     DrainsFor = stored.DrainsFor,
-                    Recalled = stored.Recalled,
+                    RecalledIndex = stored.Recalled,
                     IsDrained = header.Drained.Contains(stored.LastRenewal.Session.NodeId),
                 }),
         ];
@@ -186,7 +186,7 @@ internal sealed record Ownership
     /// <summary>Marks the sessions that may have attempts in progress that must not be sent any more.</summary>
     public Ownership Recall(Func<OwnerSession, bool> isConcerned, LogIndex index) => this with
     {
-        Live = [.. Live.Select(live => isConcerned(live.Session) ? live with { Recalled = index.Value } : live)],
+        Live = [.. Live.Select(live => isConcerned(live.Session) ? live with { RecalledIndex = index.Value } : live)],
     };
 
     private IEnumerable<LiveSession> Without(NodeId node) => Live.Where(live => live.Session.Node != node);

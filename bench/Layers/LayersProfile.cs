@@ -49,7 +49,7 @@ internal static class LayersProfile
     {
         await using ILayeredSender sender = layer < Layer.HandOvers
             ? new LoopSender(layer, runs, receiver.Url)
-            : new StationSender(layer, runs, receiver.Url);
+            : new PipelineSender(layer, runs, receiver.Url);
         receiver.Reset();
         GC.Collect();
         var before = SoFar(receiver);

@@ -57,7 +57,7 @@ internal sealed class MachineRulesTests
     }
 
     [TestCase(1024, 368)]
-    [TestCase(524_288, FileDescriptors.MostClients)]
+    [TestCase(524_288, FileDescriptors.MaxClients)]
     public void Clients_get_what_the_others_leave(long limit, int clients) =>
         Assert.That(new FileDescriptors(limit, 20).Clients(256, 64 << 20, 16 << 20), Is.EqualTo(clients));
 

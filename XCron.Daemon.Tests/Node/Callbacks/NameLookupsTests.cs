@@ -61,7 +61,7 @@ internal sealed class NameLookupsTests
     [Test]
     public async Task Beyond_the_most_at_once_a_name_waits_for_a_place_and_may_give_up(CancellationToken token)
     {
-        var silent = Enumerable.Range(0, NameLookups.MostAtOnce)
+        var silent = Enumerable.Range(0, NameLookups.MaxAtOnce)
             .Select(i => _lookups.FindAsync($"silent{i}.test", token)).ToArray();
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(token);
         var givenUp = _lookups.FindAsync("a.test", patience.Token);
@@ -79,7 +79,7 @@ internal sealed class NameLookupsTests
     [Test]
     public async Task A_name_that_gets_no_thread_within_two_seconds_is_a_shortage_of_this_node(CancellationToken token)
     {
-        var silent = Enumerable.Range(0, NameLookups.MostAtOnce)
+        var silent = Enumerable.Range(0, NameLookups.MaxAtOnce)
             .Select(i => _lookups.FindAsync($"silent{i}.test", token)).ToArray();
         var waiting = _lookups.FindAsync("a.test", token);
 
@@ -95,7 +95,7 @@ internal sealed class NameLookupsTests
         CancellationToken token)
     {
         await _lookups.FindAsync("a.test", token);
-        var silent = Enumerable.Range(0, NameLookups.MostAtOnce)
+        var silent = Enumerable.Range(0, NameLookups.MaxAtOnce)
             .Select(i => _lookups.FindAsync($"silent{i}.test", token)).ToArray();
 
         Assert.That(await _lookups.FindAsync("a.test", token), Is.EqualTo(Answer));
@@ -136,7 +136,7 @@ internal sealed class NameLookupsTests
     [Test]
     public async Task A_name_that_is_not_found_is_told_to_all_who_asked_and_leaves_its_place(CancellationToken token)
     {
-        for (var i = 0; i <= NameLookups.MostAtOnce; i++)
+        for (var i = 0; i <= NameLookups.MaxAtOnce; i++)
             Assert.That(async () => await _lookups.FindAsync("nowhere", token), Throws.InstanceOf<SocketException>());
 
         Assert.That(await _lookups.FindAsync("a.test", token), Is.EqualTo(Answer));

@@ -43,16 +43,16 @@ internal sealed class DueRulesTests
     {
         _fixture.Apply(PutCommand(7, Definition(overlap: Overlap.Allow)));
         _fixture.Start(7, 1000, 1001);
-        for (var ms = 1001; ms < 1000 + OpenRuns.Most; ms++)
+        for (var ms = 1001; ms < 1000 + OpenRuns.MaxCount; ms++)
             Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.StartBeside, ms, ms, ms + 1), Is.EqualTo(1));
 
         var record = _fixture.Find(7);
         using (Assert.EnterMultipleScope())
         {
             Assert.That(_fixture.Claim(Alpha, 7, ClaimAction.StartBeside, 1016, 1016, 1017), Is.Zero, "the limit");
-            Assert.That(record.Runs.Count, Is.EqualTo(OpenRuns.Most));
-            Assert.That(record.Run!.ScheduledMs, Is.EqualTo(999 + OpenRuns.Most), "the one claimed last");
-            Assert.That(_fixture.Heard.Grants, Has.Count.EqualTo(OpenRuns.Most));
+            Assert.That(record.Runs.Count, Is.EqualTo(OpenRuns.MaxCount));
+            Assert.That(record.Run!.ScheduledMs, Is.EqualTo(999 + OpenRuns.MaxCount), "the one claimed last");
+            Assert.That(_fixture.Heard.Grants, Has.Count.EqualTo(OpenRuns.MaxCount));
             Assert.That(_fixture.State.Counters.Running, Is.EqualTo(1), "a task, however many runs");
             Assert.That(_fixture.State.Counters.Reclaims + _fixture.State.Counters.Retries, Is.Zero);
             Assert.That(_fixture.Succeed(7), Is.EqualTo(1));

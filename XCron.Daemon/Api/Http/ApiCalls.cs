@@ -528,7 +528,7 @@ internal static class ApiCalls
         {
             Binding = Pipeline.Stream(
                 HttpMethods.Get, FieldTable.Empty, scope => new OpenApiEndpoint(scope.Settings.Version, isExact)),
-            AnswersBare = true,
+            HasNoEnvelope = true,
         });
 
     private static ApiCall Declare(ApiCall call)
@@ -583,7 +583,7 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
     public bool IsStream => TakesLines || Lines is not null || AnswersEvents;
 
     /// <summary>Whether the response is a JSON object without the envelope.</summary>
-    public bool AnswersBare { get; init; }
+    public bool HasNoEnvelope { get; init; }
 
     /// <summary>Whether the call computes times of runs from the current time.</summary>
     public bool NeedsTime { get; init; }

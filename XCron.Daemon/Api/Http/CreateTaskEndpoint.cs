@@ -39,7 +39,7 @@ internal sealed class CreateTaskEndpoint(
             {
                 // The request has dry_run. A dry run does not go through the log, so this node must catch up first.
                 if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
-                    return WriteOutcome.OfBarrier;
+                    return WriteOutcome.NoMajority;
                 isDryRun = true;
                 _dryRun.TryRead(json, batch);
             }

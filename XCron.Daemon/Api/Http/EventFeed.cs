@@ -27,7 +27,7 @@ internal sealed class EventFeed(
     Action<Exception> reportDefect) : IStateObserver
 {
     /// <summary>For each API key, so that no key can take the streams of the others.</summary>
-    public const int MostReaders = 300;
+    public const int MaxReaders = 300;
 
     /// <summary>How many messages can wait for a reader. This is about 10 seconds.</summary>
     private const int MaxWaiting = 20;
@@ -82,7 +82,7 @@ internal sealed class EventFeed(
     {
         lock (_lock)
         {
-            if (_isStopped || _readers.Count(reader => reader.Key == key) == MostReaders)
+            if (_isStopped || _readers.Count(reader => reader.Key == key) == MaxReaders)
                 return null;
             var reader = new Reader(Channel.CreateBounded<ReadOnlyMemory<byte>>(MaxWaiting), filter, prefix, key);
             _readers.Add(reader);
@@ -287,8 +287,8 @@ internal sealed class EventFeed(
     private static byte[] BusyReset(Changes changes)
     {
         const int SecondsPerReader = 3;
-        const int MostSeconds = 15;
-        return ResetWith(Math.Min(MostSeconds, SecondsPerReader * changes.Readers.Length));
+        const int MaxSeconds = 15;
+        return ResetWith(Math.Min(MaxSeconds, SecondsPerReader * changes.Readers.Length));
     }
 
     private static byte[] ResetWith(int waitSeconds)
@@ -374,7 +374,7 @@ internal sealed class EventsEndpoint(EventFeed feed, NamePrefix? prefix) : IStre
 {
     private static readonly ApiError NoMore = new(
         ApiCode.Overloaded,
-        $"this node is stopping, or it already has {EventFeed.MostReaders} readers of events with this API key, which "
+        $"this node is stopping, or it already has {EventFeed.MaxReaders} readers of events with this API key, which "
         + "is the limit");
 
     public static readonly FieldTable Parameters = new("", [.. TaskFilter.Fields]);

@@ -71,7 +71,7 @@ internal sealed class ImportEndpoint(
 
         // The order in which tasks are written depends on the queues and tasks that exist.
         if (!await state.Replica.ReadBarrierAsync(context.RequestAborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
 
         // The journal has the user and the note. A million tasks do not each need them.
         var author = authors.Begin(context, note, isBulk: true);
@@ -105,7 +105,7 @@ internal sealed class ImportEndpoint(
 
     private async Task<ImportReport> ImportAsync(HttpContext context, IImportTarget target, ImportOptions options)
     {
-        var report = new ImportReport(isDryRun: target is DryRunTarget, new ComingSends(state, settings, target));
+        var report = new ImportReport(isDryRun: target is DryRunTarget, new ImportedSends(state, settings, target));
         using var import = new FileImport(state, settings, budget, validator, target, report, options);
         await import.RunAsync(context.Request.BodyReader, context.RequestAborted);
         return report;

@@ -60,7 +60,7 @@ internal readonly struct RequestBody : IDisposable
                 return ValueTask.FromResult(new RequestBody(reader, read.Buffer).Decoded(request, maxBytes));
             reader.AdvanceTo(read.Buffer.Start, read.Buffer.Length > maxBytes ? read.Buffer.Start : read.Buffer.End);
         }
-        catch (IOException exception) when (BrokenBody.IsNoHttp(exception))
+        catch (IOException exception) when (BrokenBody.IsInvalidHttp(exception))
         {
             return ValueTask.FromResult(new RequestBody(Unreadable(exception, maxBytes)));
         }
@@ -112,7 +112,7 @@ internal readonly struct RequestBody : IDisposable
                 reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
             }
         }
-        catch (IOException exception) when (BrokenBody.IsNoHttp(exception))
+        catch (IOException exception) when (BrokenBody.IsInvalidHttp(exception))
         {
             return new RequestBody(Unreadable(exception, maxBytes));
         }

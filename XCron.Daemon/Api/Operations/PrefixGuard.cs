@@ -48,7 +48,7 @@ internal sealed class PrefixGuard(NamePrefix prefix)
         if (IsNewAndOutside(definition.Set, before.Set))
             return RefuseName("set", Encoding.UTF8.GetString(definition.Set));
         if (IsNewAndOutside(definition.Queue, before.Queue))
-            return StateErrors.OfDefinition(ResultCode.NoSuchQueue, definition);
+            return StateErrors.ErrorWithoutState(ResultCode.NoSuchQueue, definition);
         foreach (var need in definition.Needs)
         {
             if (!Prefix.Covers(need) && !before.Needs.Contains(need))
@@ -57,7 +57,7 @@ internal sealed class PrefixGuard(NamePrefix prefix)
 
         var hasNewPredecessorOutside = definition.After is { } after && !Prefix.Covers(after.Name)
             && after.Name != before.After?.Name;
-        return hasNewPredecessorOutside ? StateErrors.OfDefinition(ResultCode.NoPredecessor, definition) : null;
+        return hasNewPredecessorOutside ? StateErrors.ErrorWithoutState(ResultCode.NoPredecessor, definition) : null;
     }
 
     private bool IsNewAndOutside(ReadOnlySpan<byte> name, ReadOnlySpan<byte> before) =>

@@ -20,9 +20,9 @@ internal static class StateErrors
     private const int MaxNamed = 10;
 
     /// <summary>The error if the task has changed, on every attempt, before the command was applied.</summary>
-    public static ApiError Restless { get; } = new(
+    public static ApiError KeptChanging { get; } = new(
         ApiCode.Conflict,
-        ActionRefusals.Restless,
+        ActionRefusals.KeptChanging,
         ApiReason.ConcurrentChange);
 
     /// <summary>The error of a proposal, or null if it has succeeded.</summary>
@@ -37,7 +37,7 @@ internal static class StateErrors
     {
         ResultCode.Ok => null,
         ResultCode.UnknownTask => about.Task.NotFound(),
-        ResultCode.Changed => Restless,
+        ResultCode.Changed => KeptChanging,
         ResultCode.NoOwner => new ApiError(ApiCode.NoLeader, ActionRefusals.NoOwner, ApiReason.NotWritten),
         ResultCode.NameTaken => Conflict(
             TaskRefusals.NameTaken(ChangeResult.Decode(about.Result.Span).Id),
@@ -64,14 +64,14 @@ internal static class StateErrors
             ActionRefusals.NoSuchRun,
             ApiReason.RunNotFound),
         ResultCode.UnknownRun => Conflict(ActionRefusals.RunNotKept),
-        ResultCode.TooManyRuns => Conflict(ActionRefusals.TooManyRuns(OpenRuns.Most), ApiReason.LimitReached),
+        ResultCode.TooManyRuns => Conflict(ActionRefusals.TooManyRuns(OpenRuns.MaxCount), ApiReason.LimitReached),
         ResultCode.HasFollowers => Conflict(
             ActionRefusals.HasFollowers(FollowersOf(state, about)),
             ApiReason.HasFollowers),
 
         // If the check finds no fault now, the state has changed again since the command was applied.
         ResultCode.BreaksOrder =>
-            OrderFaults.Refuse(state, about.Task.FindIn(state.Tasks), about.Definition.Span) ?? Restless,
+            OrderFaults.Refuse(state, about.Task.FindIn(state.Tasks), about.Definition.Span) ?? KeptChanging,
         ResultCode.JobAtWork => Conflict(ActionRefusals.JobAtWork(RunOf(state, about)), ApiReason.RunInProgress),
         ResultCode.NoSuchQueue when about.Name is { } name => new ApiError(
             ApiCode.NoSuchTask, ActionRefusals.NoSuchQueue(Shown.Text(name)), ApiReason.QueueNotFound),
@@ -81,13 +81,13 @@ internal static class StateErrors
         ResultCode.CalendarInUse => Conflict(
             ActionRefusals.CalendarInUse(about.Name, state.Tasks.Calendars.CountTasks(about.Name!)),
             ApiReason.InUse),
-        _ => OfDefinition(code, about.Definition.Span)
+        _ => ErrorWithoutState(code, about.Definition.Span)
             ?? throw new InvalidDataException($"The state machine answered a change with code {code}."),
     };
 
     /// <summary>The errors that can be worded without reading the state. Null for all other codes.</summary>
     /// <param name="definition">The encoded definition that was refused, or empty for a queue or a calendar.</param>
-    public static ApiError? OfDefinition(long code, EncodedDefinition definition) => code switch
+    public static ApiError? ErrorWithoutState(long code, EncodedDefinition definition) => code switch
     {
         ResultCode.NoSuchQueue => ApiError.BadRequest(
             TaskRefusals.UnknownQueue(Shown.Text(Encoding.UTF8.GetString(definition.Queue)))),
@@ -104,7 +104,8 @@ internal static class StateErrors
         ResultCode.SettledTimeToCome => Conflict(TaskRefusals.OrderTooEarly),
         ResultCode.BodyStillNeeded => Conflict(TaskRefusals.BodyStillNeeded, ApiReason.RunInProgress),
         ResultCode.InBackfill => Conflict(ActionRefusals.InBackfill, ApiReason.BackfillInProgress),
-        ResultCode.TooManyQueues => Conflict(ActionRefusals.TooManyQueues(QueueTable.Most), ApiReason.LimitReached),
+        ResultCode.TooManyQueues =>
+            Conflict(ActionRefusals.TooManyQueues(QueueTable.MaxQueues), ApiReason.LimitReached),
         ResultCode.TooManyCalendars => Conflict(
             ActionRefusals.TooManyCalendars(CalendarTable.MaxCalendars),
             ApiReason.LimitReached),

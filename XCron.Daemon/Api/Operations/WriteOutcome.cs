@@ -27,7 +27,7 @@ internal static class WriteOutcome
     private static readonly ApiError TooLarge = new(ApiCode.TooLarge, NodeRefusals.TooLargeForLog);
 
     /// <summary>The error of a write that had to read the state first and could not.</summary>
-    public static ApiError OfBarrier { get; } = new(ApiCode.NoLeader, NodeRefusals.NoMajority, ApiReason.NotWritten);
+    public static ApiError NoMajority { get; } = new(ApiCode.NoLeader, NodeRefusals.NoMajority, ApiReason.NotWritten);
 
     /// <summary>The error, or null if the command was applied.</summary>
     public static ApiError? Of(ProposeOutcome outcome) => outcome switch

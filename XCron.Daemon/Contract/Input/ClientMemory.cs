@@ -7,11 +7,11 @@ namespace XCron.Daemon.Contract.Input;
 internal static class ClientMemory
 {
     private const int ShareOfMemory = 16;
-    private const long LeastBytes = 8 * 1024 * 1024;
+    private const long MinBytes = 8 * 1024 * 1024;
 
     private static readonly long Available = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
-    public static readonly long Most = Math.Max(LeastBytes, Available / ShareOfMemory);
+    public static readonly long MaxBytes = Math.Max(MinBytes, Available / ShareOfMemory);
 
     /// <summary>
     /// Smaller responses are not counted. The server buffers this many bytes for every connection: 64 KiB, or less if
@@ -23,13 +23,13 @@ internal static class ClientMemory
 
     public static ApiError Refusal { get; } = new(
         ApiCode.Overloaded,
-        $"the current requests and responses use {Most} bytes of memory, which is the limit; nothing was written, try "
-        + "again");
+        $"the current requests and responses use {MaxBytes} bytes of memory, which is the limit; nothing was written, "
+        + "try again");
 
     /// <summary>Reserves memory. The caller must release it.</summary>
     public static bool TryHold(long bytes)
     {
-        if (Interlocked.Add(ref _held, bytes) <= Most)
+        if (Interlocked.Add(ref _held, bytes) <= MaxBytes)
             return true;
 
         Release(bytes);

@@ -92,7 +92,7 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
     /// <summary>A line is in memory three times: as text, as a task, and as a command.</summary>
     private void Grow(int size)
     {
-        var bytes = Math.Max(size, Math.Min(3L * size, ClientMemory.Most));
+        var bytes = Math.Max(size, Math.Min(3L * size, ClientMemory.MaxBytes));
         if (!ClientMemory.TryHold(bytes - _heldBytes))
             throw new InsufficientMemoryException(ClientMemory.Refusal.Message);
         _heldBytes = bytes;

@@ -57,12 +57,12 @@ internal static class TimeParser
 
     private static ParsedTime OfUnix(decimal seconds)
     {
-        const decimal LeastWithTenDigits = 1e9m;
+        const decimal MinWithTenDigits = 1e9m;
         if (seconds <= UnixTime.LastDueMs / MsPerSecond)
             return ParsedTime.Of(TimeForm.Unix, seconds * MsPerSecond);
         foreach (var (name, perSecond) in SmallerUnits)
         {
-            if (seconds / perSecond is >= LeastWithTenDigits and < 10 * LeastWithTenDigits)
+            if (seconds / perSecond is >= MinWithTenDigits and < 10 * MinWithTenDigits)
             {
                 var meant = UnixTime.Format((long)(seconds * MsPerSecond / perSecond));
                 return ParsedTime.Wrong(FieldRefusals.NotSeconds(name, meant));

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Hosting.Configuration;
 internal sealed partial record FileDescriptors(long Limit, int InUse)
 {
     /// <summary>An idle connection uses 12 KB, and all must fit into the memory of a small container.</summary>
-    public const int MostClients = 4000;
+    public const int MaxClients = 4000;
 
     public const int ForMonitor = 32;
 
@@ -72,12 +72,12 @@ internal sealed partial record FileDescriptors(long Limit, int InUse)
     public int? Clients(int maxConcurrent, long snapshotLogBytes, int segmentBytes)
     {
         var left = Limit - SetAside(maxConcurrent, snapshotLogBytes, segmentBytes);
-        return left < FewestClients ? null : (int)Math.Min(left, MostClients);
+        return left < FewestClients ? null : (int)Math.Min(left, MaxClients);
     }
 
     /// <summary>Returns how many are left when the clients have all that they can use.</summary>
     public long Spare(int maxConcurrent, long snapshotLogBytes, int segmentBytes) =>
-        Math.Max(0, Limit - SetAside(maxConcurrent, snapshotLogBytes, segmentBytes) - MostClients);
+        Math.Max(0, Limit - SetAside(maxConcurrent, snapshotLogBytes, segmentBytes) - MaxClients);
 
     /// <summary>Returns the lowest limit that is enough for these settings.</summary>
     public long Needed(int maxConcurrent, long snapshotLogBytes, int segmentBytes) =>

@@ -24,7 +24,7 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     public Zone DefaultTimezone { get; init; } = Zone.Utc;
 
     /// <summary>Calculated from the limit of open files.</summary>
-    public int MaxHttpConnections { get; init; } = FileDescriptors.MostClients;
+    public int MaxHttpConnections { get; init; } = FileDescriptors.MaxClients;
 
     /// <inheritdoc cref="SlotLimits.Spare"/>
     public int SpareSlots { get; init; } = SlotLimits.MaxForQueues;

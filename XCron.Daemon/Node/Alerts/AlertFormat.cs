@@ -18,9 +18,9 @@ namespace XCron.Daemon.Node.Alerts;
 internal static partial class AlertFormat
 {
     /// <summary>The highest number of lines in a message. Others are only counted.</summary>
-    private const int MostLines = 20;
+    private const int MaxLines = 20;
 
-    private const int MostErrorCharacters = 256;
+    private const int MaxErrorCharacters = 256;
 
     /// <summary>DingTalk and Feishu take 20,000 bytes, and escapes in JSON count for that.</summary>
     private const int MaxChatBytes = 19_000;
@@ -72,7 +72,7 @@ internal static partial class AlertFormat
                 _ => "",
             };
         error = PlainText.Of(to.Redact(error));
-        return error.Length <= MostErrorCharacters ? error : $"{RunEnding.Cut(error, MostErrorCharacters - 1)}…";
+        return error.Length <= MaxErrorCharacters ? error : $"{RunEnding.Cut(error, MaxErrorCharacters - 1)}…";
     }
 
     /// <summary>HMAC-SHA256 with the secret as the key, in the URL.</summary>
@@ -93,11 +93,11 @@ internal static partial class AlertFormat
     private static void WriteSlack(Utf8JsonWriter json, Chat chat)
     {
         // A section has at most 3000 characters.
-        const int MostBytes = 2900;
-        var text = Fit($"*{chat.Title(ChatText.OfSlack)}*", chat, MostBytes, line => LineOf(line, ChatText.OfSlack));
+        const int MaxBytes = 2900;
+        var text = Fit($"*{chat.Title(ChatText.OfSlack)}*", chat, MaxBytes, line => LineOf(line, ChatText.OfSlack));
 
         // Slack shows this in notifications. Mattermost shows nothing else, and reads it as Markdown with @mentions.
-        json.WriteString("text"u8, Fit(chat.Title(Inert), chat, MostBytes, line => LineOf(line, Inert, bold: "")));
+        json.WriteString("text"u8, Fit(chat.Title(Inert), chat, MaxBytes, line => LineOf(line, Inert, bold: "")));
         json.WriteStartArray("blocks"u8);
         json.WriteStartObject();
         json.WriteString("type"u8, "section"u8);
@@ -157,10 +157,10 @@ internal static partial class AlertFormat
     private static void WriteTelegram(Utf8JsonWriter json, Chat chat, string chatId)
     {
         // A message has at most 4096 characters, not counting its tags.
-        const int MostBytes = 4000;
+        const int MaxBytes = 4000;
         json.WriteString("chat_id"u8, chatId);
         json.WriteString("parse_mode"u8, "HTML"u8);
-        json.WriteString("text"u8, Fit($"<b>{Escape(chat.Title(ChatText.Of))}</b>", chat, MostBytes, LineOf));
+        json.WriteString("text"u8, Fit($"<b>{Escape(chat.Title(ChatText.Of))}</b>", chat, MaxBytes, LineOf));
         json.WriteStartObject("link_preview_options"u8);
         json.WriteBoolean("is_disabled"u8, true);
         json.WriteEndObject();
@@ -180,21 +180,21 @@ internal static partial class AlertFormat
 
     private static void WriteDingTalk(Utf8JsonWriter json, Chat chat)
     {
-        const int MostBytes = 15_000;
+        const int MaxBytes = 15_000;
         json.WriteString("msgtype"u8, "markdown"u8);
         json.WriteStartObject("markdown"u8);
         json.WriteString("title"u8, chat.Title(ChatText.Of));
-        json.WriteString("text"u8, Markdown(chat, MostBytes));
+        json.WriteString("text"u8, Markdown(chat, MaxBytes));
         json.WriteEndObject();
     }
 
     private static void WriteWeCom(Utf8JsonWriter json, Chat chat)
     {
         // The content has at most 4096 bytes.
-        const int MostBytes = 4000;
+        const int MaxBytes = 4000;
         json.WriteString("msgtype"u8, "markdown"u8);
         json.WriteStartObject("markdown"u8);
-        json.WriteString("content"u8, Markdown(chat, MostBytes));
+        json.WriteString("content"u8, Markdown(chat, MaxBytes));
         json.WriteEndObject();
     }
 
@@ -310,7 +310,7 @@ internal static partial class AlertFormat
     /// <summary>Leaves out lines until the request is small enough as it is sent.</summary>
     private static byte[] ChatBody(AlertMessage message, Action<Utf8JsonWriter, Chat> write)
     {
-        for (var listed = Math.Min(message.Lines.Count, MostLines); ; listed--)
+        for (var listed = Math.Min(message.Lines.Count, MaxLines); ; listed--)
         {
             var body = Body(json => write(json, new Chat(message, listed)));
             if (body.Length <= MaxChatBytes || listed == 0)

@@ -15,7 +15,7 @@ internal sealed class AlertLoop
     /// <summary>
     /// The highest number of test messages per minute. Together with the six messages of a notifier, this is below 20.
     /// </summary>
-    private const int MostTestsInMinute = 10;
+    private const int MaxTestsInMinute = 10;
 
     private readonly AlertOptions _options;
     private readonly DeferredMails _outbox;
@@ -172,7 +172,7 @@ internal sealed class AlertLoop
                 _tests[to.Url] = sent = [];
             while (sent.TryPeek(out var first) && _time.GetElapsedTime(first) > TimeSpan.FromMinutes(1))
                 sent.Dequeue();
-            if (sent.Count >= MostTestsInMinute)
+            if (sent.Count >= MaxTestsInMinute)
                 return false;
             sent.Enqueue(_time.GetTimestamp());
             return true;

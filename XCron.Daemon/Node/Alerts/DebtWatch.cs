@@ -26,7 +26,7 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
     {
         if (tasks.Ownership.Of(Notifier.Shard) != self)
             return;
-        foreach (var ids in tasks.Debts.FindOver(time.GetUtcNow().ToUnixTimeMilliseconds()).Chunk(MaxTasks))
+        foreach (var ids in tasks.Debts.FindPastDeadline(time.GetUtcNow().ToUnixTimeMilliseconds()).Chunk(MaxTasks))
         {
             stopping.ThrowIfCancellationRequested();
             if (!await TryWatchAsync(ids))

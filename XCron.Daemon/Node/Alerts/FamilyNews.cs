@@ -12,7 +12,7 @@ internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
     /// <summary>Has the incidents that are the failure of a one-time task that can have siblings.</summary>
     public static Dictionary<Incident, FamilyNews> Of(IEnumerable<Incident> incidents, ITaskReader? tasks)
     {
-        var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentTable.MostTasks);
+        var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentTable.MaxTasks);
         foreach (var incident in incidents.Where(static one => one.Kind == IncidentKind.TaskFailing))
         {
             if (tasks?.Find(new TaskId((long)incident.Subject)) is { Definition.Type: TaskType.OneShot } task)
@@ -58,7 +58,7 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
     private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
 
     /// <summary>Waiting incidents keep their entries in the table, and a failed settlement must find one.</summary>
-    private const int MaxWaiting = IncidentTable.MostTasks / 2;
+    private const int MaxWaiting = IncidentTable.MaxTasks / 2;
 
     private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause, long Count)> _sent = [];
     private long? _gathersSince;

@@ -25,7 +25,7 @@ internal sealed class MemoryDetector(ITaskReader tasks, OwnerSession self, Func<
 
     private const int MaxNamed = 3;
     private const string Used = " % of the limit";
-    private const string MostBy = ", most of it for ";
+    private const string MaxBy = ", most of it for ";
     private const string Unnamed = "tasks without a name";
 
     private (long Percent, string Detail) _measured = (0, "");
@@ -53,7 +53,7 @@ internal sealed class MemoryDetector(ITaskReader tasks, OwnerSession self, Func<
         var largest = string.Join(", ", PrefixShares.Of(tasks).Take(MaxNamed).Select(static one => string.Create(
             CultureInfo.InvariantCulture,
             $"{(one.Prefix.Length > 0 ? one.Prefix : Unnamed)} ({one.Share * 100:0} %)")));
-        return string.Create(CultureInfo.InvariantCulture, $"{percent}{Used}{(largest.Length > 0 ? MostBy : "")}")
+        return string.Create(CultureInfo.InvariantCulture, $"{percent}{Used}{(largest.Length > 0 ? MaxBy : "")}")
             + largest;
     }
 }

@@ -21,7 +21,7 @@ internal sealed class NodeDetector(
     public static readonly TimeSpan GoneAfter = TimeSpan.FromSeconds(30);
 
     /// <summary>Nodes that start together get this long to hear each other.</summary>
-    private static readonly TimeSpan LeastWatched = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan MinWatched = TimeSpan.FromSeconds(10);
 
     /// <summary>Longer than it takes to change a setting on all nodes.</summary>
     private static readonly TimeSpan DifferAfter = TimeSpan.FromMinutes(5);
@@ -184,7 +184,7 @@ internal sealed class NodeDetector(
         // The log shows the silence from before this process started.
         silence.NoteSilent(now - member.SilentFor, watchedSince, now);
         var isGone = silence.InWindow(now) >= GoneAfter
-            || (silence.LastPiece >= LeastWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter);
+            || (silence.LastPiece >= MinWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter);
         var isDown = !member.IsReached && (!silence.IsRepeated || silence.LastPiece >= GoneAfter);
         return Of(member, IncidentKind.MemberGone, isGone, ends: false, isDown ? "" : Findings.NotDown);
     }

@@ -11,17 +11,17 @@ namespace XCron.Daemon.Node.Alerts;
 internal static class WebhookFormat
 {
     /// <summary>Others are only counted.</summary>
-    private const int MostIncidents = 100;
+    private const int MaxIncidents = 100;
 
     public static void Write(Utf8JsonWriter json, AlertMessage message, DateTimeOffset now)
     {
         json.WriteString("title"u8, message.Title);
         json.WriteString("time"u8, CallbackRequest.UnixSeconds(now.ToUnixTimeMilliseconds()));
         json.WriteStartArray("incidents"u8);
-        foreach (var incident in message.Incidents.Take(MostIncidents))
+        foreach (var incident in message.Incidents.Take(MaxIncidents))
             WriteIncident(json, incident, message);
         json.WriteEndArray();
-        json.WriteNumber("more"u8, message.Count - Math.Min(message.Incidents.Count, MostIncidents));
+        json.WriteNumber("more"u8, message.Count - Math.Min(message.Incidents.Count, MaxIncidents));
     }
 
     private static void WriteIncident(Utf8JsonWriter json, Incident incident, AlertMessage message)

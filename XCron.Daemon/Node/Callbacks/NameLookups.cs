@@ -15,8 +15,8 @@ namespace XCron.Daemon.Node.Callbacks;
 /// </summary>
 internal sealed class NameLookups
 {
-    public const int MostAtOnce = 64;
-    private const int MostRemembered = 4096;
+    public const int MaxAtOnce = 64;
+    private const int MaxRemembered = 4096;
 
     private static readonly TimeSpan Remembered = TimeSpan.FromHours(1);
 
@@ -113,7 +113,7 @@ internal sealed class NameLookups
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested && places == _places)
         {
-            throw new ShortageException(RunErrors.TooManyLookups.With(MostAtOnce));
+            throw new ShortageException(RunErrors.TooManyLookups.With(MaxAtOnce));
         }
     }
 
@@ -122,7 +122,7 @@ internal sealed class NameLookups
         lock (_gate)
         {
             // The cache is full. With so many names in use, each one is soon looked up again anyway.
-            if (_last.Count >= MostRemembered)
+            if (_last.Count >= MaxRemembered)
                 _last.Clear();
             _last[name] = (addresses, _time.GetTimestamp());
         }
@@ -192,8 +192,8 @@ internal sealed class NameLookups
 
     private static Channel<bool> NewPlaces()
     {
-        var places = Channel.CreateBounded<bool>(MostAtOnce);
-        for (var place = 0; place < MostAtOnce; place++)
+        var places = Channel.CreateBounded<bool>(MaxAtOnce);
+        for (var place = 0; place < MaxAtOnce; place++)
             GiveBack(places);
         return places;
     }

@@ -47,7 +47,7 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
         get
         {
             var start = GetUtcNow() - own.GetElapsedTime(_start);
-            var far = SteadyTime.LeastStep;
+            var far = SteadyTime.MinStep;
             return _heard is [_, ..] heard
                 && Array.TrueForAll(heard, bounds => start < bounds.Earliest - far || start > bounds.Latest + far);
         }

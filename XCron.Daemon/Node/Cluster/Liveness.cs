@@ -126,7 +126,7 @@ internal sealed class Liveness(
 
             var outcome = await raft.ProposeAsync(TaskCommands.EncodeEnd(session));
             if (outcome is ProposeOutcome.Applied && !tasks.Ownership.IsAlive(session.Session))
-                trace.SessionEnded(id, session.Hold.TotalSeconds);
+                trace.SessionEnded(id, session.RenewalTimeout.TotalSeconds);
         }
     }
 
@@ -161,7 +161,7 @@ internal sealed class Liveness(
         return agreeing > voters.Length / 2;
     }
 
-    private bool HasRunOut(HeardSession heard) => time.GetElapsedTime(heard.Timestamp) > heard.Session.Hold;
+    private bool HasRunOut(HeardSession heard) => time.GetElapsedTime(heard.Timestamp) > heard.Session.RenewalTimeout;
 
     /// <summary>Returns how long to wait. A session that begins in the meantime cannot expire before that.</summary>
     private TimeSpan UntilNext()
@@ -171,7 +171,7 @@ internal sealed class Liveness(
         {
             if (session.Session.Node == raft.Self || Find(session.Session.Node) is not { } heard)
                 continue;
-            var left = session.Hold - time.GetElapsedTime(heard.Timestamp);
+            var left = session.RenewalTimeout - time.GetElapsedTime(heard.Timestamp);
             next = left < next ? left : next;
         }
 

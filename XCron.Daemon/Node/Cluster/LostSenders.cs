@@ -25,7 +25,8 @@ internal sealed class LostSenders(
         var heard = liveness.Find(lost.Node);
         if (_exited.Contains(lost.Node) || (heard is not null && heard.Session.Session != lost))
             return false;
-        return time.GetElapsedTime(heard?.Timestamp ?? _start) < (heard?.Session.Hold ?? TimeSpan.Zero) + timeout;
+        var mayHaveSentFor = heard?.Session.RenewalTimeout ?? TimeSpan.Zero;
+        return time.GetElapsedTime(heard?.Timestamp ?? _start) < mayHaveSentFor + timeout;
     }
 
     public async Task RunAsync(CancellationToken stopping)

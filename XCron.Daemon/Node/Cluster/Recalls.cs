@@ -31,7 +31,7 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
         CheckWaiting();
         await using var late = time.CreateTimer(
             static state => ((Recall)state!).Known.TrySetResult(),
-            recall, recall.Sessions.Max(static session => session.Hold) * 5 / 8, Timeout.InfiniteTimeSpan);
+            recall, recall.Sessions.Max(static session => session.RenewalTimeout) * 5 / 8, Timeout.InfiniteTimeSpan);
         await using var abandoned = cancellationToken.UnsafeRegister(
             static (state, token) => ((Recall)state!).Known.TrySetCanceled(token), recall);
         try
@@ -52,7 +52,7 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
     public void StateReplaced() => CheckWaiting();
 
     private bool HasNotConfirmed(LiveSession session) =>
-        session.Session != self && session.LastRenewal.Applied < session.Recalled;
+        session.Session != self && session.LastRenewal.Applied < session.RecalledIndex;
 
     private void CheckWaiting()
     {
@@ -69,7 +69,7 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
 
     private static bool KnowsOf(Ownership owners, LiveSession recalled) =>
         owners.Find(recalled.Session.Node) is not { } live || live.Session != recalled.Session
-        || live.LastRenewal.Applied >= recalled.Recalled;
+        || live.LastRenewal.Applied >= recalled.RecalledIndex;
 
     private sealed record Recall(LiveSession[] Sessions)
     {

@@ -12,7 +12,7 @@ internal sealed class RateSampler(
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
     /// <summary>One minute of readings, plus the first one.</summary>
-    private const int MostReadings = 13;
+    private const int MaxReadings = 13;
 
     /// <summary>The shortest time for a useful rate.</summary>
     private static readonly TimeSpan Least = TimeSpan.FromSeconds(1);
@@ -21,7 +21,7 @@ internal sealed class RateSampler(
     private readonly Lock _gate = new();
 
     // The oldest is first. Written by the loop, read by requests.
-    private readonly Queue<(long Timestamp, StateCounters Counters)> _readings = new(MostReadings);
+    private readonly Queue<(long Timestamp, StateCounters Counters)> _readings = new(MaxReadings);
     private Task _loop = Task.CompletedTask;
 
     /// <summary>Returns null while the node catches up, and for one second after that.</summary>
@@ -60,7 +60,7 @@ internal sealed class RateSampler(
         {
             if (!isFresh)
                 _readings.Clear();
-            else if (_readings.Count == MostReadings)
+            else if (_readings.Count == MaxReadings)
                 _readings.Dequeue();
             if (isFresh)
                 _readings.Enqueue(reading);

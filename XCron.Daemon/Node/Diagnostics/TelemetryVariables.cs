@@ -14,7 +14,7 @@ internal sealed partial class TelemetryVariables
     private const string Exporter = "OTEL_EXPORTER_OTLP_";
 
     /// <summary>How many spans or log records can wait for their export: eight times the default.</summary>
-    private const string MostWaiting = "16384";
+    private const string MaxWaiting = "16384";
 
     /// <summary>The ends of names, and what their values must be. The first match counts.</summary>
     private static readonly Rule[] Rules =
@@ -148,7 +148,7 @@ internal sealed partial class TelemetryVariables
         const string DefaultBatch = "512";
         var queue = $"{processor}_MAX_QUEUE_SIZE";
         var batch = $"{processor}_MAX_EXPORT_BATCH_SIZE";
-        _values.TryAdd(queue, MostWaiting);
+        _values.TryAdd(queue, MaxWaiting);
         if (int.Parse(_values.GetValueOrDefault(batch, DefaultBatch), CultureInfo.InvariantCulture)
             <= int.Parse(_values[queue], CultureInfo.InvariantCulture))
             return;

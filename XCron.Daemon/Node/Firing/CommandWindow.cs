@@ -14,8 +14,8 @@ internal sealed class CommandWindow(TimeProvider time, Random random)
     /// <summary>How long the next command waits. With a healthy disk, a command needs much less time.</summary>
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan LeastBackoff = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan MostBackoff = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan MinBackoff = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan MaxBackoff = TimeSpan.FromMilliseconds(500);
 
     private readonly List<Task> _underWay = [];
 
@@ -23,7 +23,7 @@ internal sealed class CommandWindow(TimeProvider time, Random random)
     public event Action<Exception>? FailedLate;
 
     /// <summary>How long to wait after a command that was not applied.</summary>
-    public Backoff Backoff { get; } = new(LeastBackoff, MostBackoff, random);
+    public Backoff Backoff { get; } = new(MinBackoff, MaxBackoff, random);
 
     /// <summary>Adds a command that was just proposed. Returns when the next one can be proposed.</summary>
     public async Task AddAsync(Task command)

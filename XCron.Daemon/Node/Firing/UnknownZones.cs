@@ -14,7 +14,7 @@ namespace XCron.Daemon.Node.Firing;
 /// </summary>
 internal sealed class UnknownZones(ITaskReader tasks)
 {
-    private const int MostKept = 1000;
+    private const int MaxKept = 1000;
 
     // Written by the timing loop. Read and cleared by other threads.
     private readonly ConcurrentDictionary<TaskId, string> _found = new();
@@ -33,7 +33,7 @@ internal sealed class UnknownZones(ITaskReader tasks)
             var name = Encoding.UTF8.GetString(zone);
             if (ZoneCatalog.TryFind(name, out _))
                 _known = zone.ToArray();
-            else if (!isFinished && _found.Count < MostKept)
+            else if (!isFinished && _found.Count < MaxKept)
                 _found[task] = name;
         }
         catch (InvalidDataException)

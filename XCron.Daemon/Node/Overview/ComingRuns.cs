@@ -37,7 +37,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
     {
         // The times that were missed before nowMs count as one run. With 0, each of these times is listed.
         var nowMs = query.MissesNothing ? 0 : time.GetUtcNow().ToUnixTimeMilliseconds();
-        var found = new FirstFew<TaskRun, RunCursor>(query.Most);
+        var found = new FirstFew<TaskRun, RunCursor>(query.MaxRuns);
         var times = new Dictionary<ScheduleKey, List<long>>();
         var terms = new byte[ScheduleKey.UsualBytes];
         using var scan = query.Only is { } only ? new TaskScan(tasks, [only]) : new TaskScan(tasks);
@@ -52,7 +52,7 @@ internal sealed class ComingRuns(ITaskReader tasks, TimeProvider time) : IDispos
 
             if (!times.TryGetValue(key, out var later))
             {
-                key = key.ToKept();
+                key = key.WithOwnBuffer();
                 later = query.TimesAfterFirst(new SharedSchedule(key, task.NextDueMs, nowMs));
                 times.Add(key, later);
             }
@@ -129,7 +129,7 @@ internal sealed record DueQuery
     public bool MissesNothing { get; init; }
 
     /// <summary>The maximum number of runs in the result.</summary>
-    public required int Most { get; init; }
+    public required int MaxRuns { get; init; }
 
     /// <summary>
     /// Returns the times of a schedule that may be in the result, in milliseconds after the first time.
@@ -144,8 +144,8 @@ internal sealed record DueQuery
         var sinceMs = Math.Max(SinceMs, previousPageEndMs) - DueTable.StepMs;
         var later = new List<long>();
         schedule.SkipTo(sinceMs);
-        while (later.Count <= Most && schedule.MoveOn() && schedule.LastMs < UntilMs)
-            later.Add(schedule.LastMs - schedule.FirstMs);
+        while (later.Count <= MaxRuns && schedule.MoveNext() && schedule.CurrentMs < UntilMs)
+            later.Add(schedule.CurrentMs - schedule.FirstMs);
         return later;
     }
 }
@@ -173,41 +173,41 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
     public long FirstMs { get; } = firstMs;
 
     /// <summary>The current time of the schedule; 0 if there is none left.</summary>
-    public long LastMs { get; private set; } = firstMs;
+    public long CurrentMs { get; private set; } = firstMs;
 
     /// <summary>Skips all times up to the given one.</summary>
     public void SkipTo(long moment)
     {
-        if (moment <= LastMs || _schedule is null)
+        if (moment <= CurrentMs || _schedule is null)
             return;
         if (key.RunsLeft != long.MaxValue)
-            _runsLeft -= _schedule.Count(Math.Max(LastMs, nowMs), moment);
-        LastMs = moment;
+            _runsLeft -= _schedule.Count(Math.Max(CurrentMs, nowMs), moment);
+        CurrentMs = moment;
     }
 
     /// <summary>Skips the times after the current one up to the given one, and returns how many will run.</summary>
     public long CountTo(long moment)
     {
-        var count = _schedule?.Count(LastMs, key.EndAtMs == 0 ? moment : Math.Min(moment, key.EndAtMs)) ?? 0;
+        var count = _schedule?.Count(CurrentMs, key.EndAtMs == 0 ? moment : Math.Min(moment, key.EndAtMs)) ?? 0;
         count = Math.Max(0, Math.Min(count, _runsLeft - 1));
         SkipTo(moment);
         return count;
     }
 
     /// <summary>Moves to the next time. Returns false if there is none.</summary>
-    public bool MoveOn()
+    public bool MoveNext()
     {
         _runsLeft--;
         var nextMs = FindNextMs();
         if (_computed < MaxComputed)
         {
             _computed++;
-            _spanMs += nextMs - LastMs;
+            _spanMs += nextMs - CurrentMs;
         }
 
         var isAfterEnd = key.EndAtMs != 0 && nextMs > key.EndAtMs;
-        LastMs = isAfterEnd ? 0 : nextMs;
-        return LastMs != 0;
+        CurrentMs = isAfterEnd ? 0 : nextMs;
+        return CurrentMs != 0;
     }
 
     private long FindNextMs()
@@ -215,10 +215,10 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
         if (_runsLeft <= 0 || _schedule is null)
             return 0;
         if (_computed < MaxComputed)
-            return _schedule.NextAfter(Math.Max(LastMs, nowMs));
+            return _schedule.NextAfter(Math.Max(CurrentMs, nowMs));
 
         var averageIntervalMs = _spanMs / _computed;
-        return LastMs + averageIntervalMs;
+        return CurrentMs + averageIntervalMs;
     }
 }
 
@@ -289,7 +289,7 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
     }
 
     /// <summary>Returns a copy that stays valid when the buffer of <see cref="Of"/> is used again.</summary>
-    public ScheduleKey ToKept() => this with { Terms = Terms.ToArray() };
+    public ScheduleKey WithOwnBuffer() => this with { Terms = Terms.ToArray() };
 
     public ISchedule? Parse(long startMs)
     {

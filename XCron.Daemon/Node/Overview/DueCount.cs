@@ -128,7 +128,7 @@ internal sealed class DueTable(long countedAtMs, TimeSpan ahead, CalendarTable c
         if (_repeating.TryGetValue(key, out var same))
             same.Tasks++;
         else if (_repeating.Count < MaxSchedules)
-            _repeating.Add(key.ToKept(), new SharedSchedule(key.ToKept(), task.NextDueMs, countedAtMs));
+            _repeating.Add(key.WithOwnBuffer(), new SharedSchedule(key.WithOwnBuffer(), task.NextDueMs, countedAtMs));
     }
 
     /// <summary>Counts the repeated runs up to the given time, without those that were already counted.</summary>
@@ -136,10 +136,10 @@ internal sealed class DueTable(long countedAtMs, TimeSpan ahead, CalendarTable c
     {
         foreach (var schedule in _repeating.Values)
         {
-            while (schedule.LastMs != 0 && schedule.LastMs < untilMs && IndexOf(schedule.LastMs) < _due.Length)
+            while (schedule.CurrentMs != 0 && schedule.CurrentMs < untilMs && IndexOf(schedule.CurrentMs) < _due.Length)
             {
-                if (schedule.MoveOn())
-                    Count(schedule.LastMs, schedule.Tasks);
+                if (schedule.MoveNext())
+                    Count(schedule.CurrentMs, schedule.Tasks);
             }
         }
     }

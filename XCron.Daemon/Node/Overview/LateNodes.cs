@@ -73,7 +73,7 @@ internal sealed class LateNodes
             return null;
 
         var mayBeSent = !_withoutSlot.Contains(task.Id) && _nowMs - run.ClaimedMs <= task.Definition.TimeoutMs;
-        return mayBeSent ? null : task.ToRecord(queue: null).FreeSinceMs(run);
+        return mayBeSent ? null : task.ToRecord(queue: null).SendableSinceMs(run);
     }
 
     /// <summary>Returns the run of a task if a late node has claimed it.</summary>

@@ -17,7 +17,7 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRuns
 {
     /// <summary>How many of the latest runs are kept, and how many of the latest failed runs.</summary>
-    public const int Kept = FailureLog.Kept;
+    public const int MaxKeptRuns = FailureLog.Kept;
 
     /// <summary>How many tasks with current runs are noted. If there are more, the state still counts them.</summary>
     private const int MaxOpenTasks = 10_000;
@@ -28,7 +28,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>A run that starts later than this after its scheduled time counts as late.</summary>
     private const long OnTimeMs = 1000;
 
-    private readonly SettledInDoubt _inDoubt = new(tasks);
+    private readonly UncertainSettledRuns _inDoubt = new(tasks);
     private readonly Lock _lock = new();
 
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
@@ -54,7 +54,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private long _failedForgottenUntilMs;
 
     /// <summary>Longer URLs, responses and messages are shortened here. The tasks have them in full.</summary>
-    public int MostCharacters { get; init; } = int.MaxValue;
+    public int MaxCharacters { get; init; } = int.MaxValue;
 
     public TimeProvider Time { get; init; } = TimeProvider.System;
 
@@ -74,14 +74,14 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         Backlogs.RunEnded(before, run);
         _inDoubt.RunEnded(before, run);
-        var ended = TaskRun.Of(before, run).Shorten(MostCharacters);
+        var ended = TaskRun.Of(before, run).Shorten(MaxCharacters);
         var isLate = HasStartedLate(before, run);
         lock (_lock)
         {
             Keep(_latest, ended, ref _forgottenUntilMs);
             _outcomes.Add(run.ScheduledMs, run.Status, isLate);
             _latestScheduledMs = Math.Max(_latestScheduledMs, run.LastScheduledMs);
-            if (RunEnding.IsExpiry(run))
+            if (RunEnding.IsSkipAtDeadline(run))
                 _expired.Add(before, run.EndMs);
             if (!run.IsFailure)
                 return;
@@ -101,7 +101,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     public void FailureRelisted(TaskRecord deleted, FinishedRun run)
     {
-        var failed = TaskRun.Of(deleted, run).Shorten(MostCharacters);
+        var failed = TaskRun.Of(deleted, run).Shorten(MaxCharacters);
         lock (_lock)
             Keep(_failed, failed, ref _failedForgottenUntilMs);
     }
@@ -112,7 +112,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         {
             if (_attempts.Count == MaxKeptAttempts)
                 _attempts.Dequeue();
-            _attempts.Enqueue((task, TaskRun.Shorten(attempt, MostCharacters)));
+            _attempts.Enqueue((task, TaskRun.Shorten(attempt, MaxCharacters)));
         }
     }
 
@@ -277,7 +277,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             .. from task in ids.Select(tasks.Find)
                where task is not null
                from run in task.Runs
-               select TaskRun.Of(task, run).Shorten(MostCharacters),
+               select TaskRun.Of(task, run).Shorten(MaxCharacters),
         ];
     }
 
@@ -307,7 +307,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
 
     private static void Keep(RunQueue<TaskRun> runs, TaskRun run, ref long forgottenUntilMs)
     {
-        if (runs.Count == Kept)
+        if (runs.Count == MaxKeptRuns)
             forgottenUntilMs = Math.Max(forgottenUntilMs, runs.Dequeue().Ended!.EndMs);
         runs.Enqueue(run);
     }
@@ -372,7 +372,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     {
         var stored = new StoredRuns();
         foreach (var run in failures.Reverse().Select(TaskRun.Of))
-            stored.Failed[run.Place] = run;
+            stored.Failed[run.Cursor] = run;
         foreach (var record in view.Tasks(onlyOld: true))
             ReadTask(record, stored);
 
@@ -391,7 +391,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         var history = account.Rows;
         _inDoubt.Seed(account);
         stored.SkipCount += record.MissedCount;
-        if (record.MissedCount > 0 && history.Find(RunEnding.IsExpiry) is { } expiry)
+        if (record.MissedCount > 0 && history.Find(RunEnding.IsSkipAtDeadline) is { } expiry)
             NoteExpiry(record, expiry);
         stored.ForgottenUntilMs = Math.Max(stored.ForgottenUntilMs, account.ForgottenUntilMs);
         foreach (var run in history)
@@ -417,7 +417,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         // another URL since, only the log of failures knows what the run has called.
         var ended = isInFailureLog && run.IsUrlChanged
             ? stored.Failed[cursor]
-            : TaskRun.Of(record, run).Shorten(MostCharacters);
+            : TaskRun.Of(record, run).Shorten(MaxCharacters);
         stored.Latest.Add(ended, cursor);
         if (isInFailureLog)
             stored.Failed[cursor] = ended;
@@ -500,7 +500,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         /// <summary>
         /// Holds one run more than is kept. That run is dropped later, and shows up to when runs are forgotten.
         /// </summary>
-        public FirstFew<TaskRun, RunCursor> Latest { get; } = new(Kept + 1);
+        public FirstFew<TaskRun, RunCursor> Latest { get; } = new(MaxKeptRuns + 1);
 
         /// <summary>The runs in the log of failures, latest first.</summary>
         public OrderedDictionary<RunCursor, TaskRun> Failed { get; } = [];

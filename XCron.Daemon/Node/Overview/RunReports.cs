@@ -96,7 +96,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     {
         var isActive = backfill.Times.Count > 0;
         var step = isActive
-            ? tasks.Order.Down(first).Find(task => task.Id.Value == backfill.Steps[backfill.Step].TaskId)
+            ? tasks.Order.WithFollowers(first).Find(task => task.Id.Value == backfill.Steps[backfill.Step].TaskId)
             : null;
         var stopped = step?.Backfill?.StoppedRun;
         var isVisible = step is not null && team?.Covers(step) != false;

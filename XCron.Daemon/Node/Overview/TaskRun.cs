@@ -20,7 +20,7 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed record TaskRun
 {
     /// <summary>However little memory a node has, its lists of runs keep this much of a URL.</summary>
-    public const int ShortestCut = Family.MaxBytes;
+    public const int MinKeptCharacters = Family.MaxBytes;
 
     // The runs of a burst mostly have the same URL. If each had its own string, the garbage collector of every node
     // would have to move all of them.
@@ -48,7 +48,7 @@ internal sealed record TaskRun
                     Name = Encoding.UTF8.GetString(reader.ReadBytes());
                     break;
                 case DefinitionTag.Title:
-                    Title = RunEnding.Cut(Encoding.UTF8.GetString(reader.ReadBytes()), FailureLog.MostTitleCharacters);
+                    Title = RunEnding.Cut(Encoding.UTF8.GetString(reader.ReadBytes()), FailureLog.MaxTitleCharacters);
                     break;
                 case DefinitionTag.Url:
                     Url = Urls.Of(reader.ReadBytes());
@@ -93,7 +93,7 @@ internal sealed record TaskRun
     public long LastScheduledMs => Ended?.LastScheduledMs ?? ScheduledMs;
 
     /// <summary>The sort key of the row, which is also the cursor for the next page.</summary>
-    public RunCursor Place => this switch
+    public RunCursor Cursor => this switch
     {
         { Open: { } open } => new RunCursor(long.MaxValue, open.ClaimedMs, Task, open.Sequence),
         { Ended: { } ended } => new RunCursor(ended.EndMs, ended.ScheduledMs, Task, ended.Sequence),

@@ -24,7 +24,7 @@ internal sealed class UndoneRuns
 
     private readonly ITaskReader _tasks;
     private readonly Func<Undone, TaskId[]> _candidates;
-    private readonly SettledInDoubt _inDoubt;
+    private readonly UncertainSettledRuns _inDoubt;
     private readonly QueueBacklogs _backlogs;
     private readonly TimeProvider _time;
     private readonly ReusedResults<UndoneQuery, UndoneFamily[]> _results;
@@ -32,7 +32,7 @@ internal sealed class UndoneRuns
     /// <param name="candidates">Returns the tasks that may have a failed run, or an expired run.</param>
     /// <param name="backlogs">Knows in which queues retries succeed.</param>
     public UndoneRuns(
-        ITaskReader tasks, Func<Undone, TaskId[]> candidates, SettledInDoubt inDoubt, QueueBacklogs backlogs,
+        ITaskReader tasks, Func<Undone, TaskId[]> candidates, UncertainSettledRuns inDoubt, QueueBacklogs backlogs,
         TimeProvider time)
     {
         _tasks = tasks;
@@ -56,7 +56,7 @@ internal sealed class UndoneRuns
             Undone.Retrying => _tasks.Counters.Retrying > 0 || _tasks.TargetWaits.EndpointsHeldBy07(NowMs).Count > 0,
             Undone.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
                 || _tasks.Queues.All.Any(queue => IsPausedOutside(queue, query.Team)),
-            Undone.Waiting => LateNodes.IncidentsOf(_tasks).Any(),
+            Undone.OnLateNode => LateNodes.IncidentsOf(_tasks).Any(),
             Undone.Failed or Undone.Expired or Undone.CutOff or Undone.FailedAgain => true,
         };
         return mayHaveAny ? _results.Find(query) : [];
@@ -181,7 +181,7 @@ internal sealed class UndoneRuns
                 return (null, (in task) => JudgeRetrying(task, lateByMs, heldBy07, working));
             case Undone.Paused:
                 return (null, (in task) => JudgePaused(task, nowMs, query.Team));
-            case Undone.Waiting:
+            case Undone.OnLateNode:
                 return (null, new LateNodes(_tasks, query.Slots, nowMs, lateByMs).Judge);
             case Undone.Failed:
                 return (_candidates(query.What), (in task) => JudgeFailed(task.ToRecord(queue: null), nowMs));
@@ -257,7 +257,7 @@ internal sealed class UndoneRuns
     {
         var account = _tasks.AccountOf(task.ToRecord(queue: null));
         var isProblem = account.Task.RetriesForTime;
-        var expired = account.Skips.FindAll(skip => RunEnding.IsExpiry(skip)
+        var expired = account.Skips.FindAll(skip => RunEnding.IsSkipAtDeadline(skip)
             && (isProblem || nowMs - skip.EndMs < ExpiryIsShownMs)
             && account.At(skip.ScheduledMs) is { Standing: Standing.Skipped, Debt: null });
         if (expired.Count == 0)
@@ -282,7 +282,7 @@ internal enum Undone
     Paused,
 
     /// <summary>Runs of any task that a node with runs_late has not sent.</summary>
-    Waiting,
+    OnLateNode,
 
     /// <summary>One-time tasks that have failed.</summary>
     Failed,
@@ -302,7 +302,7 @@ internal sealed record UndoneQuery(Undone What)
     /// <summary>For how long a run must have been retrying or waiting to be late.</summary>
     public TimeSpan LateAfter { get; init; }
 
-    /// <summary>Only for <see cref="Undone.Waiting"/>.</summary>
+    /// <summary>Only for <see cref="Undone.OnLateNode"/>.</summary>
     public SlotLimits Slots { get; init; }
 
     /// <summary>Only the tasks whose names have this prefix. Null for all tasks.</summary>

@@ -120,7 +120,7 @@ internal sealed class CallbackTls
 internal sealed record CallbackCredentials(KeyedCertificate? Own, PrivateAuthority? Authority)
 {
     private const string Trusted = "a root of this machine or of [callback] ca";
-    private const int MostNames = 3;
+    private const int MaxNames = 3;
 
     /// <exception cref="CertificateFileException">A file is wrong.</exception>
     public static CallbackCredentials Read(CallbackTlsFiles files)
@@ -159,11 +159,11 @@ internal sealed record CallbackCredentials(KeyedCertificate? Own, PrivateAuthori
         var names = certificate.Extensions.OfType<X509SubjectAlternativeNameExtension>()
             .SelectMany(static names =>
                 names.EnumerateDnsNames().Concat(names.EnumerateIPAddresses().Select(static each => each.ToString())))
-            .Take(MostNames + 1).ToArray();
+            .Take(MaxNames + 1).ToArray();
         return names.Length switch
         {
             0 => "no host name",
-            > MostNames => $"{string.Join(", ", names.Take(MostNames))} and others",
+            > MaxNames => $"{string.Join(", ", names.Take(MaxNames))} and others",
             _ => string.Join(", ", names),
         };
     }

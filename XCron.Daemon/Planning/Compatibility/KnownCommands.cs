@@ -9,12 +9,12 @@ internal static class KnownCommands
     /// <summary>Whether every release that can run with this version understands an encoded TaskCommand.</summary>
     public static bool Knows(this ClusterVersion version, ReadOnlySpan<byte> command) => version switch
     {
-        ClusterVersion.V02 => ReleasedCommands.Of02.Include(command),
-        ClusterVersion.V03 => ReleasedCommands.Of03.Include(command),
-        ClusterVersion.V04 => ReleasedCommands.Of04.Include(command),
-        ClusterVersion.V05 => ReleasedCommands.Of05.Include(command),
-        ClusterVersion.V06 => ReleasedCommands.Of06.Include(command),
-        ClusterVersion.V07 => ReleasedCommands.Of07.Include(command),
+        ClusterVersion.V02 => ReleasedCommands.Of02.Understands(command),
+        ClusterVersion.V03 => ReleasedCommands.Of03.Understands(command),
+        ClusterVersion.V04 => ReleasedCommands.Of04.Understands(command),
+        ClusterVersion.V05 => ReleasedCommands.Of05.Understands(command),
+        ClusterVersion.V06 => ReleasedCommands.Of06.Understands(command),
+        ClusterVersion.V07 => ReleasedCommands.Of07.Understands(command),
         ClusterVersion.V08 or ClusterVersion.V09 => true,
         _ => throw new UnreachableException($"No version: {version}."),
     };

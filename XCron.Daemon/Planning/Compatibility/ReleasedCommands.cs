@@ -243,7 +243,7 @@ internal sealed class ReleasedCommands
     };
 
     /// <summary>Whether the release understands everything in an encoded TaskCommand.</summary>
-    public bool Include(ReadOnlySpan<byte> command) => _command.Fits(command);
+    public bool Understands(ReadOnlySpan<byte> command) => _command.Fits(command);
 
     private static MessageShape Text(Func<string, bool> isNew) => new(last: 0) { IsNewText = isNew };
 

@@ -120,7 +120,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         if (hasOwnRun)
             return null;
 
-        var before = state.Order.Up(task).FirstOrDefault(step => step.Runs.FindAt(timeMs) is { HasOwnBody: false });
+        var before = state.Order.WithPredecessors(task)
+            .FirstOrDefault(step => step.Runs.FindAt(timeMs) is { HasOwnBody: false });
         return before is null ? null : new Hold(before.Definition.Name, before, timeMs, IsNeed: false);
     }
 }

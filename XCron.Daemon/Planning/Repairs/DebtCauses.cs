@@ -116,7 +116,7 @@ internal static class DebtCauses
     private static DebtCause OfWaiting(TaskRecord task, OpenRun? own)
     {
         var othersUnderWay = task.Runs.CountUnderWay() - (own is { IsUnderWay: true } ? 1 : 0);
-        var maxUnderWay = task.Definition.Overlap == Overlap.Allow ? OpenRuns.Most : 1;
+        var maxUnderWay = task.Definition.Overlap == Overlap.Allow ? OpenRuns.MaxCount : 1;
         if (othersUnderWay >= maxUnderWay)
             return DebtCause.EarlierRun;
         return task.Queue is { Limits.AreNone: false } ? DebtCause.Queue : DebtCause.Late;

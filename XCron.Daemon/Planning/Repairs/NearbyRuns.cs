@@ -91,7 +91,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// A weekly run fails on Monday, and a person moves the task to Tuesdays. Tuesday's run may be for the same week,
     /// so the result for Monday is Tuesday.
     /// </remarks>
-    public IEnumerable<long> Unmatched(TimeAccount time)
+    public IEnumerable<long> FindOfOtherSchedule(TimeAccount time)
     {
         if (!IsScheduledWork(time) || !HasCron)
             return [];
@@ -217,7 +217,7 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     /// still owe or have next. These times are on their way to the follower.
     /// </summary>
     private IEnumerable<TimeAccount> ComingFromEarlierSteps(TimeAccount time, long lastMs) =>
-        from step in time.Latest is null ? tasks.Order.Up(account.Task).Skip(1) : []
+        from step in time.Latest is null ? tasks.Order.WithPredecessors(account.Task).Skip(1) : []
         from timeMs in new RecordAccount(step).Debts.Where(static debt => debt.State != DebtState.Dismissed)
             .Select(static debt => debt.ScheduledMs).Append(step.NextDueMs)
         where time.ScheduledMs < timeMs && timeMs <= lastMs

@@ -152,7 +152,8 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     private bool IsHeldBack(TimeAccount time) => tasks.Order.HoldOf(Task, time.ScheduledMs) is not null;
 
     /// <summary>Whether a step before a task in order is still to do this time.</summary>
-    private bool IsLeftToEarlierStep(long timeMs) => Task.IsInOrder && tasks.Order.Up(Task).Skip(1).Any(step =>
+    private bool IsLeftToEarlierStep(long timeMs) =>
+        Task.IsInOrder && tasks.Order.WithPredecessors(Task).Skip(1).Any(step =>
         step.NextDueMs == timeMs
         || step.Runs.FindAt(timeMs) is { HasOwnBody: false }
         || new RecordAccount(step).Owes(timeMs));
@@ -170,7 +171,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
             return Refusal(RepairOutcome.DayIsDone, why, ApiReason.TimeSettled);
         }
 
-        var acceptsRisk = ask.Asker == RepairAsker.ByName || ask.AcceptsDoubt;
+        var acceptsRisk = ask.Asker == RepairAsker.ByName || ask.AcceptsInDoubt;
         if (opens && !acceptsRisk && Repair.IsInDoubt(Task, time, ask.KeepsIds))
             return InDoubt;
 
@@ -221,7 +222,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
             return new(RepairOutcome.DayHasOtherRun, warning, StopsBulk: true);
         }
 
-        var times = string.Join(", ", Nearby.Unmatched(time).Select(FormatTime));
+        var times = string.Join(", ", Nearby.FindOfOtherSchedule(time).Select(FormatTime));
         if (times.Length == 0)
             return null;
         return new(RepairOutcome.RunIsNearby, RunWarnings.RunsNearby(times), StopsBulk: Task.IsWatched);

@@ -35,7 +35,7 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
     private TaskCommand Retry(TimeAccount time, RunAccount run)
     {
         var hasIdOfTime = run.Sequence == run.ScheduledMs && run.Sequence <= nowMs;
-        if (!tasks.Version.Has(Rule.ListedRunsCanBeRetried) && run.IsOnlyListed && hasIdOfTime)
+        if (!tasks.Version.Has(Rule.ListedRunsCanBeRetried) && run.IsOnlyInFailureLog && hasIdOfTime)
             return MakeUp(time);
 
         return new()

@@ -96,7 +96,7 @@ internal sealed record RepairAsk(RepairAsker Asker)
     public bool UnlessSettled { get; init; }
 
     /// <summary>Whether a person has chosen runs by their error, and so knows that their work may be done.</summary>
-    public bool AcceptsDoubt { get; init; }
+    public bool AcceptsInDoubt { get; init; }
 
     /// <summary>False to repeat failed runs under new ids.</summary>
     public bool KeepsIds { get; init; } = true;

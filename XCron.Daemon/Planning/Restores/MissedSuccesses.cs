@@ -47,7 +47,7 @@ internal static class MissedSuccesses
 
         var missed = times
             .Where(timeMs => FollowerRules.Takes(follower, timeMs) && !follower.IsTaken(timeMs))
-            .Where(timeMs => own.At(timeMs).IsUnheard)
+            .Where(timeMs => own.At(timeMs).HasNoTrace)
             .ToHashSet();
         if (missed.Count == 0)
             return follower;
@@ -70,14 +70,14 @@ internal static class MissedSuccesses
     private static TaskRecord WithSkippedDebts(TaskRecord follower, OwedTimes owed, HashSet<long> missed, long nowMs)
     {
         var count = missed.Count + (owed.Older?.Count ?? 0);
-        var skip = RunEnding.Skipped(owed.Older?.FirstMs ?? missed.Min(), default, count, nowMs, 0) with
+        var skip = RunEnding.RowOfSkip(owed.Older?.FirstMs ?? missed.Min(), default, count, nowMs, 0) with
         {
             Error = SkipError,
             Work = Work.Unknown,
             Missed = count,
             MissedUntilMs = count > 1 ? missed.Max() : 0,
         };
-        var ledger = DebtRules.Name(follower, owed).Ledger!;
+        var ledger = DebtRules.AddDebts(follower, owed).Ledger!;
         var debts = ledger.Debts.Select(debt => follower.Ledger!.Find(debt.ScheduledMs) is null
             ? debt with { Status = RunStatus.Skipped, Work = Work.Unknown }
             : debt);

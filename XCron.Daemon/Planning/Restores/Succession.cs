@@ -58,7 +58,10 @@ internal sealed class Succession
         {
             var hasBegun = !run.IsUntouched || run is { IsReopened: true, Attempt: > 0 };
             if (hasBegun)
-                replaced = RunEnding.Finish(replaced, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs));
+            {
+                var result = run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs);
+                replaced = RunEnding.MoveToHistory(replaced, result);
+            }
         }
 
         _replaced = new TaskAccount(DebtRules.Carry(replaced, _version), listed);
@@ -333,7 +336,7 @@ internal sealed class Succession
 
         // In order, the times before a failure of the replaced task must be listed before it is.
         if (task is { Ordering.ListsOldestDebts: true, IsFollower: false })
-            task = DebtRules.Name(task, DebtPlanner.Name(task, _dueTimesOf(task), _nowMs));
+            task = DebtRules.AddDebts(task, DebtPlanner.Name(task, _dueTimesOf(task), _nowMs));
 
         var debts = task.Ledger!.Debts.Where(debt => !IsTakenAndUnused(debt))
             .ToDictionary(static debt => debt.ScheduledMs);
@@ -362,7 +365,7 @@ internal sealed class Succession
 
         // The restored task has not sent this time and never will, so the replaced task decides whether it is owed.
         bool IsTakenAndUnused(Debt debt) =>
-            !ledger.IsOlder(debt)
+            !ledger.StandsForOlderTimes(debt)
             && task.IsTaken(debt.ScheduledMs)
             && debt.State != DebtState.Dismissed
             && DebtRules.IsUnused(task, debt);

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Platform.Timing;
 internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
 {
     /// <summary>Shorter jumps do little harm and are accepted at once.</summary>
-    public static readonly TimeSpan LeastStep = TimeSpan.FromSeconds(10);
+    public static readonly TimeSpan MinStep = TimeSpan.FromSeconds(10);
 
     /// <summary>
     /// How long a jump must last. Tasks that are due because of the new time start at most this much late.
@@ -27,7 +27,7 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
     private volatile Reading? _beforeSetAhead;
 
     /// <summary>Whether the clock has jumped forward and the new time is not accepted yet.</summary>
-    public bool IsInDoubt => machine.GetUtcNow() - GetUtcNow() > Tolerance;
+    public bool HasPendingJump => machine.GetUtcNow() - GetUtcNow() > Tolerance;
 
     public override long TimestampFrequency => machine.TimestampFrequency;
 
@@ -40,10 +40,10 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
         var now = machine.GetTimestamp();
         var expected = At(believed, now);
         var ahead = wall - expected;
-        if (ahead >= LeastStep && !IsCorrection(wall, now))
+        if (ahead >= MinStep && !IsCorrection(wall, now))
         {
             // Each further jump has to last too.
-            if (believed.Pending is not { } pending || (wall - At(pending, now)).Duration() >= LeastStep)
+            if (believed.Pending is not { } pending || (wall - At(pending, now)).Duration() >= MinStep)
             {
                 _believed = believed with { Pending = new Reading(wall, now) };
                 return expected;
@@ -53,10 +53,10 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
                 return expected;
             _beforeSetAhead = new Reading(expected, now);
         }
-        else if (ahead <= -LeastStep)
+        else if (ahead <= -MinStep)
         {
             // If this jump corrects an earlier jump forward, a return to the wrong time must not count as a correction.
-            var isCorrection = _beforeSetAhead is { } before && (wall - At(before, now)).Duration() < LeastStep;
+            var isCorrection = _beforeSetAhead is { } before && (wall - At(before, now)).Duration() < MinStep;
             _beforeSetBack = isCorrection ? null : new Reading(expected, now);
         }
 
@@ -75,7 +75,7 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
 
     /// <summary>Whether a jump forward only undoes a recent jump backward, as from 12:00 to 11:00 and back.</summary>
     private bool IsCorrection(DateTimeOffset wall, long now) => _beforeSetBack is { } before
-        && machine.GetElapsedTime(before.Timestamp, now) < Patience && wall - At(before, now) < LeastStep;
+        && machine.GetElapsedTime(before.Timestamp, now) < Patience && wall - At(before, now) < MinStep;
 
     /// <param name="Wall">The wall clock.</param>
     /// <param name="Timestamp">The monotonic clock at that moment.</param>

@@ -139,7 +139,7 @@ internal sealed class TaskAccount(
     /// has that run, and the schedule will use Tuesday again.
     /// </summary>
     private bool IsDueAgain(RunAccount? latest) =>
-        latest is { IsOnlyListed: true, HasOwnBody: false }
+        latest is { IsOnlyInFailureLog: true, HasOwnBody: false }
         && latest.ScheduledMs > ForgottenUntilMs
         && Task.IsStillDue(latest.ScheduledMs);
 
@@ -155,7 +155,7 @@ internal sealed class TaskAccount(
 
             // The log of failures can have a repetition that came after the backup of the task. Only the first run
             // of a time has that time as its number.
-            { IsOnlyListed: true } run => run.Sequence == timeMs,
+            { IsOnlyInFailureLog: true } run => run.Sequence == timeMs,
             _ => true,
         };
     }
@@ -170,7 +170,8 @@ internal sealed class TaskAccount(
         if (latest?.Ended is not { } last)
             return false;
 
-        var isRepaired = latest.IsOnlyListed && !listed.IsUnrepeated(Task.Id.Value, last.ScheduledMs, last.Sequence);
+        var isRepaired = latest.IsOnlyInFailureLog
+            && !listed.IsUnrepeated(Task.Id.Value, last.ScheduledMs, last.Sequence);
         var repeatsSuccess = (last.Marks & (RunMarks.Backfill | RunMarks.RepeatsSuccess | RunMarks.RepeatsSteps)) != 0;
         var beganMs = last.StartMs != 0 ? last.StartMs : last.EndMs;
         var otherHasSucceededSince = !IsOrderedByEnd && !repeatsSuccess
@@ -196,7 +197,7 @@ internal sealed class TaskAccount(
             return index;
 
         // The run may have ended after the backup from which the task was restored.
-        var isAfterBackup = run.IsOnlyListed && ended.EndMs > (Task.LastRun?.EndMs ?? 0);
+        var isAfterBackup = run.IsOnlyInFailureLog && ended.EndMs > (Task.LastRun?.EndMs ?? 0);
         return isAfterBackup ? NewerThanHistory : OlderThanHistory;
     }
 
@@ -283,7 +284,7 @@ internal sealed class TaskAccount(
     private bool IsKeptFailure(FinishedRun run) => KeptFailures.Contains(run, ReferenceEqualityComparer.Instance);
 
     private RunAccount? FindListed(long sequence) =>
-        listed.Find(Task.Id, sequence) is { } run ? new(Open: null, run) { IsOnlyListed = true } : null;
+        listed.Find(Task.Id, sequence) is { } run ? new(Open: null, run) { IsOnlyInFailureLog = true } : null;
 
     /// <summary>The runs between two scheduled times that the log of failures has and the record does not.</summary>
     private IEnumerable<RunAccount> OnlyListedRuns(long firstMs, long lastMs) =>

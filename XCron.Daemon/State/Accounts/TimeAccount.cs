@@ -41,7 +41,7 @@ internal sealed record TimeAccount(long ScheduledMs)
     public bool IsForgotten { get; init; }
 
     /// <summary>Whether the task has no run, no debt and no dismissal for this time.</summary>
-    public bool IsUnheard =>
+    public bool HasNoTrace =>
         this is { Latest: null, Debt: null, Standing: not (Standing.Dismissed or Standing.Succeeded) };
 
     public bool IsSettled => Standing is Standing.Succeeded or Standing.Dismissed or Standing.NotOwed;
@@ -80,7 +80,7 @@ internal enum Standing
 internal sealed record RunAccount(OpenRun? Open, FinishedRun? Ended)
 {
     /// <summary>Whether only the cluster's log of failures has the run, and the record of its task does not.</summary>
-    public bool IsOnlyListed { get; init; }
+    public bool IsOnlyInFailureLog { get; init; }
 
     public bool IsOpen => Open is not null;
 

@@ -56,7 +56,7 @@ internal sealed class BatchCheck(ITaskLookup state)
         if (!QueueHandlers.IsValid(queue))
             return ResultCode.Invalid;
         var isNew = state.Queues.Find(queue.Name) is null && _newQueues.Add(queue.Name);
-        return isNew && state.Queues.Count + _newQueues.Count > QueueTable.Most
+        return isNew && state.Queues.Count + _newQueues.Count > QueueTable.MaxQueues
             ? ResultCode.TooManyQueues
             : ResultCode.Ok;
     }

@@ -21,12 +21,13 @@ internal static class ChainRewind
     /// Whether an early run is in progress. A rewind must wait, or a result would come for a forgotten run.
     /// </summary>
     public static bool IsBusy(StateTables tables, TaskRecord first, long nowMs) =>
-        tables.Order.Down(first).Exists(step => step.Runs.Any(run => run.ScheduledMs > nowMs && run.IsUnderWay));
+        tables.Order.WithFollowers(first)
+            .Exists(step => step.Runs.Any(run => run.ScheduledMs > nowMs && run.IsUnderWay));
 
     /// <summary>Rewinds a task and all tasks after it. <paramref name="nowMs"/> is the time by a right clock.</summary>
     public static void Apply(StateTables tables, TaskId first, long nowMs)
     {
-        foreach (var id in tables.Order.Down(tables.Find(first)!).Select(static step => step.Id))
+        foreach (var id in tables.Order.WithFollowers(tables.Find(first)!).Select(static step => step.Id))
         {
             foreach (var (_, sequence) in tables.Failures.Between(id, nowMs + 1, long.MaxValue))
             {

@@ -101,11 +101,11 @@ internal static class ClaimHandler
     /// <summary>Whether the claim is for an attempt that the task's queue does not allow now.</summary>
     private static bool LacksSlot(TaskRecord record, ClaimRun claim)
     {
-        if (!ClaimRules.OpensAttempt(claim.Action) || record.Queue is not { HasPlace: false } queue)
+        if (!ClaimRules.OpensAttempt(claim.Action) || record.Queue is not { HasFreeSlot: false } queue)
             return false;
 
         // The attempt of a lost owner still has its slot, so a full queue allows it. A paused queue allows nothing.
-        return queue.Limits.IsPaused || !ClaimRules.HasPlace(record, claim);
+        return queue.Limits.IsPaused || !ClaimRules.HoldsSlot(record, claim);
     }
 
     /// <summary>
@@ -130,9 +130,9 @@ internal static class ClaimHandler
             return DebtRules.Replan(after, claim.Owed, nowMs);
 
         // In order, the claim can list times that were counted as outstanding already. They must stay outstanding.
-        var ledger = DebtRules.Name(before, claim.Owed).Ledger!;
+        var ledger = DebtRules.AddDebts(before, claim.Owed).Ledger!;
         if (before.Ordering.ListsOldestDebts)
-            ledger = DebtRules.Mark(ledger, nowMs);
+            ledger = DebtRules.MarkOutstanding(ledger, nowMs);
         after = after with { Ledger = ledger };
 
         var endsSchedule = before.NextDueMs != 0 && after.NextDueMs == 0;

@@ -100,7 +100,7 @@ internal static class CreateTasksHandler
             return ResultCode.NoSuchQueue;
         if (!state.Calendars.TryPlan(entry.Definition, entry.Plan, out links.Plan))
             return ResultCode.NoSuchCalendar;
-        var linking = new Linking(state).FindPredecessor(entry.Definition, default, out links.Predecessor);
+        var linking = new LinkCheck(state).FindPredecessor(entry.Definition, default, out links.Predecessor);
         if (linking != ResultCode.Ok)
             return linking;
         var breaksOrder = order is not null && order.Refuses(before: null, entry.Definition);

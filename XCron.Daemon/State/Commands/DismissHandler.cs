@@ -70,9 +70,9 @@ internal static class DismissHandler
     /// </summary>
     private static TaskRecord AddOwedTimes(TaskRecord task, DismissRun command)
     {
-        task = DebtRules.Name(task, command.Owed);
+        task = DebtRules.AddDebts(task, command.Owed);
         if (command.Ahead)
-            task = DebtRules.Name(task, new() { Times = { new EvenTimes { FirstMs = command.ScheduledMs } } });
+            task = DebtRules.AddDebts(task, new() { Times = { new EvenTimes { FirstMs = command.ScheduledMs } } });
         return command.NextOwedMs != 0 && task.Ledger is { } ledger
             ? task with { Ledger = ledger with { NextOwedMs = command.NextOwedMs } }
             : task;
@@ -107,7 +107,7 @@ internal static class DismissHandler
         // The future debts of a follower must not count as passed times, so that a later call can still take their
         // dismissal back.
         var passed = version.Has(Rule.OwedComingTimes)
-            ? DebtRules.WithoutComing(task, command.NowMs, command.UntilMs)
+            ? DebtRules.WithoutFutureSkips(task, command.NowMs, command.UntilMs)
             : before;
         var after = command.UntilMs != 0
             ? DebtRules.DismissUntil(passed, command.UntilMs, command.NowMs)

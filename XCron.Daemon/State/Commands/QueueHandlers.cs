@@ -30,7 +30,7 @@ internal static class QueueHandlers
         var limits = LimitsAfter(command, before);
         if (!IsValid(command))
             return new ApplyResult(ResultCode.Invalid);
-        if (queue is null && tables.Queues.Count == QueueTable.Most)
+        if (queue is null && tables.Queues.Count == QueueTable.MaxQueues)
             return new ApplyResult(ResultCode.TooManyQueues);
 
         if (queue is null)

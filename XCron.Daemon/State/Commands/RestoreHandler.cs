@@ -90,7 +90,7 @@ internal static class RestoreHandler
         if (!tables.Calendars.TryPlan(task.Definition.Span, task.Plan, out var plan))
             return ResultCode.NoSuchCalendar;
 
-        var linking = new Linking(tables).FindPredecessor(task.Definition.Span, id, out var predecessor);
+        var linking = new LinkCheck(tables).FindPredecessor(task.Definition.Span, id, out var predecessor);
         var waitsForPredecessor = linking == ResultCode.NoPredecessor && MayPredecessorComeLater(tables, task);
         if (linking != ResultCode.Ok && !waitsForPredecessor)
             return linking;
@@ -198,7 +198,7 @@ internal static class RestoreHandler
             return ResultCode.Invalid;
         if (tables.Queues.Find(queue.Name) is { } known)
             return known.Limits == limits ? ResultCode.Unchanged : ResultCode.NameTaken;
-        if (tables.Queues.Count == QueueTable.Most)
+        if (tables.Queues.Count == QueueTable.MaxQueues)
             return ResultCode.TooManyQueues;
 
         tables.Queues.Add(queue.Name, limits);

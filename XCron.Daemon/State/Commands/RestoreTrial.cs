@@ -187,6 +187,6 @@ internal sealed class RestoreTrial(ITaskLookup real)
         Tables.Calendars.TaskRedefined(null, task);
         Tables.Sets.Add(task);
         Tables.Index(null, task);
-        Tables.ExpectBytes(TaskGrowth.Of(task));
+        Tables.ReserveBytes(TaskGrowth.Of(task));
     }
 }

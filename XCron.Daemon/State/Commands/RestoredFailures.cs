@@ -41,13 +41,13 @@ internal static class RestoredFailures
             var isListedForReplaced = log.Find(replaced, run.Sequence) is not null;
             if (isListedForReplaced)
             {
-                tables.Reopen(replaced, run.Sequence);
+                tables.WithdrawEndedRun(replaced, run.Sequence);
                 if (!isListedForSuccessor && account.At(run.ScheduledMs).IsUnsettled)
                     log.RunEnded(task, run, tables.Version);
             }
 
             if (run.Status == RunStatus.Ok && isListedForSuccessor)
-                tables.Reopen(task.Id, run.Sequence);
+                tables.WithdrawEndedRun(task.Id, run.Sequence);
             else if (run.IsDismissed)
                 log.Mark(task.Id, run.ScheduledMs, run.ScheduledMs, RunMarks.Dismissed);
         }
@@ -97,7 +97,7 @@ internal static class RestoredFailures
             if (time.HasOwnBody || !time.IsSettled)
                 continue;
             if (tables.Failures.RepairedMs(settled.Id, timeMs) != 0)
-                tables.Chains.SuccessWentUnheard(settled.Id, timeMs, nowMs);
+                tables.Chains.OweRestoredSuccess(settled.Id, timeMs, nowMs);
             else
                 tables.Chains.TimeDismissed(settled.Id, timeMs, nowMs);
         }

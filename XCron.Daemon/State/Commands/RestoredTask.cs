@@ -47,7 +47,7 @@ internal static class RestoredTask
     /// <summary>
     /// Keeps an unfinished task from sending anything until it is resumed. An earlier pause stays, but loses its end.
     /// </summary>
-    public static void Hold(TaskRecordMessage task, PauseMessage pause)
+    public static void Pause(TaskRecordMessage task, PauseMessage pause)
     {
         if (task.Phase == (int)TaskPhase.Scheduled)
         {
@@ -114,7 +114,7 @@ internal static class RestoredTask
     public static TaskRecord RecordOf(TaskRecordMessage task, TaskQueue? queue, QueueTable queues)
     {
         var record = SnapshotFormat.RecordOf(task, queue);
-        record.History?.Require();
+        record.History?.RequireValid();
 
         var runs = record.Runs.Map(WithoutSession).Map(run => WithoutMissingQueue(run, queues));
 
@@ -192,8 +192,8 @@ internal static class RestoredTask
     {
         var isFollower = Array.Exists(runs, static run => run.AfterRun.Length > 0);
         if (isFollower)
-            return OrderRules.MostOfFollower(version);
-        return version.Has(Rule.SpareRoom) ? OpenRuns.MostInOrder : OpenRuns.Most;
+            return OrderRules.MaxRunsOfFollower(version);
+        return version.Has(Rule.SpareRoom) ? OpenRuns.MaxInOrder : OpenRuns.MaxCount;
     }
 
     private static string? RefuseRuns(TaskRecordMessage task, OpenRunMessage[] runs, ClusterVersion version)

@@ -67,7 +67,7 @@ internal static class RunTaskHandler
             // now open again.
             run = WorkRules.Begin(account, run);
             if (tables.Failures.IsUnrepeated(record.Id.Value, scheduledMs, sequence))
-                tables.Reopen(record.Id, sequence);
+                tables.WithdrawEndedRun(record.Id, sequence);
         }
 
         var addsBody = !body.IsEmpty && record.OwnBodies?.Find(scheduledMs) is null;

@@ -72,7 +72,7 @@ internal static class PauseHandler
 
         // The details of the pause are null if the command has no author.
         var pause = tables.Changes.Pause;
-        var untilMs = TakesEnd(record) ? command.UntilMs : 0;
+        var untilMs = MaySetEnd(record) ? command.UntilMs : 0;
         if (untilMs != 0 || record.RetriesForTime)
         {
             pause ??= new PauseMessage();
@@ -112,7 +112,7 @@ internal static class PauseHandler
     /// Whether a pause command may set the end of the pause. It may for a new pause, and for a pause that has an end
     /// already. If another person, a restore or a service has paused the task without an end, it stays that way.
     /// </summary>
-    public static bool TakesEnd(TaskRecord record)
+    public static bool MaySetEnd(TaskRecord record)
     {
         var isNewPause = record is { Phase: not TaskPhase.Paused, CanPause: true };
         return isNewPause || record.Pause is { UntilMs: not 0 };
@@ -142,14 +142,14 @@ internal static class PauseHandler
         // The command has the times that the pause has cost in one of two forms: only their number, or their range.
         if (command.Missed > 0)
         {
-            var skipped = RunEnding.Skipped(
+            var skipped = RunEnding.RowOfSkip(
                 record.NextDueMs, SkipReason.Misfire, command.Missed, command.NowMs, node: 0);
             after = RunEnding.Overtake(after, record.NextDueMs, version).WithEnded(skipped);
         }
 
         if (command.Skipped is { } times)
         {
-            after = RunEnding.Overtake(DebtRules.Name(after, command.Owed), record.NextDueMs, version);
+            after = RunEnding.Overtake(DebtRules.AddDebts(after, command.Owed), record.NextDueMs, version);
             after = RunEnding.Miss(after, times, SkipReason.Pause, command.NowMs, node: 0);
         }
 
@@ -160,6 +160,6 @@ internal static class PauseHandler
             MissedCount = after.MissedCount + command.Missed,
             Plan = record.Plan is null ? null : command.Plan ?? record.Plan,
         };
-        return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), command.ExpireAtMs);
+        return RunEnding.FinishTaskIfIdle(after, RunEnding.PhaseAfterSkip(record), command.ExpireAtMs);
     }
 }

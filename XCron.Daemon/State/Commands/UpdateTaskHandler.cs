@@ -38,7 +38,7 @@ internal static class UpdateTaskHandler
         // Refuse has checked these three lookups.
         tables.Queues.TryFind(definition, out var queue);
         tables.Calendars.TryPlan(definition, proposed, out var plan);
-        new Linking(tables).FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: false);
+        new LinkCheck(tables).FindPredecessor(definition, record.Id, out var predecessor, mayBeCycle: false);
         if (command.Rewinds && ChainRewind.IsBusy(tables, record, command.CorrectedMs))
             return new ApplyResult(ResultCode.RunGoingOn);
 
@@ -138,7 +138,7 @@ internal static class UpdateTaskHandler
         if (renamesPredecessor && !(command.Renames && isInBatch))
             return ResultCode.HasFollowers;
 
-        var linking = new Linking(state).FindPredecessor(definition, record.Id, out _, mayBeCycle: !isInBatch);
+        var linking = new LinkCheck(state).FindPredecessor(definition, record.Id, out _, mayBeCycle: !isInBatch);
         if (linking != ResultCode.Ok)
             return linking;
         if (order is not null && order.Refuses(record, definition))
@@ -236,7 +236,7 @@ internal static class UpdateTaskHandler
     /// <summary>Moves the task to its new schedule, and records the times of the old schedule that it skips.</summary>
     private static TaskRecord ReplaceDue(TaskRecord task, UpdateTask command)
     {
-        task = DebtRules.Name(task, command.Owed);
+        task = DebtRules.AddDebts(task, command.Owed);
         var queuedMs = command.DropsQueued ? command.QueuedDueMs : task.QueuedDueMs;
         var losesQueuedTime = task.QueuedDueMs != 0 && task.QueuedDueMs != queuedMs;
 

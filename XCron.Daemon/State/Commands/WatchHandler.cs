@@ -29,12 +29,12 @@ internal static class WatchHandler
 
             var hasTimes = watch is { Owed: not null } or { NextOwedMs: not 0 };
             if (hasTimes && record.Revision == watch.Revision)
-                ledger = DebtRules.Name(record, watch.Owed).Ledger! with { NextOwedMs = watch.NextOwedMs };
+                ledger = DebtRules.AddDebts(record, watch.Owed).Ledger! with { NextOwedMs = watch.NextOwedMs };
             else if (hasTimes)
                 code = ResultCode.Changed;
 
             // A deadline has passed even if the task has changed, so this does not depend on the revision.
-            ledger = DebtRules.Mark(ledger, command.NowMs);
+            ledger = DebtRules.MarkOutstanding(ledger, command.NowMs);
             if (!ReferenceEquals(ledger, record.Ledger))
                 tables.Change(record, record with { Revision = record.Revision + 1, Ledger = ledger });
         }

@@ -69,7 +69,8 @@ internal static class BackfillRules
     /// in "fetch", and is cancelled before "book". Then "book" owes Monday. If it has no run yet, it gets a failed run,
     /// so that a retry has the right id even after the history has forgotten that run.
     /// </summary>
-    public static TaskRecord Leave(TaskAccount step, long sequence, long timeMs, long nowMs, ClusterVersion version)
+    public static TaskRecord OweAfterCancel(
+        TaskAccount step, long sequence, long timeMs, long nowMs, ClusterVersion version)
     {
         var task = step.Task;
         if (step.FindRun(sequence) is not { } run)
@@ -97,7 +98,7 @@ internal static class BackfillRules
             Runs = task.Runs.Without(run.Sequence),
             History = RunHistory.AddByHand(task.History, -1),
         };
-        return RunEnding.Settle(without, RunEnding.PhaseAfterSkip(task), expireAtMs: 0);
+        return RunEnding.FinishTaskIfIdle(without, RunEnding.PhaseAfterSkip(task), expireAtMs: 0);
     }
 
     /// <summary>Ends the run of a backfill, unless it has an attempt under way.</summary>

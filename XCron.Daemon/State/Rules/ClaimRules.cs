@@ -40,7 +40,7 @@ internal static class ClaimRules
     /// Whether the claimed attempt already has a slot in its queue. The attempt of a lost owner keeps its slot. An
     /// attempt that was given back has released its slot.
     /// </summary>
-    public static bool HasPlace(TaskRecord record, ClaimRun claim) =>
+    public static bool HoldsSlot(TaskRecord record, ClaimRun claim) =>
         claim.Action == ClaimAction.Reclaim && RunOf(record, claim)?.State != RunState.GivenBack;
 
     /// <summary>Whether a finished task has been kept long enough, and may be removed.</summary>
@@ -119,7 +119,7 @@ internal static class ClaimRules
 
         // The task may have stopped being a follower while the run waited. The task can then finish here.
         var after = RunEnding.Skip(record, run, claim.Reason, nowMs, session.Node.Value);
-        return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
+        return RunEnding.FinishTaskIfIdle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
     }
 
     /// <summary>Starts another attempt in place of an attempt that will never get a result.</summary>

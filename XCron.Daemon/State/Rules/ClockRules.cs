@@ -111,7 +111,7 @@ internal static class ClockRules
     /// </summary>
     private static bool CanBeNamedAgain(TaskRecord task, Debt debt)
     {
-        if (task.IsFollower || debt.State == DebtState.Dismissed || task.Ledger!.IsOlder(debt))
+        if (task.IsFollower || debt.State == DebtState.Dismissed || task.Ledger!.StandsForOlderTimes(debt))
             return false;
 
         var hasNoEndedRun = debt.Status is null or RunStatus.Skipped;

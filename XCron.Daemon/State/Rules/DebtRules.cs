@@ -46,7 +46,7 @@ internal static class DebtRules
 
     /// <summary>Whether a change of the calendar replaces a debt, because no run has begun for it.</summary>
     public static bool IsReplanned(TaskRecord task, Debt debt) =>
-        debt.State != DebtState.Dismissed && !task.Ledger!.IsOlder(debt) && IsUnused(task, debt);
+        debt.State != DebtState.Dismissed && !task.Ledger!.StandsForOlderTimes(debt) && IsUnused(task, debt);
 
     private static TaskRecord ChangeTerms(TaskRecord task, Ledger ledger, WatchTerms terms)
     {
@@ -58,7 +58,7 @@ internal static class DebtRules
     }
 
     /// <summary>Makes debts of the due times that a command lists. Naming a time twice changes nothing.</summary>
-    public static TaskRecord Name(TaskRecord task, OwedTimes? owed)
+    public static TaskRecord AddDebts(TaskRecord task, OwedTimes? owed)
     {
         if (task.Ledger is not { } ledger || owed is null)
             return task;
@@ -130,10 +130,10 @@ internal static class DebtRules
         var named = TimesOf(owed).ToHashSet();
         var debts = ledger.Debts.RemoveAll(
             debt => IsReplanned(task, debt) && !named.Contains(debt.ScheduledMs));
-        task = Name(task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, ChangedMs = nowMs } }, owed);
+        task = AddDebts(task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, ChangedMs = nowMs } }, owed);
 
         // The new debts are marked at once. Otherwise a replaced outstanding time would look resolved for a while.
-        return task with { Ledger = Mark(task.Ledger!, nowMs) };
+        return task with { Ledger = MarkOutstanding(task.Ledger!, nowMs) };
     }
 
     /// <summary>
@@ -173,7 +173,7 @@ internal static class DebtRules
     }
 
     /// <summary>Makes the debts outstanding whose deadline has come.</summary>
-    public static Ledger Mark(Ledger ledger, long nowMs)
+    public static Ledger MarkOutstanding(Ledger ledger, long nowMs)
     {
         bool IsOver(Debt debt) => debt.State == DebtState.InTime && debt.DeadlineMs <= nowMs;
         if (!ledger.Debts.Any(IsOver))
@@ -231,7 +231,7 @@ internal static class DebtRules
 
     /// <summary>Ends the debt of one time, if the ledger lists it.</summary>
     public static Ledger Dismiss(Ledger ledger, long scheduledMs, long nowMs) =>
-        ledger.Find(scheduledMs) is { State: not DebtState.Dismissed } debt && !ledger.IsOlder(debt)
+        ledger.Find(scheduledMs) is { State: not DebtState.Dismissed } debt && !ledger.StandsForOlderTimes(debt)
             ? IDebtModel.Of(ledger).Dismiss(ledger, debt, nowMs)
             : ledger;
 
@@ -253,7 +253,7 @@ internal static class DebtRules
     /// Returns the ledger of a watched task without the future debts, up to <paramref name="untilMs"/>, that it got
     /// because its predecessor dismissed these times. Only a follower that is not in order loses any.
     /// </summary>
-    public static Ledger WithoutComing(TaskRecord task, long nowMs, long untilMs)
+    public static Ledger WithoutFutureSkips(TaskRecord task, long nowMs, long untilMs)
     {
         var ledger = task.Ledger!;
         if (!task.IsFollower || task.IsInOrder)
@@ -266,7 +266,8 @@ internal static class DebtRules
         {
             var isOwedSkip = debt is { Status: RunStatus.Skipped, State: not DebtState.Dismissed };
             var isComing = nowMs < debt.ScheduledMs && debt.ScheduledMs <= untilMs;
-            return isOwedSkip && isComing && !ledger.IsOlder(debt) && task.Runs.FindAt(debt.ScheduledMs) is null;
+            return isOwedSkip && isComing && !ledger.StandsForOlderTimes(debt)
+                && task.Runs.FindAt(debt.ScheduledMs) is null;
         }
     }
 

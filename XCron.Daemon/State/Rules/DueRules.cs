@@ -29,7 +29,7 @@ internal static class DueRules
         if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0)
             return null;
         var underWay = record.Runs.CountUnderWay();
-        if (underWay == 0 || underWay >= OpenRuns.Most)
+        if (underWay == 0 || underWay >= OpenRuns.MaxCount)
             return null;
         return record.Definition.Overlap == Overlap.Allow
             ? Consume(record, claim, session, nowMs, version)
@@ -74,9 +74,9 @@ internal static class DueRules
         var node = session.Node.Value;
         var before = claim.MissedUntilMs != 0
             ? record
-            : record.WithEnded(RunEnding.Skipped(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, node));
+            : record.WithEnded(RunEnding.RowOfSkip(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, node));
         var after = MovePastMissed(before, claim, claim.Reason, nowMs, node) with { Revision = record.Revision + 1 };
-        return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
+        return RunEnding.FinishTaskIfIdle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
     }
 
     /// <summary>
@@ -88,7 +88,7 @@ internal static class DueRules
         if (!MayServeQueued(record) || claim.NextDelayMs is < 0 or > int.MaxValue)
             return null;
 
-        var skipped = RunEnding.Skipped(record.QueuedDueMs, claim.Reason, count: 1, nowMs, session.Node.Value);
+        var skipped = RunEnding.RowOfSkip(record.QueuedDueMs, claim.Reason, count: 1, nowMs, session.Node.Value);
         var after = record.WithEnded(skipped) with
         {
             Revision = record.Revision + 1,
@@ -96,7 +96,7 @@ internal static class DueRules
             MissedCount = record.MissedCount + 1,
         };
         after = RunEnding.MakeUp(after, record.QueuedDueMs, claim.NextDueMs, claim.NextDelayMs);
-        return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
+        return RunEnding.FinishTaskIfIdle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
     }
 
     /// <summary>
@@ -116,12 +116,12 @@ internal static class DueRules
         if (claim.Missed > 0)
         {
             after = after.WithEnded(
-                RunEnding.Skipped(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, session.Node.Value));
+                RunEnding.RowOfSkip(claim.ScheduledMs, claim.Reason, claim.Missed, nowMs, session.Node.Value));
         }
 
         return record.IsFinished && claim.NextDueMs != 0
             ? after with { Phase = TaskPhase.Scheduled, ExpireAtMs = 0 }
-            : RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
+            : RunEnding.FinishTaskIfIdle(after, RunEnding.PhaseAfterSkip(record), claim.ExpireAtMs);
     }
 
     /// <summary>
@@ -156,7 +156,7 @@ internal static class DueRules
     {
         var node = session.Node.Value;
         var after = RunEnding.EndWaitingRetries(record, nowMs, node);
-        if (after.Runs.Count >= OpenRuns.Most)
+        if (after.Runs.Count >= OpenRuns.MaxCount)
             return null;
 
         // A manual run can have exactly this time. It is then the run of the due time, and its id is not used twice.

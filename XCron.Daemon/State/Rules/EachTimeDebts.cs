@@ -32,5 +32,5 @@ internal sealed class EachTimeDebts : IDebtModel
     /// <see cref="OlderDebts"/>.
     /// </summary>
     private static Debt? PaidBy(Ledger ledger, FinishedRun success) =>
-        ledger.Find(success.ScheduledMs) is { } debt && !ledger.IsOlder(debt) ? debt : null;
+        ledger.Find(success.ScheduledMs) is { } debt && !ledger.StandsForOlderTimes(debt) ? debt : null;
 }

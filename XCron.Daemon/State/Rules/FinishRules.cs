@@ -79,10 +79,10 @@ internal static class FinishRules
         Attempt = run.Attempt,
         Status = attempt.Outcome == AttemptOutcome.Succeeded ? RunStatus.Ok : RunStatus.Failed,
         HttpStatus = attempt.HttpStatus,
-        Error = RunEnding.Cut(attempt.Error, RunEnding.MostErrorCharacters),
+        Error = RunEnding.Cut(attempt.Error, RunEnding.MaxErrorCharacters),
         Address = attempt.Address,
         Answer = KeepsAnswer(record, attempt, version)
-            ? RunEnding.Cut(attempt.Answer, RunEnding.MostAnswerCharacters)
+            ? RunEnding.Cut(attempt.Answer, RunEnding.MaxAnswerCharacters)
             : "",
         StartMs = attempt.StartMs,
         EndMs = attempt.EndMs,
@@ -175,6 +175,6 @@ internal static class FinishRules
             after = RunEnding.MakeUp(after, lastMs, attempt.NextDueMs, attempt.NextDelayMs);
         }
 
-        return RunEnding.Settle(after, RunEnding.PhaseAfterSkip(record), attempt.ExpireAtMs);
+        return RunEnding.FinishTaskIfIdle(after, RunEnding.PhaseAfterSkip(record), attempt.ExpireAtMs);
     }
 }

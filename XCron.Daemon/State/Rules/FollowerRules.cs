@@ -117,7 +117,7 @@ internal static class FollowerRules
 
         var error =
             $"not started: {OpenRuns.MaxWaiting} earlier runs are still waiting, because the task is paused or busy";
-        return RunEnding.Finish(opened, run.EndedAs(RunStatus.Failed, ended.EndMs) with { Error = error });
+        return RunEnding.MoveToHistory(opened, run.EndedAs(RunStatus.Failed, ended.EndMs) with { Error = error });
     }
 
     /// <summary>
@@ -189,7 +189,7 @@ internal static class FollowerRules
     private static bool HasRoom(TaskRecord follower)
     {
         var runs = follower.Runs.Without(follower.Runs.OfBackfill?.Sequence ?? 0);
-        return runs.CountNotBegun() < OpenRuns.MaxWaiting && runs.Count < OpenRuns.MostOfFollower;
+        return runs.CountNotBegun() < OpenRuns.MaxWaiting && runs.Count < OpenRuns.MaxOfFollower;
     }
 
     private static TaskRecord Skip(TaskRecord follower, FinishedRun ended, string why)
@@ -200,7 +200,7 @@ internal static class FollowerRules
             ScheduledMs = ended.ScheduledMs,
             Attempt = 0,
             Status = RunStatus.Skipped,
-            Error = RunEnding.Cut(why, RunEnding.MostErrorCharacters),
+            Error = RunEnding.Cut(why, RunEnding.MaxErrorCharacters),
             EndMs = ended.EndMs,
             Missed = ended.Missed,
             MissedUntilMs = ended.MissedUntilMs,

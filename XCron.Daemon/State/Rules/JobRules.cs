@@ -87,7 +87,7 @@ internal static class JobRules
 
         var failure = run.EndedAs(RunStatus.Failed, nowMs) with
         {
-            Error = RunEnding.Cut(error, RunEnding.MostErrorCharacters),
+            Error = RunEnding.Cut(error, RunEnding.MaxErrorCharacters),
             Address = run.Job!.Address,
             Work = work,
             ProgressMillionths = (int)Math.Round((run.Job.Progress ?? 0) * FinishedRun.Whole),

@@ -80,9 +80,9 @@ internal static class OrderRules
     }
 
     /// <summary>
-    /// Whether a time can get a run although <see cref="OpenRuns.Most"/> runs are open. Only the oldest debt can. For
-    /// example, Monday has no open run, and the runs of later days fill the task. They all wait for Monday, and would
-    /// never make room for it.
+    /// Whether a time can get a run although <see cref="OpenRuns.MaxCount"/> runs are open. Only the oldest debt can.
+    /// For example, Monday has no open run, and the runs of later days fill the task. They all wait for Monday, and
+    /// would never make room for it.
     /// </summary>
     public static bool HasSpareRoom(TaskRecord task, long timeMs, ClusterVersion version)
     {
@@ -94,12 +94,12 @@ internal static class OrderRules
             return false;
 
         var runsNotFromPredecessor = task.Runs.Count(static run => run.AfterRun.Length == 0);
-        return task.Runs.Count < MostOfFollower(version) && runsNotFromPredecessor < OpenRuns.MostInOrder;
+        return task.Runs.Count < MaxRunsOfFollower(version) && runsNotFromPredecessor < OpenRuns.MaxInOrder;
     }
 
     /// <summary>The most open runs that a follower in order can have.</summary>
-    public static int MostOfFollower(ClusterVersion version) =>
-        version.Has(Rule.SpareRoomOfFollowers) ? OpenRuns.MostOfFollowerInOrder : OpenRuns.MostOfFollower;
+    public static int MaxRunsOfFollower(ClusterVersion version) =>
+        version.Has(Rule.SpareRoomOfFollowers) ? OpenRuns.MaxOfFollowerInOrder : OpenRuns.MaxOfFollower;
 
     /// <summary>
     /// Makes the next attempt of an open run due now, because a person has asked for it with retryRun.
@@ -130,7 +130,7 @@ internal static class OrderRules
                 continue;
 
             var result = run.LastAttempt ?? WorkRules.AsCancelled(run, command.NowMs);
-            task = RunEnding.Finish(task, result with { Attempt = run.Attempt, EndMs = command.NowMs });
+            task = RunEnding.MoveToHistory(task, result with { Attempt = run.Attempt, EndMs = command.NowMs });
         }
 
         if (task.Skips(task.QueuedDueMs))
@@ -140,7 +140,7 @@ internal static class OrderRules
             task = task with { QueuedDueMs = 0 };
         }
 
-        return RunEnding.Settle(task, RunEnding.PhaseAfterSkip(task), command.ExpireAtMs);
+        return RunEnding.FinishTaskIfIdle(task, RunEnding.PhaseAfterSkip(task), command.ExpireAtMs);
     }
 
     /// <summary>Adapts the ledger to an update that switches the option on or off.</summary>
@@ -181,7 +181,7 @@ internal static class OrderRules
         var times = task.Runs.Where(static run => !run.IsByHand)
             .Select(static run => run.ScheduledMs).Append(task.QueuedDueMs).Where(static timeMs => timeMs != 0);
         var owed = new OwedTimes { Times = { times.Select(static timeMs => new EvenTimes { FirstMs = timeMs }) } };
-        return DebtRules.Name(task with { Ledger = ledger with { FreeUntilMs = 0 } }, owed);
+        return DebtRules.AddDebts(task with { Ledger = ledger with { FreeUntilMs = 0 } }, owed);
     }
 
     /// <summary>

@@ -75,7 +75,7 @@ internal static class ReportRules
         // The report may have reached the log before the 202 response, or that response was lost.
         if (!run.IsWithWorker)
             run = run.Accept(report.NowMs, record.Queue?.Name ?? "");
-        run = run.Hear(report.NowMs, report.HasProgress ? report.Progress : null, message);
+        run = run.WithReport(report.NowMs, report.HasProgress ? report.Progress : null, message);
         if (report.Status == ReportStatus.Running)
             return (run.State == RunState.Stopping ? ResultCode.Stop : ResultCode.Ok, record.WithRun(run));
 

@@ -7,16 +7,16 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// The steps that other rules share when a run ends or a due time is skipped. <see cref="Finish"/> moves a run into the
-/// history, <see cref="Settle"/> finishes a task that has nothing left to do, and <see cref="End"/> does both. An
-/// <c>expireAtMs</c> says when the task is removed if the step finishes it. Pure functions.
+/// The steps that other rules share when a run ends or a due time is skipped. <see cref="MoveToHistory"/> moves a run
+/// into the history, <see cref="FinishTaskIfIdle"/> finishes a task that has nothing left to do, and <see cref="End"/>
+/// does both. An <c>expireAtMs</c> says when the task is removed if the step finishes it. Pure functions.
 /// </summary>
 internal static class RunEnding
 {
     /// <summary>Longer texts are cut, so that targets cannot make the history grow.</summary>
-    public const int MostErrorCharacters = 256;
+    public const int MaxErrorCharacters = 256;
 
-    public const int MostAnswerCharacters = 1024;
+    public const int MaxAnswerCharacters = 1024;
 
     /// <summary>The node id in a row of the history that no node is responsible for.</summary>
     public const ulong NoNode = 0;
@@ -24,7 +24,7 @@ internal static class RunEnding
     private static readonly string DeadlineError = RunErrors.Deadline.English;
 
     /// <summary>Moves a run from the open runs into the history, and counts it. The revision stays as it is.</summary>
-    public static TaskRecord Finish(TaskRecord record, FinishedRun run)
+    public static TaskRecord MoveToHistory(TaskRecord record, FinishedRun run)
     {
         if (record.Runs.Find(run.Sequence) is { } open)
             run = WithFactsOf(open, run);
@@ -37,8 +37,8 @@ internal static class RunEnding
     }
 
     /// <summary>Ends a run in a new revision, and finishes the task if it has nothing left to do.</summary>
-    public static TaskRecord End(TaskRecord record, FinishedRun run, long expireAtMs) => Settle(
-        Finish(record, run) with { Revision = record.Revision + 1, ExpireAtMs = 0 },
+    public static TaskRecord End(TaskRecord record, FinishedRun run, long expireAtMs) => FinishTaskIfIdle(
+        MoveToHistory(record, run) with { Revision = record.Revision + 1, ExpireAtMs = 0 },
         run.Status == RunStatus.Ok ? TaskPhase.Completed : TaskPhase.Failed,
         expireAtMs);
 
@@ -48,13 +48,13 @@ internal static class RunEnding
         // Not every command has a time.
         var endMs = Math.Max(nowMs, run.LastAttempt?.EndMs ?? run.ScheduledMs);
         var cancelled = WorkRules.AsCancelled(run, endMs);
-        return Finish(record, cancelled).JustEnded[^1];
+        return MoveToHistory(record, cancelled).JustEnded[^1];
     }
 
     /// <summary>Ends a run that was never sent, in a new revision. It counts as a skipped due time.</summary>
     public static TaskRecord Skip(TaskRecord record, OpenRun run, SkipReason reason, long nowMs, ulong node)
     {
-        var skipped = Skipped(run.ScheduledMs, reason, count: 1, nowMs, node) with
+        var skipped = RowOfSkip(run.ScheduledMs, reason, count: 1, nowMs, node) with
         {
             Sequence = run.Sequence,
             Attempt = run.Attempt,
@@ -97,7 +97,7 @@ internal static class RunEnding
         {
             if (run.State != RunState.AwaitingRetry || run.IsOfBackfill)
                 continue;
-            record = Finish(record, run.LastAttempt ?? new FinishedRun
+            record = MoveToHistory(record, run.LastAttempt ?? new FinishedRun
             {
                 Sequence = run.Sequence,
                 ScheduledMs = run.ScheduledMs,
@@ -157,7 +157,7 @@ internal static class RunEnding
     /// Finishes a task that has nothing left to do, in the given phase. Call this after a run or a due time was
     /// removed. A task with the format @delay gets its next due time here instead.
     /// </summary>
-    public static TaskRecord Settle(TaskRecord record, TaskPhase phase, long expireAtMs)
+    public static TaskRecord FinishTaskIfIdle(TaskRecord record, TaskPhase phase, long expireAtMs)
     {
         if (record.NextDueMs != 0 || record.QueuedDueMs != 0)
             return record;
@@ -185,7 +185,8 @@ internal static class RunEnding
     }
 
     /// <summary>The entry in the history for skipped due times.</summary>
-    public static FinishedRun Skipped(long scheduledMs, SkipReason reason, long count, long nowMs, ulong node) => new()
+    public static FinishedRun RowOfSkip(
+        long scheduledMs, SkipReason reason, long count, long nowMs, ulong node) => new()
     {
         // No run was opened, so it has no number.
         Sequence = 0,
@@ -200,7 +201,7 @@ internal static class RunEnding
     /// <summary>Adds one entry for due times that were missed together, and counts them.</summary>
     public static TaskRecord Miss(TaskRecord record, SkippedTimes times, SkipReason reason, long nowMs, ulong node)
     {
-        var skipped = Skipped(times.FirstMs, reason, count: 1, nowMs, node);
+        var skipped = RowOfSkip(times.FirstMs, reason, count: 1, nowMs, node);
         skipped = skipped with
         {
             Error = skipped.Error + (times.Count > 1 ? FormattableString.Invariant($"; {times.Count} due times") : ""),
@@ -231,7 +232,7 @@ internal static class RunEnding
     }
 
     /// <summary>Whether it is a skip at the deadline. The history stores the reason only as this fixed text.</summary>
-    public static bool IsExpiry(FinishedRun run) =>
+    public static bool IsSkipAtDeadline(FinishedRun run) =>
         run.Status == RunStatus.Skipped && run.Error.StartsWith(DeadlineError, StringComparison.Ordinal);
 
     /// <summary>Shortens a text without splitting a surrogate pair.</summary>

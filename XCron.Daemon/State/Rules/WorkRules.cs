@@ -95,8 +95,8 @@ internal static class WorkRules
 
         return attempt with
         {
-            Answer = RunEnding.Cut(attempt.Answer, RunEnding.MostErrorCharacters),
-            Message = RunEnding.Cut(attempt.Message, RunEnding.MostErrorCharacters),
+            Answer = RunEnding.Cut(attempt.Answer, RunEnding.MaxErrorCharacters),
+            Message = RunEnding.Cut(attempt.Message, RunEnding.MaxErrorCharacters),
             Secrets = ByteString.Empty,
             AfterRun = "",
             Log = "",

@@ -133,10 +133,10 @@ internal sealed record Ledger
     public bool Owes(long timeMs) => Find(timeMs) is { State: not DebtState.Dismissed };
 
     /// <summary>Whether this is the debt that stands for the older times.</summary>
-    public bool IsOlder(Debt debt) => OlderCount != 0 && debt.ScheduledMs == Debts[0].ScheduledMs;
+    public bool StandsForOlderTimes(Debt debt) => OlderCount != 0 && debt.ScheduledMs == Debts[0].ScheduledMs;
 
     /// <summary>How many due times a debt stands for.</summary>
-    public long TimesOf(Debt debt) => IsOlder(debt) ? OlderCount : 1;
+    public long TimesOf(Debt debt) => StandsForOlderTimes(debt) ? OlderCount : 1;
 
     /// <summary>Turns the number of times that the debts stand for into the number that users see.</summary>
     private long TotalOf(long count)

@@ -42,7 +42,7 @@ internal sealed record LongJob
     public long AcceptedMs { get; init; }
 
     /// <summary>The time of the last report, or 0.</summary>
-    public long HeardMs { get; init; }
+    public long LastReportMs { get; init; }
 
     /// <summary>The queue in which a worker holds a slot, even if the task has moved. Empty for none.</summary>
     public string Queue { get; init; } = "";
@@ -60,7 +60,7 @@ internal sealed record LongJob
 
     public ReadOnlySpan<byte> NewestSecret => Secrets.Span[^ReportToken.SecretBytes..];
 
-    public long SilentSinceMs => Math.Max(AcceptedMs, HeardMs);
+    public long SilentSinceMs => Math.Max(AcceptedMs, LastReportMs);
 
     /// <summary>
     /// When the attempt fails unless a report comes. Silence during an outage of the cluster proves nothing. So with a

@@ -320,12 +320,12 @@ internal sealed record OpenRun
     };
 
     /// <summary>The worker has reported. A progress or a message that is null keeps its former value.</summary>
-    public OpenRun Hear(long nowMs, double? progress, string? message) => this with
+    public OpenRun WithReport(long nowMs, double? progress, string? message) => this with
     {
         RetryAtMs = 0,
         Job = Job! with
         {
-            HeardMs = Math.Max(Job.HeardMs, nowMs),
+            LastReportMs = Math.Max(Job.LastReportMs, nowMs),
             Progress = progress ?? Job.Progress,
             Message = message ?? Job.Message,
         },

@@ -10,22 +10,22 @@ namespace XCron.Daemon.State.Runs;
 internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 {
     /// <summary>The usual limit of open runs of a task. Further due times wait until one of them ends.</summary>
-    public const int Most = 16;
+    public const int MaxCount = 16;
 
     /// <summary>A task in order can have one more run, for the time that all the others wait for.</summary>
-    public const int MostInOrder = Most + 1;
+    public const int MaxInOrder = MaxCount + 1;
 
     /// <summary>How many runs of a follower can wait while it is paused or busy.</summary>
     public const int MaxWaiting = 16;
 
     /// <summary>A follower has room for its waiting runs in addition.</summary>
-    public const int MostOfFollower = Most + MaxWaiting;
+    public const int MaxOfFollower = MaxCount + MaxWaiting;
 
     /// <summary>A follower in order can have one more run, for the repair of its oldest time.</summary>
-    public const int MostOfFollowerInOrder = MostOfFollower + 1;
+    public const int MaxOfFollowerInOrder = MaxOfFollower + 1;
 
     /// <summary>The highest limit of all. The run of a backfill comes on top of the other runs.</summary>
-    public const int MostWithBackfill = MostOfFollowerInOrder + 1;
+    public const int MaxWithBackfill = MaxOfFollowerInOrder + 1;
 
     // Invariant: all sequences are different.
     private readonly OpenRun[]? _runs;
@@ -208,7 +208,7 @@ internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
     /// <summary>
     /// Whether an attempt belongs to another session or was given back, so that the owner may have to take it over.
     /// </summary>
-    public bool HasForeign(OwnerSession owner)
+    public bool HasAttemptToTakeOver(OwnerSession owner)
     {
         foreach (var run in All)
         {

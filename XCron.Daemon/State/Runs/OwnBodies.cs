@@ -14,7 +14,7 @@ namespace XCron.Daemon.State.Runs;
 internal sealed record OwnBodies(ImmutableArray<OwnBody> All)
 {
     /// <summary>This is more than the open runs with a body, so some body can always be forgotten.</summary>
-    public const int MaxKept = 2 * OpenRuns.Most;
+    public const int MaxKept = 2 * OpenRuns.MaxCount;
 
     public const int MaxBodyBytes = 64 * 1024;
 

@@ -123,7 +123,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         last is null && earlier.Length == 0 && byHand == 0 ? null : new RunHistory(last, earlier, byHand);
 
     /// <exception cref="InvalidDataException">The content is invalid.</exception>
-    public void Require()
+    public void RequireValid()
     {
         if (ByHand < 0)
             throw new InvalidDataException($"A history has {ByHand} manual runs.");

@@ -12,7 +12,7 @@ internal static class RunId
     private const int MaxLength = 39;
 
     /// <summary>Whether a text has the format of a run id.</summary>
-    public static bool IsOne(string text) => Parse(text) is not null;
+    public static bool IsValid(string text) => Parse(text) is not null;
 
     /// <summary>Returns null if the text does not have the format of a run id.</summary>
     public static (TaskId Task, long Sequence)? Parse(string text) =>

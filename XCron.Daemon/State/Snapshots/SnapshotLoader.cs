@@ -199,7 +199,7 @@ internal static class SnapshotLoader
         totals.Links.AddRange(block.Links);
         for (var gauge = 0; gauge < totals.Gauges.Length; gauge++)
             totals.Gauges[gauge] += block.Gauges[gauge];
-        tables.ExpectBytes(block.BytesToCome);
+        tables.ReserveBytes(block.BytesToCome);
         var rest = block.Frames.Bytes;
         foreach (var (queue, earliestRunMs) in block.Tasks)
         {
@@ -223,9 +223,9 @@ internal static class SnapshotLoader
 
     private static void RequireRuns(TaskRecord record)
     {
-        record.History?.Require();
+        record.History?.RequireValid();
         var runs = record.Runs;
-        if (runs.Count > OpenRuns.MostWithBackfill)
+        if (runs.Count > OpenRuns.MaxWithBackfill)
             throw new InvalidDataException($"Task {record.Id} has {runs.Count} open runs.");
         foreach (var run in runs)
         {

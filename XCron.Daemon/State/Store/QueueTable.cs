@@ -10,7 +10,7 @@ internal sealed class QueueTable
     /// The highest number of queues. It is limited because each queue is a label in metrics and is checked once a
     /// second.
     /// </summary>
-    public const int Most = 1000;
+    public const int MaxQueues = 1000;
 
     private const int MaxNameBytes = 128;
 

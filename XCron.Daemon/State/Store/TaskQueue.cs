@@ -67,7 +67,7 @@ internal sealed class TaskQueue(string name, int number)
     }
 
     /// <summary>Whether another attempt can be claimed. The rate is not in the log: QueueLimiter keeps it.</summary>
-    public bool HasPlace
+    public bool HasFreeSlot
     {
         get
         {
@@ -108,9 +108,9 @@ internal sealed class TaskQueue(string name, int number)
 /// <summary>The limits of a queue.</summary>
 internal sealed record QueueLimits
 {
-    public const int MostConcurrent = 1_000_000;
-    public const double LeastPerSecond = 0.01;
-    public const double MostPerSecond = 1_000_000;
+    public const int MaxConcurrentLimit = 1_000_000;
+    public const double MinPerSecondLimit = 0.01;
+    public const double MaxPerSecondLimit = 1_000_000;
 
     /// <summary>The limit of concurrent callbacks. 0 means no limit.</summary>
     public int MaxConcurrent { get; init; }
@@ -123,6 +123,6 @@ internal sealed record QueueLimits
 
     public bool AreNone => this is { MaxConcurrent: 0, MaxPerSecond: 0, IsPaused: false };
 
-    public bool AreValid => MaxConcurrent is >= 0 and <= MostConcurrent
-        && MaxPerSecond is 0 or (>= LeastPerSecond and <= MostPerSecond);
+    public bool AreValid => MaxConcurrent is >= 0 and <= MaxConcurrentLimit
+        && MaxPerSecond is 0 or (>= MinPerSecondLimit and <= MaxPerSecondLimit);
 }

@@ -269,7 +269,7 @@ internal sealed record TaskRecord
     /// when the run was due, or when the previous run ended if it had to wait for that run. A pause is not considered,
     /// because the record does not show when a pause ended.
     /// </summary>
-    public long FreeSinceMs(OpenRun run)
+    public long SendableSinceMs(OpenRun run)
     {
         if (run is not { Attempt: 1, IsFromSchedule: true })
             return Math.Max(run.NotBeforeMs, run.ClaimedMs);
@@ -417,7 +417,7 @@ internal sealed record TaskRecord
         var isPaused = Phase == TaskPhase.Paused;
         if (Runs.IsEmpty)
             return isPaused ? Never : WakeWithoutRunsAtMs();
-        if (Runs.HasForeign(owner))
+        if (Runs.HasAttemptToTakeOver(owner))
             return AtOnce;
 
         // A queued time does not wait for the run of a backfill while that run has no attempt under way.

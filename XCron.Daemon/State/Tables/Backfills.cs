@@ -196,7 +196,7 @@ internal sealed class Backfills(StateTables tables)
                 continue;
             var account = new TaskAccount(step, tables.Failures);
             if (BackfillRules.MustRepeat(account, sequence, timeMs))
-                Change(BackfillRules.Leave(account, sequence, timeMs, nowMs, tables.Version));
+                Change(BackfillRules.OweAfterCancel(account, sequence, timeMs, nowMs, tables.Version));
         }
     }
 
@@ -282,7 +282,7 @@ internal sealed class Backfills(StateTables tables)
             return;
         }
 
-        tables.Reopen(task.Id, failed.Sequence);
+        tables.WithdrawEndedRun(task.Id, failed.Sequence);
         var awaited = task with { Backfill = (task.Backfill ?? BackfillState.None) with { StoppedRun = failed } };
         tables.Change(task, ReopenRules.Reopen(awaited, failed, nowMs, tables.Version));
     }

@@ -116,9 +116,9 @@ internal sealed class Chains(StateTables tables)
     /// </summary>
     public void TimesDismissedAhead(TaskId task, OwedTimes coming, long nowMs)
     {
-        foreach (var step in tables.Order.Down(tables.Find(task)!).Where(static step => step.IsWatched))
+        foreach (var step in tables.Order.WithFollowers(tables.Find(task)!).Where(static step => step.IsWatched))
         {
-            var ledger = DebtRules.WithoutComing(step, nowMs, long.MaxValue);
+            var ledger = DebtRules.WithoutFutureSkips(step, nowMs, long.MaxValue);
             if (!ReferenceEquals(ledger, step.Ledger))
                 SetLedger(step, ledger);
         }
@@ -150,13 +150,13 @@ internal sealed class Chains(StateTables tables)
     /// A restore has found a success that was never passed on. Each watched follower that knows nothing of this time
     /// now owes it. Nothing is sent for it.
     /// </summary>
-    public void SuccessWentUnheard(TaskId task, long timeMs, long nowMs)
+    public void OweRestoredSuccess(TaskId task, long timeMs, long nowMs)
     {
         var skip = SkipOf(timeMs, nowMs);
         foreach (var follower in tables.Tasks.Find(task)!.Followers.Select(id => tables.Tasks.Find(id)!))
         {
             if (follower.IsWatched && FollowerRules.Takes(follower, timeMs)
-                && TaskAccount.WithoutFailureLog(follower).At(timeMs).IsUnheard)
+                && TaskAccount.WithoutFailureLog(follower).At(timeMs).HasNoTrace)
                 Owe(follower, skip);
         }
     }
@@ -200,7 +200,7 @@ internal sealed class Chains(StateTables tables)
 
     /// <summary>An entry for one skipped time. It carries the time to the rules that expect an ended run.</summary>
     private static FinishedRun SkipOf(long timeMs, long nowMs, SkipReason reason = default) =>
-        RunEnding.Skipped(timeMs, reason, 1, nowMs, 0);
+        RunEnding.RowOfSkip(timeMs, reason, 1, nowMs, 0);
 
     /// <summary>
     /// Whether the run is an ordinary success for a time of which the follower has forgotten the outcome.
@@ -285,7 +285,8 @@ internal sealed class Chains(StateTables tables)
             if (BackfillRules.MustRepeat(step, run.Sequence, run.ScheduledMs))
             {
                 tables.ChangeFollower(
-                    follower, BackfillRules.Leave(step, run.Sequence, run.ScheduledMs, run.EndMs, tables.Version));
+                    follower,
+                    BackfillRules.OweAfterCancel(step, run.Sequence, run.ScheduledMs, run.EndMs, tables.Version));
                 return;
             }
         }
@@ -410,7 +411,7 @@ internal sealed class Chains(StateTables tables)
         var waiting = tables.Unlinked.Of(name);
         if (waiting.Length == 0 || tables.Tasks.FindByName(name) is not { } task)
             return;
-        var earlier = new Linking(tables).UpFrom(task);
+        var earlier = new LinkCheck(tables).UpFrom(task);
         TaskId[] followers = [.. waiting.Except(earlier).Take(ChainLinks.MaxFollowers - task.Followers.Length)];
         if (followers.Length > 0)
             HandOver(followers, task.Id);

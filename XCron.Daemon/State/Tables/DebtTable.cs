@@ -36,7 +36,7 @@ internal sealed class DebtTable
     }
 
     /// <summary>The tasks with a deadline that has come and is not handled yet, the earliest first.</summary>
-    public TaskId[] FindOver(long nowMs)
+    public TaskId[] FindPastDeadline(long nowMs)
     {
         List<(long DeadlineMs, TaskId Task)> over = [];
         lock (_lock)

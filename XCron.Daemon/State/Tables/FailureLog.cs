@@ -20,10 +20,10 @@ internal sealed class FailureLog : IFailedRuns
 {
     public const int Kept = 10_000;
 
-    public const int MostUrlCharacters = 256;
+    public const int MaxUrlCharacters = 256;
 
     /// <summary>In UTF-16. Only a title with many accents or joined emoji is longer.</summary>
-    public const int MostTitleCharacters = 400;
+    public const int MaxTitleCharacters = 400;
 
     private readonly Lock _lock = new();
     private readonly RunQueue<FailedRun> _runs = new(static failed => (new TaskId(failed.TaskId), failed.Run.Sequence));
@@ -271,8 +271,8 @@ internal sealed class FailureLog : IFailedRuns
         {
             Type = task.Definition.Type,
             Name = task.Definition.Name,
-            Title = RunEnding.Cut(task.Definition.Title, MostTitleCharacters),
-            Url = run.IsUrlChanged ? "" : RunEnding.Cut(task.Definition.Url, MostUrlCharacters),
+            Title = RunEnding.Cut(task.Definition.Title, MaxTitleCharacters),
+            Url = run.IsUrlChanged ? "" : RunEnding.Cut(task.Definition.Url, MaxUrlCharacters),
             Queue = task.Queue?.Name ?? "",
         };
         var failed = new FailedRun

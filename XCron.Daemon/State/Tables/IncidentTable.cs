@@ -22,10 +22,10 @@ internal sealed class IncidentTable
     /// The highest number of incidents of tasks. When the table is full, a task that begins to fail replaces an
     /// incident that was already reported. If that is not possible, the task is only counted in one overflow incident.
     /// </summary>
-    public const int MostTasks = 1000;
+    public const int MaxTasks = 1000;
 
     /// <summary>How many of the last messages are kept for users.</summary>
-    public const int MostMessages = 20;
+    public const int MaxMessages = 20;
 
     private static readonly (IncidentKind, ulong) OverflowKey = (IncidentKind.MoreFailing, 0);
 
@@ -372,7 +372,7 @@ internal sealed class IncidentTable
         var message = alert.Clone();
         message.Configured.Clear();
         _messages.Enqueue(message);
-        if (_messages.Count > MostMessages)
+        if (_messages.Count > MaxMessages)
             _messages.Dequeue();
     }
 
@@ -386,7 +386,7 @@ internal sealed class IncidentTable
         if (_open.TryGetValue(key, out var opened))
             return _incidents[opened].Clone();
 
-        var hasRoom = _ended.ContainsKey(key) || _taskIncidents < MostTasks;
+        var hasRoom = _ended.ContainsKey(key) || _taskIncidents < MaxTasks;
         if (hasRoom || TryMakeRoom(wasFailing))
             return Begin(key, task.Definition.Name, nowMs, detail: "");
 
@@ -429,7 +429,7 @@ internal sealed class IncidentTable
         incident.Work = (int)run.Work;
         incident.WorkDetail = run.WorkDetail;
         incident.Answer =
-            version.Has(Rule.AnswersInIncidents) ? RunEnding.Cut(run.Answer, RunEnding.MostErrorCharacters) : "";
+            version.Has(Rule.AnswersInIncidents) ? RunEnding.Cut(run.Answer, RunEnding.MaxErrorCharacters) : "";
         return incident;
     }
 
@@ -506,7 +506,7 @@ internal sealed class IncidentTable
     /// </summary>
     private Incident? FindReplaceable(bool wasFailing)
     {
-        const int Half = MostTasks / 2;
+        const int Half = MaxTasks / 2;
         var delivered = DeliveredToAny();
         var reported = _incidents.Values.Where(incident => incident.IsOfTask() && incident.LastNews() <= delivered);
         var finished = reported.Where(IsOfFinishedTask);
@@ -575,7 +575,7 @@ internal sealed class IncidentTable
 
         // The overflow is over when half of the table is free again.
         _taskIncidents--;
-        if (_taskIncidents <= MostTasks / 2)
+        if (_taskIncidents <= MaxTasks / 2)
             End(OverflowKey, nowMs: 0, isNews: false);
     }
 }

@@ -75,13 +75,13 @@ internal sealed class ManualRunCheck(StateTables tables)
 
     /// <summary>Whether the task can open a run for this time, after the pending runs.</summary>
     public bool HasRoom(TaskRecord task, long timeMs, int pendingRuns) =>
-        task.Runs.Count + pendingRuns < OpenRuns.Most || OrderRules.HasSpareRoom(task, timeMs, tables.Version);
+        task.Runs.Count + pendingRuns < OpenRuns.MaxCount || OrderRules.HasSpareRoom(task, timeMs, tables.Version);
 
     /// <summary>
     /// A run that only the log of failures still has counts as a success if its time has succeeded since.
     /// </summary>
     private static bool HasSucceeded(RunAccount run, TimeAccount time) =>
-        run.Ended?.Status == RunStatus.Ok || (run.IsOnlyListed && time.Standing == Standing.Succeeded);
+        run.Ended?.Status == RunStatus.Ok || (run.IsOnlyInFailureLog && time.Standing == Standing.Succeeded);
 
     /// <summary>
     /// The run that already does what the command asks for, or null. That is a run for the same time with the same kind

@@ -94,7 +94,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
             return 0;
 
         var hasNothingToStart = task is { Runs.IsEmpty: true, NextDueMs: 0, QueuedDueMs: 0 };
-        if (!task.IsInOrder || hasNothingToStart || task.Runs.HasForeign(owner))
+        if (!task.IsInOrder || hasNothingToStart || task.Runs.HasAttemptToTakeOver(owner))
             return task.WakeAtMs(owner);
 
         // A long job that nobody has confirmed is sent again while it is under way.
@@ -118,7 +118,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 
     /// <summary>The task in the same chain that has a backfill, or still a run of one. Null for none.</summary>
     public TaskRecord? FindBackfill(TaskRecord task) =>
-        Down(FirstOf(task)).Find(
+        WithFollowers(FirstOf(task)).Find(
             static step => step.Backfill?.Active is not null || step.Runs.OfBackfill is not null);
 
     /// <summary>The oldest time of a task for which later times wait, or long.MaxValue if there is none.</summary>
@@ -130,7 +130,8 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 
     /// <summary>Whether a follower owes the times that its predecessor dismisses, because others wait for it.</summary>
     public bool OwesDismissed(TaskRecord follower) =>
-        follower.IsWatched && (follower.IsInOrder || Down(follower, static step => step.IsWatched).Any(IsNeeded));
+        follower.IsWatched
+            && (follower.IsInOrder || WithFollowers(follower, static step => step.IsWatched).Any(IsNeeded));
 
     /// <summary>The first step of the task's chain.</summary>
     public TaskRecord FirstOf(TaskRecord task) => OpenUpTo(task)[0];
@@ -144,12 +145,12 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         if (!task.IsFollower)
             return [task];
         if (openSteps is null)
-            return [.. Up(task).Reverse()];
+            return [.. WithPredecessors(task).Reverse()];
         return [.. openSteps.Before(task.Id).Select(state.Find).OfType<TaskRecord>(), task];
     }
 
     /// <summary>The task, and the steps before it up to the first of its chain.</summary>
-    public IEnumerable<TaskRecord> Up(TaskRecord task)
+    public IEnumerable<TaskRecord> WithPredecessors(TaskRecord task)
     {
         yield return task;
         while (task.IsFollower && state.Find(task.Predecessor) is { } earlier && earlier.HasFollower(task.Id))
@@ -160,7 +161,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     }
 
     /// <summary>The task and all that follow it, each after its predecessor.</summary>
-    public List<TaskRecord> Down(TaskRecord task) => Down(task, static _ => true);
+    public List<TaskRecord> WithFollowers(TaskRecord task) => WithFollowers(task, static _ => true);
 
     private static string NameOf(TaskRecord task) => task.Definition.Name;
 
@@ -219,11 +220,11 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
 
     /// <summary>The task with the steps in order before and after it, earlier steps first.</summary>
     private IEnumerable<TaskRecord> StepsAround(TaskRecord task) =>
-        Up(task).Skip(1).TakeWhile(static step => step.IsInOrder).Reverse()
-            .Concat(Down(task, static step => step.IsInOrder));
+        WithPredecessors(task).Skip(1).TakeWhile(static step => step.IsInOrder).Reverse()
+            .Concat(WithFollowers(task, static step => step.IsInOrder));
 
     /// <summary>The task, and the steps after it as far as they are wanted.</summary>
-    private List<TaskRecord> Down(TaskRecord task, Func<TaskRecord, bool> isWanted)
+    private List<TaskRecord> WithFollowers(TaskRecord task, Func<TaskRecord, bool> isWanted)
     {
         List<TaskRecord> steps = [task];
         for (var index = 0; index < steps.Count; index++)

@@ -148,7 +148,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Queues.CountChanged(null, record);
         Calendars.TaskRedefined(null, record);
         Sets.Add(record);
-        ExpectBytes(TaskGrowth.Of(record));
+        ReserveBytes(TaskGrowth.Of(record));
         Counters.CountCreated(record);
         ReportDebts(null, record);
         Index(null, record);
@@ -197,7 +197,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>A run is about to be opened again, so the lists of ended runs drop it.</summary>
-    public void Reopen(TaskId task, long sequence)
+    public void WithdrawEndedRun(TaskId task, long sequence)
     {
         Failures.Forget(task, sequence);
         observers.EndWithdrawn(task, sequence);
@@ -242,7 +242,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// </summary>
     public void Retire(TaskRecord record, long nowMs)
     {
-        SweptDueMs = SweptTimes.After(this, record, nowMs);
+        SweptDueMs = SweptTimes.DueMsAfterSweep(this, record, nowMs);
         if (record.IsUnrepairedOneTime && Version.Has(Rule.KeptFailures))
             Dropped.Add(record, nowMs);
         Sweep(record);
@@ -271,7 +271,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>Reserves the memory that tasks will need when they run.</summary>
-    public void ExpectBytes(long bytes) => _reservedBytes += bytes;
+    public void ReserveBytes(long bytes) => _reservedBytes += bytes;
 
     /// <summary>
     /// Stores a record and updates the other tables. Every run that ends passes through here. This method changes no
@@ -288,7 +288,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Counters.CountChanged(before, after, ended.AsSpan(), Version);
         if (Queues.CountChanged(before, after))
             observers.QueueChanged();
-        ExpectBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
+        ReserveBytes(TaskGrowth.Of(after) - TaskGrowth.Of(before));
 
         if (!ended.IsEmpty)
             ReportEndedRuns(before, change);
@@ -306,7 +306,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     /// <summary>A task gets its settled times with its first change, before that change can forget a run.</summary>
     private TaskRecord WithSettled(TaskRecord task, TaskRecord before) =>
         task.Settled is null && SettledRules.AreKeptBy(task) && Version.Has(Rule.SettledTimes)
-            ? task with { Settled = SettledRules.Of(before, Order.Up(before)) }
+            ? task with { Settled = SettledRules.Of(before, Order.WithPredecessors(before)) }
             : task;
 
     /// <summary>
@@ -453,7 +453,7 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         Debts.TaskChanged(record, null);
         Index(record, null);
         Incidents.TaskGone(record.Id);
-        ExpectBytes(-TaskGrowth.Of(record));
+        ReserveBytes(-TaskGrowth.Of(record));
         observers.TaskChanged(record.Id, null);
         Chains.Relink(record, null);
         ReportNewDefinition(record, null);

@@ -19,7 +19,7 @@ internal static class SweptTimes
     private const long LateMs = 6000;
 
     /// <summary>The new <see cref="ITaskLookup.SweptDueMs"/>. It is capped at now, in case a clock was ahead.</summary>
-    public static long After(ITaskLookup state, TaskRecord swept, long nowMs)
+    public static long DueMsAfterSweep(ITaskLookup state, TaskRecord swept, long nowMs)
     {
         if (!state.Version.Has(Rule.ManualTasks) || !IsNamedOneShot(swept.Definition) || swept.LastRun is not { } run)
             return state.SweptDueMs;

@@ -15,11 +15,11 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
 {
     // The first piece of a shard is small, for callers that need only a few tasks. Each further one is twice as large.
     private const int FirstBytes = 4 * 1024;
-    private const int MostBytes = 64 * 1024;
+    private const int MaxBytes = 64 * 1024;
 
     private readonly TaskId _after = after;
     private readonly TaskId[]? _listed;
-    private byte[] _piece = ArrayPool<byte>.Shared.Rent(MostBytes);
+    private byte[] _piece = ArrayPool<byte>.Shared.Rent(MaxBytes);
     private int _pieceBytes = FirstBytes;
     private TaskId _last = after;
     private int _shard;

@@ -5,7 +5,7 @@ internal static class ActionRefusals
 {
     public static readonly Wording UnseenTasks = new("tasks that this key does not see", "此密钥看不到的任务");
 
-    public static readonly Wording Restless = new(
+    public static readonly Wording KeptChanging = new(
         "the task kept changing during this call; nothing was written, try again",
         "任务在此期间不断变化，没有写入任何内容，请重试");
 

@@ -173,7 +173,7 @@ internal sealed partial class ExtremeUser(JobWorld world, int seed, int maxReque
     private async Task RepairAsync(string key, TaskAccount account)
     {
         // With many open runs, runFailed would wait for room, and the clock stands still.
-        if (account.Runs.Count == 0 || account.Task.Runs.Count >= OpenRuns.Most)
+        if (account.Runs.Count == 0 || account.Task.Runs.Count >= OpenRuns.MaxCount)
             return;
         var run = Any([.. account.Runs.Take(4)]);
         var id = RunId.Format(account.Task.Id, run.Sequence);

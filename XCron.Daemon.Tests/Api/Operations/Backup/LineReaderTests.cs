@@ -48,9 +48,9 @@ internal sealed class LineReaderTests
     [Test]
     public void A_long_line_is_refused_while_clients_use_all_their_memory()
     {
-        ClientMemory.Hold(ClientMemory.Most);
+        ClientMemory.Hold(ClientMemory.MaxBytes);
         var reading = ReadAsync(new MemoryStream(new byte[MaxLineBytes]));
-        ClientMemory.Release(ClientMemory.Most);
+        ClientMemory.Release(ClientMemory.MaxBytes);
 
         Assert.That(reading.Exception?.InnerException, Is.TypeOf<InsufficientMemoryException>());
     }

@@ -9,7 +9,7 @@ namespace XCron.Daemon.Tests.Api.Operations.Teams;
 [CancelAfter(20_000)]
 internal sealed class KeyLimitTests
 {
-    [TestCase("GET", "/xcron/events", EventFeed.MostReaders)]
+    [TestCase("GET", "/xcron/events", EventFeed.MaxReaders)]
     [TestCase("POST", "/xcron/testCallback", 8)]
     public async Task Each_key_has_its_own_share(string method, string path, int limit, CancellationToken token)
     {

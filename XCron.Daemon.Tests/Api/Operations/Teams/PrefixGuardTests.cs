@@ -282,7 +282,7 @@ internal sealed class PrefixGuardTests
     {
         var before = await _host.GetAsync("listRuns");
 
-        for (var run = 0; run <= RecentRuns.Kept; run++)
+        for (var run = 0; run <= RecentRuns.MaxKeptRuns; run++)
             _host.Running.Run(Own);
 
         var after = await _host.GetAsync("listRuns");

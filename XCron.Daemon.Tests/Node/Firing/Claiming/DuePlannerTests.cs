@@ -183,8 +183,8 @@ internal sealed class DuePlannerTests
     public void Overlap_allow_starts_beside_up_to_the_limit_and_then_waits()
     {
         var terms = Minutely with { Overlap = Overlap.Allow };
-        var runs = Enumerable.Range(1, OpenRuns.Most).Select(i => Open(Self) with { Sequence = i }).ToArray();
-        var record = Waiting() with { RunSequence = OpenRuns.Most };
+        var runs = Enumerable.Range(1, OpenRuns.MaxCount).Select(i => Open(Self) with { Sequence = i }).ToArray();
+        var record = Waiting() with { RunSequence = OpenRuns.MaxCount };
 
         var beside = Plan(terms, record with { Runs = OpenRuns.Of(runs.AsSpan(1)) }, Due);
         var full = Plan(terms, record with { Runs = OpenRuns.Of(runs) }, Due);

@@ -115,7 +115,7 @@ internal sealed class ApplyOperation(
             return noMemory;
         if (request.IsDryRun)
         {
-            if (await state.RefuseUnknownAsync(command) is { } tooOld)
+            if (await state.RefuseIfTooNewAsync(command) is { } tooOld)
                 return tooOld;
             return response with { Plan = fingerprint };
         }

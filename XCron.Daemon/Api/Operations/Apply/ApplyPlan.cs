@@ -218,7 +218,7 @@ internal sealed class ApplyPlan : IDisposable
     private void AddOrRefuse(ApplyItem item, TaskCommand step)
     {
         var code = Add(step);
-        if (StateErrors.OfDefinition(code, definition: default) is { } error)
+        if (StateErrors.ErrorWithoutState(code, definition: default) is { } error)
             Report.Refuse(item, error);
     }
 }

@@ -436,7 +436,7 @@ internal sealed class ApplyTaskPlanner
                 + "list it, or change their format",
                 ApiReason.HasFollowers),
             ResultCode.JobAtWork => _plan.State.ErrorOf(code, new TaskKey(task.Before!.Id, null)),
-            _ => StateErrors.OfDefinition(code, definition),
+            _ => StateErrors.ErrorWithoutState(code, definition),
         };
     }
 

@@ -191,7 +191,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         message.Followers.Add(line.Followers);
         if (unit is not null)
         {
-            RestoredTask.Hold(message, Pause!);
+            RestoredTask.Pause(message, Pause!);
             unit.Add(replaced, task);
         }
 
@@ -219,7 +219,8 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     private TaskRecord TakeOver(TaskRecord task, TaskRecord replaced, long nowMs, out Succession succession)
     {
         succession = new Succession(
-            replaced, state.Tasks.Order.Up(replaced), state.Tasks.Failures, DueTimesOf, nowMs, state.Tasks.Version);
+            replaced, state.Tasks.Order.WithPredecessors(replaced), state.Tasks.Failures, DueTimesOf, nowMs,
+            state.Tasks.Version);
         task = succession.PassTo(task, BusinessDays.ZoneOf(FirstOfChain(task)));
         var isRenamed = replaced.Definition.Name != task.Definition.Name;
         return isRenamed ? task with { FormerName = replaced.Definition.Name } : task;

@@ -13,7 +13,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 internal sealed class FailureLineKind : ILineKind
 {
     private const string Name = BackupLines.FailureKey;
-    private const int MaxTextCharacters = FailureLog.MostUrlCharacters;
+    private const int MaxTextCharacters = FailureLog.MaxUrlCharacters;
 
     private static readonly ApiError NotFailed = ApiError.BadRequest($"{Name}.status must be failed");
 
@@ -26,7 +26,7 @@ internal sealed class FailureLineKind : ILineKind
             (line, value) => line.Task.Type = (TaskType)value)
         .Text("task_name", MaxTextCharacters, line => line.Task.Name, (line, value) => line.Task.Name = value)
         .Text(
-            "task_title", FailureLog.MostTitleCharacters, line => line.Task.Title,
+            "task_title", FailureLog.MaxTitleCharacters, line => line.Task.Title,
             (line, value) => line.Task.Title = value)
         .Text("task_url", MaxTextCharacters, line => line.Task.Url, (line, value) => line.Task.Url = value)
         .Text("task_queue", MaxTextCharacters, line => line.Task.Queue, (line, value) => line.Task.Queue = value)

@@ -79,7 +79,7 @@ internal sealed class FileImport(
             // Many clients read no response before they have sent everything.
             await file.CopyToAsync(Stream.Null, cancellationToken);
         }
-        catch (IOException exception) when (BrokenBody.IsNoHttp(exception))
+        catch (IOException exception) when (BrokenBody.IsInvalidHttp(exception))
         {
             await _batch.EndAsync();
             report.Stop(_lastLine + 1, ApiError.BadRequest($"the body could not be read: {exception.Message}"));
@@ -231,7 +231,7 @@ internal sealed class FileImport(
         }
 
         if (options.IsPaused)
-            RestoredTask.Hold(item.Task, options.Pause);
+            RestoredTask.Pause(item.Task, options.Pause);
 
         // Whether a task is deferred depends on the limits of its queue, so the queues are written first.
         if (_batch.HasQueues)

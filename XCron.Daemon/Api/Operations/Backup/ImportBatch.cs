@@ -211,7 +211,8 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             + "does not exist; create it with setQueue first"),
         ResultCode.TooManyQueues => new(
             ApiCode.Conflict,
-            $"the queue \"{item.Queue.Name}\" does not fit: there are already {QueueTable.Most}, which is the limit",
+            $"the queue \"{item.Queue.Name}\" does not fit: there are already {QueueTable.MaxQueues}, "
+            + "which is the limit",
             ApiReason.LimitReached),
         ResultCode.FollowerMissing => new(
             ApiCode.Conflict,
@@ -236,7 +237,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
             $"\"{item.Task.Definition.View.Name}\" was not imported, because its chain keeps "
             + "changing; pause the chain, and import the file again",
             ApiReason.ConcurrentChange),
-        _ => StateErrors.OfDefinition(code, item.Task is { } task ? task.Definition.Span : [])
+        _ => StateErrors.ErrorWithoutState(code, item.Task is { } task ? task.Definition.Span : [])
             ?? throw new UnreachableException($"The state machine answered an import with code {code}."),
     };
 
@@ -280,7 +281,7 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         {
             // The task also owes the times since the backup, up to the moment when its namesake took over.
             var due = new ScheduleCache().FindDueTimes(record, target.Calendars);
-            record = DebtRules.Name(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));
+            record = DebtRules.AddDebts(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));
         }
 
         var account = TaskAccount.WithoutFailureLog(record);

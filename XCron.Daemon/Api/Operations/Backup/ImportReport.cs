@@ -7,7 +7,7 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Api.Operations.Backup;
 
 /// <summary>Collects what has happened to the lines of an import, and makes its response and its error.</summary>
-internal sealed class ImportReport(bool isDryRun, ComingSends sends)
+internal sealed class ImportReport(bool isDryRun, ImportedSends sends)
 {
     private const int MaxErrors = 100;
 

@@ -19,7 +19,7 @@ internal static class LinesOf02
 
     /// <summary>Whether 0.2 would accept the item.</summary>
     public static bool Include(RestoreItem item) =>
-        ImportHandler.TaskOf(item) is { } task && ReleasedCommands.Of02.Include(TaskCommands.EncodeImport([task]))
+        ImportHandler.TaskOf(item) is { } task && ReleasedCommands.Of02.Understands(TaskCommands.EncodeImport([task]))
         && WasValidAtCreate(item.Task);
 
     /// <summary>Changes a task of an export into the nearest one that 0.2 takes. No run is lost or added.</summary>

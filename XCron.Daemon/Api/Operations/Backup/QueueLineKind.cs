@@ -16,10 +16,10 @@ internal sealed class QueueLineKind : ILineKind
         .Text("name", $"the name of a queue other than \"{TaskQueue.Default}\"", queue => queue.Name, TrySetName)
             .Required()
         .Integer(
-            "max_concurrent", QueueLimits.MostConcurrent,
+            "max_concurrent", QueueLimits.MaxConcurrentLimit,
             queue => queue.MaxConcurrent, (queue, value) => queue.MaxConcurrent = value)
         .Number(
-            "max_per_second", QueueLimits.LeastPerSecond, QueueLimits.MostPerSecond,
+            "max_per_second", QueueLimits.MinPerSecondLimit, QueueLimits.MaxPerSecondLimit,
             queue => queue.MaxPerSecond, (queue, value) => queue.MaxPerSecond = value)
         .Flag("paused", queue => queue.Paused, (queue, value) => queue.Paused = value);
 

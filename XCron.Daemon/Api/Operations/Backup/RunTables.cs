@@ -35,8 +35,8 @@ internal static class RunTables
         .Integer("attempt", MaxAttempts, run => run.Attempt, (run, value) => run.Attempt = value)
         .Choice("status", Statuses, run => run.Status, (run, value) => run.Status = value).Required()
         .Integer("http_status", MaxHttpStatus, run => run.HttpStatus, (run, value) => run.HttpStatus = value)
-        .Text("error", RunEnding.MostErrorCharacters, run => run.Error, (run, value) => run.Error = value)
-        .Text("response", RunEnding.MostAnswerCharacters, run => run.Answer, (run, value) => run.Answer = value)
+        .Text("error", RunEnding.MaxErrorCharacters, run => run.Error, (run, value) => run.Error = value)
+        .Text("response", RunEnding.MaxAnswerCharacters, run => run.Answer, (run, value) => run.Answer = value)
         .Time("start_time", run => run.StartMs, (run, value) => run.StartMs = value)
         .Time("end_time", run => run.EndMs, (run, value) => run.EndMs = value)
         .Node("node", run => run.NodeId, (run, value) => run.NodeId = value)
@@ -144,8 +144,8 @@ internal static class RunTables
         .Integer("attempt", MaxAttempts, one => one.Attempt, (one, value) => one.Attempt = value)
         .Choice("status", Statuses, one => one.Status, (one, value) => one.Status = value).Required()
         .Integer("http_status", MaxHttpStatus, one => one.HttpStatus, (one, value) => one.HttpStatus = value)
-        .Text("error", RunEnding.MostErrorCharacters, one => one.Error, (one, value) => one.Error = value)
-        .Text("response", RunEnding.MostErrorCharacters, one => one.Answer, (one, value) => one.Answer = value)
+        .Text("error", RunEnding.MaxErrorCharacters, one => one.Error, (one, value) => one.Error = value)
+        .Text("response", RunEnding.MaxErrorCharacters, one => one.Answer, (one, value) => one.Answer = value)
         .Time("start_time", one => one.StartMs, (one, value) => one.StartMs = value)
         .Time("end_time", one => one.EndMs, (one, value) => one.EndMs = value)
         .Node("node", one => one.NodeId, (one, value) => one.NodeId = value)
@@ -217,6 +217,6 @@ internal static class RunTables
         where T : class, new() => table.Text(name, "the id of a run", get, (target, text) =>
         {
             set(target, text);
-            return RunId.IsOne(text);
+            return RunId.IsValid(text);
         });
 }

@@ -29,13 +29,13 @@ internal sealed class TaskLineKind : ILineKind
 
     /// <summary>A run with the longest error, response and deciding attempt, if each character is escaped.</summary>
     private const int MaxFinishedRunBytes =
-        RunBytes + (EscapedBytes * ((4 * RunEnding.MostErrorCharacters) + RunEnding.MostAnswerCharacters))
+        RunBytes + (EscapedBytes * ((4 * RunEnding.MaxErrorCharacters) + RunEnding.MaxAnswerCharacters))
         + (EscapedBytes * 2 * ReportRules.MaxWorkerBytes);
 
     /// <summary>
     /// Each open run has up to two logs. The last run, the open failure and one own body have a log each.
     /// </summary>
-    private const int MaxLogsBytes = ((2 * OpenRuns.MostWithBackfill) + 3) * EscapedBytes * ReportRules.MaxLogBytes;
+    private const int MaxLogsBytes = ((2 * OpenRuns.MaxWithBackfill) + 3) * EscapedBytes * ReportRules.MaxLogBytes;
 
     private const int MaxOwnBodiesBytes =
         OwnBodies.MaxKept * ((EscapedBytes * OwnBodies.MaxBodyBytes) + MaxFinishedRunBytes);
@@ -82,7 +82,7 @@ internal sealed class TaskLineKind : ILineKind
         .Count("fail_count", line => line.Record.FailCount, (line, value) => line.Record.FailCount = value).Always()
         .Count("missed_count", line => line.Record.MissedCount, (line, value) => line.Record.MissedCount = value)
             .OnlyInBackups().Doc("How many due times were skipped.")
-        .List("open_runs", OpenRuns.MostWithBackfill, RunTables.Open("open_runs."), line => line.OpenRuns)
+        .List("open_runs", OpenRuns.MaxWithBackfill, RunTables.Open("open_runs."), line => line.OpenRuns)
             .Doc("The runs that have not ended. Each continues with its run id.")
         .List("history", RunHistory.MaxKept, RunTables.Finished("history."), line => line.History)
             .OnlyInBackups().Doc("The finished runs, newest first.")
@@ -136,7 +136,7 @@ internal sealed class TaskLineKind : ILineKind
     /// <summary>No task that max_request_bytes allows has a longer line.</summary>
     public static int MaxLineBytes(int maxRequestBytes) =>
         TaskSize.MostLineBytes(maxRequestBytes) + MaxLedgerBytes + MaxLogsBytes + MaxOwnBodiesBytes
-        + BackfillTables.MaxBytes + ((RunHistory.MaxKept + OpenRuns.MostWithBackfill + 2) * MaxFinishedRunBytes);
+        + BackfillTables.MaxBytes + ((RunHistory.MaxKept + OpenRuns.MaxWithBackfill + 2) * MaxFinishedRunBytes);
 
     public IEnumerable<RestoreItem> ItemsOf(StateView state) =>
         state.Records().Select(static task => new RestoreItem { Task = SnapshotFormat.MessageOf(task) });

@@ -153,7 +153,7 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         if (task.Ordering.WaitsForEarlierTimes
             && state.Tasks.Order.HoldOf(DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
             return 0;
-        return _due.Consume(new() { Action = ClaimAction.Start }, task, terms, times.Schedule, _nowMs) switch
+        return _due.PlanDue(new() { Action = ClaimAction.Start }, task, terms, times.Schedule, _nowMs) switch
         {
             { Action: ClaimAction.Start } start => start.ScheduledMs,
 

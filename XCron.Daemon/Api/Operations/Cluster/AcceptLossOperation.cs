@@ -32,7 +32,7 @@ internal sealed class AcceptLossOperation(StateAccess state, IClusterView cluste
         if (await state.RefuseUntilUpgradedAsync(Rule.KnownStart, "acceptLoss", caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
         var response = new AcceptLossResponse { Cluster = request.Cluster };
         if (state.Tasks.Start.HasAccepted(request.Cluster))
             return response;

@@ -124,7 +124,7 @@ internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
         if (await state.RefuseUntilUpgradedAsync(Rule.DrainedNodes, "drainPeer", caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
         var figures = cluster.Read();
         if (request.FindIn(figures) is not { } member)
         {

@@ -135,7 +135,7 @@ internal sealed class ChangeEffects
             return [];
 
         // The new times matter for the tasks that this task needs, and for the tasks that need a step of its chain.
-        var steps = task.IsWatched && !_state.Tasks.Needs.IsEmpty ? _state.Tasks.Order.Down(task) : [];
+        var steps = task.IsWatched && !_state.Tasks.Needs.IsEmpty ? _state.Tasks.Order.WithFollowers(task) : [];
         var ownNeeds = after.Definition.Needs.Select(name => (Task: task.Id, Needed: name));
         var needsOfOthers =
             from step in steps

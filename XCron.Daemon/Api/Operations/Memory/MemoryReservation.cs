@@ -29,7 +29,7 @@ internal sealed class MemoryReservation(MemoryBudget budget) : IDisposable
             return null;
 
         // Reserve first and check afterwards, so that of two concurrent calls at least one sees the other.
-        var reservedBefore = Hold(bytes) - bytes;
+        var reservedBefore = AddUnchecked(bytes) - bytes;
         var error = budget.RefuseGrowth(reservedBefore + assumedBytes);
         if (error is not null)
             Release(bytes);
@@ -40,16 +40,16 @@ internal sealed class MemoryReservation(MemoryBudget budget) : IDisposable
     public ApiError? AddAll(long bytes) => Add(bytes, assumedBytes: bytes);
 
     /// <summary>The error if no memory is free, or null. For a task whose size is known only afterwards.</summary>
-    public ApiError? Refusal() => budget.RefuseGrowth(budget.ReservedBytes);
+    public ApiError? RefuseIfFull() => budget.RefuseGrowth(budget.ReservedBytes);
 
     /// <summary>Reserves without a check. Returns the sum of all reservations.</summary>
-    public long Hold(long bytes)
+    public long AddUnchecked(long bytes)
     {
         _bytes += bytes;
         return budget.Reserve(bytes);
     }
 
-    public void Release(long bytes) => Hold(-bytes);
+    public void Release(long bytes) => AddUnchecked(-bytes);
 
     public void ReleaseAll() => Release(_bytes);
 

@@ -52,7 +52,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
             where run.Url.Length > 0
             let endpoint = EndpointUrl.Of(Encoding.UTF8.GetBytes(run.Url))
             let last = run.Ended ?? run.Open!.LastAttempt
-            from attempt in earlier[(run.Task, run.Place.Sequence)].Where(one => one.Attempt != last?.Attempt)
+            from attempt in earlier[(run.Task, run.Cursor.Sequence)].Where(one => one.Attempt != last?.Attempt)
                 .Append(last)
             where attempt is { StartMs: > 0, Status: RunStatus.Ok or RunStatus.Failed }
             select (Endpoint: endpoint, Attempt: attempt);

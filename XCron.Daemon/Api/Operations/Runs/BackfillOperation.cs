@@ -59,7 +59,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         ActionRefusals.OtherPlan,
         ApiReason.ConcurrentChange);
 
-    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.KeptChanging);
 
     public static FieldTable Fields => Reader.Fields;
 

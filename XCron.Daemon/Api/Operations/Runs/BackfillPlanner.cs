@@ -34,7 +34,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private readonly long _nowMs = state.NowMs;
 
     // The tasks of the chain that come before the first step, the nearest first. They get no runs.
-    private readonly List<TaskRecord> _earlier = [.. state.Tasks.Order.Up(task).Skip(1)];
+    private readonly List<TaskRecord> _earlier = [.. state.Tasks.Order.WithPredecessors(task).Skip(1)];
     private readonly List<Step> _steps = [];
     private readonly List<Wording> _warnings = [];
 
@@ -102,7 +102,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         string.Join(", ", tasks.Take(MaxNamed).Select(NameOf));
 
     private BusinessDays DaysOf(TaskRecord step) =>
-        BusinessDays.Of(step, state.Tasks.Order.Up(step), state.Tasks.Failures, ZoneOfDays.Value);
+        BusinessDays.Of(step, state.Tasks.Order.WithPredecessors(step), state.Tasks.Failures, ZoneOfDays.Value);
 
     private Step StepOf(TaskRecord step, Step? before)
     {
@@ -123,7 +123,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             foreach (var id in step.Task.Followers.Reverse())
             {
                 if (state.Tasks.Find(id) is not { } follower)
-                    return state.Guard is null ? StateErrors.Restless : Unseen();
+                    return state.Guard is null ? StateErrors.KeptChanging : Unseen();
                 if (follower.Definition.After?.When == AfterWhen.Succeeds)
                     next.Push(StepOf(follower, step));
             }
@@ -390,7 +390,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private List<long> FindUnmatched(List<long> times) =>
     [
         .. times.Where(timeMs => !_steps[0].LeftOut.Contains(timeMs)).Select(_steps[0].Days.Account.At)
-            .SelectMany(_steps[0].Nearby.Unmatched).Distinct().Take(MaxNamed),
+            .SelectMany(_steps[0].Nearby.FindOfOtherSchedule).Distinct().Take(MaxNamed),
     ];
 
     private Wording? WarningOf(TaskRecord needer, long firstMs)

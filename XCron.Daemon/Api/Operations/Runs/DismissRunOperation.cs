@@ -53,7 +53,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
             static (request, word) => (request.Followers = word) is Dismiss or Run)
         .Flag("dry_run", "Says what the call would do.", static (request, value) => request.IsDryRun = value);
 
-    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.KeptChanging);
 
     public static FieldTable Fields => Reader.Fields;
 
@@ -97,10 +97,10 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     private async Task<ApiResult<DismissResponse>> DismissStepsAsync(Request request, CancellationToken aborted)
     {
         if (!await state.Replica.ReadBarrierAsync(aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
         if (request.Key.FindIn(state.Tasks) is not { } first)
             return request.Key.NotFound();
-        var steps = state.Tasks.Order.Down(first).FindAll(step =>
+        var steps = state.Tasks.Order.WithFollowers(first).FindAll(step =>
             state.Shows(step.Id) && (step.Id == first.Id || step.IsWatched || step.HasAnyFailure));
         if (steps.Count > MaxSteps)
         {
@@ -140,7 +140,7 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         }
 
         var order = state.Tasks.Order;
-        if (order.Down(first).Exists(step => !state.Shows(step.Id) && order.OwesDismissed(step)))
+        if (order.WithFollowers(first).Exists(step => !state.Shows(step.Id) && order.OwesDismissed(step)))
         {
             warnings.Add(RunWarnings.StepOfOtherTeam);
         }

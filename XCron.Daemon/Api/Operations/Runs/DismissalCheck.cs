@@ -39,7 +39,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     private bool IsStillDue => _task.IsStillDue(_lastMs) || Covers(_task.QueuedDueMs);
 
     /// <summary>Whether a dismissed time has yet to reach the task, from its schedule or an earlier step.</summary>
-    private bool IsComing => IsStillDue || state.Tasks.Order.Up(_task).Skip(1).Any(HasYetToPassOn);
+    private bool IsComing => IsStillDue || state.Tasks.Order.WithPredecessors(_task).Skip(1).Any(HasYetToPassOn);
 
     /// <summary>
     /// Whether the ledger must keep the dismissal of one time until that time arrives. For example, on Monday a person
@@ -148,7 +148,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
             return false;
 
         var currentStep = state.Tasks.Find(Backfills.TurnOf(backfill));
-        return currentStep is not null && state.Tasks.Order.Up(currentStep).Any(step => step.Id == _task.Id);
+        return currentStep is not null
+            && state.Tasks.Order.WithPredecessors(currentStep).Any(step => step.Id == _task.Id);
     }
 
     private ApiError InProgress(long sequence) => new(

@@ -81,7 +81,7 @@ internal sealed class DismissalPlan
     /// <summary>What the command would do, as far as the task lists its times one by one.</summary>
     public DismissResult Predict()
     {
-        var account = _state.AccountOf(DebtRules.Name(_task, Command.Owed));
+        var account = _state.AccountOf(DebtRules.AddDebts(_task, Command.Owed));
         var lastMs = Math.Max(Command.ScheduledMs, Command.UntilMs);
         var times = account.Unsettled
             .Where(time => account.IsOneTime || (Command.ScheduledMs <= time.ScheduledMs && time.ScheduledMs <= lastMs))

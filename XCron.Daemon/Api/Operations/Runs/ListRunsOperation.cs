@@ -196,7 +196,7 @@ internal sealed class ListRunsOperation(
         foreach (var run in account is null ? OfAllTasks(request) : RowsOf(account, request))
         {
             if (request.Matches(run) && (request.Status != Dismissed || IsDismissed(run, account)))
-                found.Add(run, run.Place);
+                found.Add(run, run.Cursor);
         }
 
         return found.Take();
@@ -231,10 +231,10 @@ internal sealed class ListRunsOperation(
             if (task.FailCount == 0 || task.Definition.Type != TaskType.Periodic)
                 continue;
             foreach (var run in RowsOf(state.AccountOf(task.ToRecord(queue: null)), request).Where(request.Matches))
-                older.Add(run, run.Place);
+                older.Add(run, run.Cursor);
         }
 
-        return runs.UnionBy(older.Take(), static run => run.Place);
+        return runs.UnionBy(older.Take(), static run => run.Cursor);
     }
 
     private RunListResponse Find(Request request)
@@ -275,12 +275,12 @@ internal sealed class ListRunsOperation(
         {
             Runs = runs.Take(request.Limit).Select(run => repairs.With(RowOf(run), run)),
             Complete = IsComplete(request, account),
-            NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Place) : null,
+            NextCursor = runs.Count > request.Limit ? WriteCursor(runs[request.Limit - 1].Cursor) : null,
         };
 
         TaskRunResponse RowOf(TaskRun run) => account is null && HasFormerUrl(run, urls)
             ? _presenter.Of(run) with { UrlChanged = true }
-            : _presenter.Of(run, account, attempts?[run.Place.Sequence]);
+            : _presenter.Of(run, account, attempts?[run.Cursor.Sequence]);
     }
 
     /// <summary>
@@ -299,7 +299,8 @@ internal sealed class ListRunsOperation(
 
         if (url is null || url == run.Url)
             return false;
-        var isOnlyCut = run.Url.Length >= TaskRun.ShortestCut && url.StartsWith(run.Url, StringComparison.Ordinal);
+        var isOnlyCut = run.Url.Length >= TaskRun.MinKeptCharacters
+            && url.StartsWith(run.Url, StringComparison.Ordinal);
         return !isOnlyCut;
     }
 
@@ -337,7 +338,7 @@ internal sealed class ListRunsOperation(
         public bool WantsOlderFailures => Status is Failed or Dismissed || Run is not null;
 
         public bool Matches(TaskRun run) =>
-            run.IsIn(this) && IsAfterCursor(run.Place) && HasAskedId(run) && HasAskedStatus(run);
+            run.IsIn(this) && IsAfterCursor(run.Cursor) && HasAskedId(run) && HasAskedStatus(run);
 
         /// <summary>Whether a row for these scheduled times is within since and until, and after the cursor.</summary>
         public bool Covers(long firstMs, long lastMs, RunCursor position) =>
@@ -352,12 +353,12 @@ internal sealed class ListRunsOperation(
             After = After,
             Tasks = this,
             OnlyWaiting = Status == RunPresenter.Waiting,
-            Most = Limit + 1,
+            MaxRuns = Limit + 1,
         };
 
         private bool IsAfterCursor(RunCursor position) => After is not { } after || after.CompareTo(position) < 0;
 
-        private bool HasAskedId(TaskRun run) => Run is null || Run == (run.Task, run.Place.Sequence);
+        private bool HasAskedId(TaskRun run) => Run is null || Run == (run.Task, run.Cursor.Sequence);
 
         /// <summary>Any run can be dismissed. The operation checks that, because it needs the task.</summary>
         private bool HasAskedStatus(TaskRun run) => Status switch

@@ -74,7 +74,7 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
             return WithSkipped(row, account, skips);
 
         var time = account.At(run.ScheduledMs);
-        var isLatest = (time.Latest?.Sequence ?? run.Place.Sequence) == run.Place.Sequence;
+        var isLatest = (time.Latest?.Sequence ?? run.Cursor.Sequence) == run.Cursor.Sequence;
         if (run.DueMs != 0 && time.Standing != Standing.Dismissed)
         {
             var wait = WaitOf(account.Task, run.DueMs);

@@ -76,7 +76,7 @@ internal sealed class ReportRunOperation(
         if (after is null)
         {
             if (!await state.Replica.ReadBarrierAsync(cancellationToken))
-                return (0, WriteOutcome.OfBarrier);
+                return (0, WriteOutcome.NoMajority);
             (code, after) = Judge(report);
         }
 

@@ -78,7 +78,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
         if (await state.RefuseUntilUpgradedAsync(Rule.RetriesById, "retryRun", caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
         if (request.Key.FindIn(state.Tasks) is not { } task)
             return request.Key.NotFound();
 

@@ -40,19 +40,19 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             && await state.RefuseUntilUpgradedAsync(Rule.RetriesById, RunFilter.SameId, caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
         // After a restart, the recent runs are read from the state in the background.
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
         var ask = new RepairAsk(request.Runs is null ? RepairAsker.Bulk : RepairAsker.ByName)
         {
             KeepsIds = request.KeepsIds,
             UnlessSettled = request.Runs is null,
-            AcceptsDoubt = request.Error is not null,
+            AcceptsInDoubt = request.Error is not null,
         };
         var gate = new RepairGate(state, budget, caller.Role);
         var tally = new Tally();
         var family = request is { InFamily: { } given, Match: null } ? Encoding.UTF8.GetBytes(given) : null;
-        tally.Warnings.Add(FamilyReach.WarningsOf(state.Tasks, family, static task => task.HasFailed));
+        tally.Warnings.Add(FamilyWarnings.WarningsOf(state.Tasks, family, static task => task.HasFailed));
         var loop = new RepairLoop(state, (check, item, opening) => Judge(gate, ask, check, item, opening), tally.Count);
         var items = RunsByTask(request, tally)
             .SelectMany(runs => runs.Where(request.Matches).OrderBy(static run => run.ScheduledMs))
@@ -95,7 +95,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             var task = new TaskFrame(scan.Frame).ToRecord(queue: null);
             var own = from run in state.AccountOf(task).Runs where !run.IsOpen select TaskRun.Of(task, run.Ended!);
             TaskRun[] known = recent.Remove(task.Id, out var runs)
-                ? [.. runs.UnionBy(own, static run => run.Place.Sequence)]
+                ? [.. runs.UnionBy(own, static run => run.Cursor.Sequence)]
                 : [.. own];
             if (mayHaveForgotten && MayLackMatchingFailures(task, known, filter.Selector))
                 tally.IsComplete = false;
@@ -118,7 +118,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
         var knownFailures = known.Count(static run => run.Ended is { IsFailure: true });
         if (task.FailCount <= knownFailures || !known.Any(run => run.IsOfTaskIn(selector)))
             return false;
-        return known.Min(static run => run.Place.EndMs) > selector.BeginMs;
+        return known.Min(static run => run.Cursor.EndMs) > selector.BeginMs;
     }
 
     /// <summary>Only a failed run that is still the latest of its time is repeated.</summary>

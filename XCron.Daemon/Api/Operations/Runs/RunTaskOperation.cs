@@ -76,7 +76,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
                 "body or text is given, so scheduled_time and again must be left out; such a run is always a new one");
         }
 
-        if (request.Repeats && !RunId.IsOne(request.Again))
+        if (request.Repeats && !RunId.IsValid(request.Again))
             return ApiError.BadRequest($"again is {Shown.Text(request.Again)}; must be {ExpectedRun}");
         return TaskKey.Read(request.Id, request.Name, out request.Key) ?? RefuseFuture(request);
     }
@@ -92,7 +92,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
 
         // The verdict on a past time needs the current state of that time and of its day.
         if ((request.HasTime || request.Repeats) && !await state.Replica.ReadBarrierAsync(caller.Aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
         var task = key.FindIn(state.Tasks);
         var gate = new RepairGate(state, budget, caller.Role);
         var isExtra = false;

@@ -21,7 +21,7 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
 
     /// <summary>The tasks before this task in its chain that the caller may see, the nearest first.</summary>
     private IEnumerable<TaskRecord> Predecessors =>
-        state.Tasks.Order.Up(account.Task).Skip(1).TakeWhile(task => state.Shows(task.Id));
+        state.Tasks.Order.WithPredecessors(account.Task).Skip(1).TakeWhile(task => state.Shows(task.Id));
 
     /// <summary>The first task of the chain, which has the schedule.</summary>
     private TaskRecord FirstOfChain => Predecessors.LastOrDefault() ?? account.Task;

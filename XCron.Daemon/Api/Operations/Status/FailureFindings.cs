@@ -162,7 +162,7 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
             return (kind, null);
 
         // The run of this task, or of a step before it in its chain, may have failed for the same time.
-        var failed = order.Up(task).FirstOrDefault(step => state.Shows(step.Id) && step.HasFailed
+        var failed = order.WithPredecessors(task).FirstOrDefault(step => state.Shows(step.Id) && step.HasFailed
             && state.AccountOf(step).At(timeMs) is { HasFailed: true, IsUnsettled: true });
         return (failed is null ? null : FindingKinds.TasksFailing, failed);
     }

@@ -20,7 +20,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     /// <summary>Returns all findings except those about failed tasks, which <see cref="FindFailed"/> returns.</summary>
     public IEnumerable<(bool IsProblem, Finding Found)> FindUndone() => FindRetrying()
-        .Concat(Find(Undone.Waiting).Select(family => (family.IsProblem, Found: OfWaiting(family))))
+        .Concat(Find(Undone.OnLateNode).Select(family => (family.IsProblem, Found: OfWaiting(family))))
         .Concat(Find(Undone.Paused).Select(family => (family.IsProblem, Found: OfPaused(family))))
         .Concat(Find(Undone.Expired).Select(family => (family.IsProblem, Found: OfExpired(family))))
         .Concat(Find(Undone.CutOff).Select(static one => (one.IsProblem, Found: Of(FindingKinds.ResponseCutOff, one))))
@@ -51,7 +51,7 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     private UndoneFamily[] Find(Undone what) => recentRuns.FindUndone(new(what)
     {
-        LateAfter = what is Undone.Retrying or Undone.Waiting ? settings.LateAfter : TimeSpan.Zero,
+        LateAfter = what is Undone.Retrying or Undone.OnLateNode ? settings.LateAfter : TimeSpan.Zero,
         Slots = settings.Slots,
         OnlyAlerting = OnlyAlerting,
     });

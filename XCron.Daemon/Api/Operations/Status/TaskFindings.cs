@@ -117,7 +117,8 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         return SortedFindings.Of(holdups.Take(MaxHoldups));
 
         TaskRecord FirstStepInOrder(TaskRecord task) =>
-            state.Tasks.Order.Up(task).TakeWhile(step => step.IsInOrder && state.Shows(step.Id)).LastOrDefault(task);
+            state.Tasks.Order.WithPredecessors(task).TakeWhile(step => step.IsInOrder && state.Shows(step.Id))
+                .LastOrDefault(task);
 
         bool IsLate(TaskRecord task) => state.AccountOf(task).OutstandingCount > 0;
 

@@ -157,7 +157,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         if (code == ResultCode.Ok && request.ListsIds && _listed.Count < BulkRequest.MaxListed)
             _listed.Add(ListedTask.Of(task));
 
-        if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.TakesEnd(task))
+        if (UntilMs != 0 && task.Phase == TaskPhase.Paused && !PauseHandler.MaySetEnd(task))
             _warnings.Add(DebtWarnings.NameOf(task), [ChangeWarnings.AlreadyPaused]);
         else if (PauseUntil.WarningsOf(task, UntilMs, state) is { } held)
             _warnings.Add(DebtWarnings.NameOf(task), held);

@@ -16,7 +16,7 @@ internal sealed record BulkRequest(BulkAction Action, TaskFilter Filter)
     /// <summary>The memory that one task of list_ids needs, here and in the response.</summary>
     private const int ListedBytes = 64;
 
-    public static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.Most / ListedBytes);
+    public static readonly long MaxListed = Math.Min(1_000_000, ClientMemory.MaxBytes / ListedBytes);
 
     public static readonly ApiError TooMany = new(ApiCode.TooLarge, ActionRefusals.TooManyMatch(MaxListed));
 

@@ -100,11 +100,11 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
         if (await state.RefuseUntilUpgradedAsync(rule, what, caller.Aborted) is { } tooOld)
             return tooOld;
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
 
         caller.Audit?.Purpose = $"action {request.Action.ToString().ToLowerInvariant()}";
         var family = request.Only is null ? request.Filter.InFamily : null;
-        var missed = FamilyReach.WarningsOf(state.Tasks, family, (request.Filter with { InFamily = null }).Matches);
+        var missed = FamilyWarnings.WarningsOf(state.Tasks, family, (request.Filter with { InFamily = null }).Matches);
 
         // The change goes on if the client leaves, so that its timeout does not leave half of the tasks changed.
         var (response, error) = await ChangeAsync(request, caller);

@@ -89,7 +89,7 @@ internal sealed class CreateFlow(
 
     /// <summary>For a dry run: the outcome that the log would give.</summary>
     private async Task<ApiResult<CreateOutcome[]>> JudgeAsync(byte[] command) =>
-        await state.RefuseUnknownAsync(command) is { } tooOld
+        await state.RefuseIfTooNewAsync(command) is { } tooOld
             ? tooOld
             : new[] { Judge(TaskCommand.Parser.ParseFrom(command).Create.Tasks[0]) };
 

@@ -50,7 +50,7 @@ internal sealed class CreateTasksOperation(
 
         // Another node may just have accepted a large request too. So check the memory again, by the current state.
         if (!await state.Replica.ReadBarrierAsync(caller.Aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
         request.Batch.Memory.ReleaseAll();
         using var again = Encode(body, out _);
         return await CreateAsync(again, caller);
@@ -101,7 +101,7 @@ internal sealed class CreateTasksOperation(
             var isRead = json.Object(Elements, 0) && TaskJson.Read(ref json, ref task);
             var error = isRead ? Validate(ref task, batch, nowMs) : json.Error;
             if (error is null)
-                batch.Memory.Hold(growth.Add(null, CreateCommandEncoder.Append(tasks, in task, nowMs)));
+                batch.Memory.AddUnchecked(growth.Add(null, CreateCommandEncoder.Append(tasks, in task, nowMs)));
 
             // If a task is invalid, skip it completely and continue with the next one.
             var text = !isRead || CreateBatch.NeedsJson(in task, error) ? atStart.SkipValue() : default;
@@ -115,7 +115,7 @@ internal sealed class CreateTasksOperation(
 
     private ApiError? Validate(ref TaskDraft task, CreateBatch batch, long nowMs) => task.IsSet(TaskFields.DryRun)
         ? TaskJson.DryRunOfItem
-        : validator.CompleteNew(ref task, nowMs) ?? batch.Memory.Refusal();
+        : validator.CompleteNew(ref task, nowMs) ?? batch.Memory.RefuseIfFull();
 
     /// <summary>
     /// A <see cref="CreateManyResponse"/> with only ids, or null if there is more to say. Written without the

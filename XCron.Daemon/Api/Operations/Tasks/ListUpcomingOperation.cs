@@ -112,7 +112,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
                 _totals.Clear();
             if (!_totals.TryGetValue(key, out var total))
             {
-                var keptKey = key.ToKept();
+                var keptKey = key.WithOwnBuffer();
                 total = StepsOf(key, task.NextDueMs, _whole).FirstOrDefault();
                 _totals[keptKey] = total;
             }
@@ -121,7 +121,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
                 return;
             var rank = (IsFrequent(total.Runs), total.Time.UnixMs, task.Id);
             if (_first.Wants(rank))
-                _first.Add((task.Id, key.ToKept(), task.NextDueMs), rank);
+                _first.Add((task.Id, key.WithOwnBuffer(), task.NextDueMs), rank);
         }
 
         /// <summary>After each task come its followers, which share its times, its pause and its wait.</summary>
@@ -167,10 +167,10 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
             var schedule = new SharedSchedule(key, nextMs, state.NowMs);
             var steps = new List<UpcomingStep>();
             schedule.SkipTo(sinceMs - 1);
-            var hasTime = nextMs >= sinceMs || schedule.MoveOn();
-            for (; hasTime && schedule.LastMs < span.ToMs; hasTime = schedule.MoveOn())
+            var hasTime = nextMs >= sinceMs || schedule.MoveNext();
+            for (; hasTime && schedule.CurrentMs < span.ToMs; hasTime = schedule.MoveNext())
             {
-                var timeMs = schedule.LastMs;
+                var timeMs = schedule.CurrentMs;
                 steps.Add(new() { Time = new Moment(timeMs), Runs = 1 + schedule.CountTo(span.EndOfStep(timeMs) - 1) });
             }
 

@@ -128,7 +128,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     /// </summary>
     private ApiError? RefuseDismissed(Zone zone)
     {
-        var ledgers = state.Order.Down(record).Select(static step => new RecordAccount(step)).ToList();
+        var ledgers = state.Order.WithFollowers(record).Select(static step => new RecordAccount(step)).ToList();
         var lastMs = ledgers.SelectMany(static step => step.Debts)
             .Where(static debt => debt.State == DebtState.Dismissed).Select(static debt => debt.ScheduledMs)
             .Concat(ledgers.Select(static step => step.DismissedUntilMs)).Max();

@@ -58,7 +58,7 @@ internal sealed class PreviewScheduleOperation(StateAccess state, ApiSettings se
     public async ValueTask<ApiResult<PreviewResponse>> RunAsync(QueryValues request, ICaller caller)
     {
         if (request[TaskFields.Calendar.Name] is not null && !await state.Replica.ReadBarrierAsync(caller.Aborted))
-            return WriteOutcome.OfBarrier;
+            return WriteOutcome.NoMajority;
         var error = Preview(request, caller.Audience.Language, out var response);
         return new(response, error);
     }

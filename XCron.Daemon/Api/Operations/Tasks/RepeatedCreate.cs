@@ -53,7 +53,7 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
             else if (outcome.Unexplained == ResultCode.BreaksOrder)
                 outcome = CreateOutcome.Of(ExplainOrder(entry.Definition));
             else if (outcome.Unexplained != 0)
-                outcome = CreateOutcome.Of(StateErrors.OfDefinition(outcome.Unexplained, entry.Definition)!);
+                outcome = CreateOutcome.Of(StateErrors.ErrorWithoutState(outcome.Unexplained, entry.Definition)!);
             outcomes[index] = outcome.WithWarnings(state, warningLog, entry.Definition);
             index++;
         }
@@ -76,7 +76,7 @@ internal sealed class RepeatedCreate(StateAccess state, WarningLog warningLog, T
         if (name is null)
             return CreateOutcome.Of(create.Error);
         if (!hasBarrier)
-            return CreateOutcome.Of(WriteOutcome.OfBarrier);
+            return CreateOutcome.Of(WriteOutcome.NoMajority);
         return state.Tasks.FindHolder(name) is { } record && IsSame(create.Json, record)
             ? CreateOutcome.OfExisting(record.Id).WithWarnings(state, warningLog, record.Definition)
             : CreateOutcome.Of(create.Error);

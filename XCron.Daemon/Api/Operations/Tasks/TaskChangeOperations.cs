@@ -35,7 +35,7 @@ internal sealed class DeleteTaskOperation(StateAccess state) : IBodyOperation<Ta
     {
         var key = request.Key;
         if (request.IsDryRun)
-            return await state.Replica.ReadBarrierAsync(caller.Aborted) ? Preview(key) : WriteOutcome.OfBarrier;
+            return await state.Replica.ReadBarrierAsync(caller.Aborted) ? Preview(key) : WriteOutcome.NoMajority;
 
         caller.Audit?.AddTask(key, state.Tasks);
         var warnings = key.FindIn(state.Tasks) is { } task && task.Definition.Type == TaskType.Periodic
@@ -112,7 +112,7 @@ internal sealed class ResumeTaskOperation(StateAccess state, ApiSettings setting
 
     private static readonly ObjectReader<TaskKeyBody> Reader = TaskKeyBody.NewReader();
 
-    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.KeptChanging);
 
     public static FieldTable Fields => Reader.Fields;
 

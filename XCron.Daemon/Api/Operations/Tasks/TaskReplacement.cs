@@ -25,12 +25,12 @@ internal sealed class TaskReplacement(
     bool isDryRun)
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
-    private const int MaxAttempts = OptimisticChange.AttemptsInTurn;
+    private const int MaxAttempts = OptimisticChange.MaxQueuedAttempts;
 
     /// <summary>How many tasks of one createTasks are replaced at the same time.</summary>
     private const int MaxAtOnce = 100;
 
-    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.KeptChanging);
     private readonly TaskPlanner _planner = new(state, settings, validator);
 
     /// <summary>Corrects the outcomes of a call. Of several tasks with one name, the last one stays.</summary>
@@ -43,7 +43,7 @@ internal sealed class TaskReplacement(
             {
                 foreach (var (index, name, json) in sameName)
                 {
-                    var (outcome, error) = await _change.RunInTurnAsync(
+                    var (outcome, error) = await _change.RunQueuedAsync(
                         new TaskKey(default, name), () => TryAsync(json, audit), CancellationToken.None);
                     outcomes[index] = error is null ? outcome : CreateOutcome.Of(error);
                 }
@@ -69,7 +69,7 @@ internal sealed class TaskReplacement(
         var command = TaskCommands.EncodeBatch(batch);
         if (isDryRun)
         {
-            return await state.RefuseUnknownAsync(command) is { } tooOld
+            return await state.RefuseIfTooNewAsync(command) is { } tooOld
                 ? tooOld
                 : OfChanged(planned!, default, effects) with { Changes = TaskDifference.OfOnly(planned!) };
         }
@@ -131,7 +131,8 @@ internal sealed class TaskReplacement(
             : _planner.Create(ref task, former: null, nowMs, out planned);
         if (error is not null || planned!.Steps.Count == 0)
             return error;
-        return StateErrors.OfDefinition(new BatchCheck(state.Tasks).Next(planned.Steps[0]), planned.Definition.Span)
+        var code = new BatchCheck(state.Tasks).Next(planned.Steps[0]);
+        return StateErrors.ErrorWithoutState(code, planned.Definition.Span)
             ?? OrderFaults.Refuse(state, planned.Before, planned.Definition.Span);
     }
 

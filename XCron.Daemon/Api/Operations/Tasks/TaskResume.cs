@@ -112,7 +112,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         var planner = new DuePlanner(settings.MisfireThreshold, settings.ExpireAtMs);
         var (missed, runsNowMs) = FindMissed(record, terms, schedule, planner, nowMs);
         if (record.QueuedDueMs != 0
-            && planner.ServeQueued(new(), record, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
+            && planner.PlanQueued(new(), record, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
             runsNowMs = record.QueuedDueMs;
 
         // A cluster of version 0.3 has no rows of missed times. There, the resume handles only misfire = skip, and
@@ -145,7 +145,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
 
         var claim = terms.Misfire == Misfire.Skip
             ? planner.SkipOverlapped(new(), record, terms, schedule, nowMs)
-            : planner.Consume(new() { Action = ClaimAction.Start }, record, terms, schedule, nowMs);
+            : planner.PlanDue(new() { Action = ClaimAction.Start }, record, terms, schedule, nowMs);
         var runsMs = claim switch
         {
             { Action: ClaimAction.Start } => claim.ScheduledMs,

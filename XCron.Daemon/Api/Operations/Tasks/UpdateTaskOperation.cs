@@ -21,9 +21,9 @@ internal sealed class UpdateTaskOperation(
     : IBodyOperation<UpdateTaskRequest, ChangeResponse>
 {
     /// <summary>How often the command is computed again because the task has changed in the meantime.</summary>
-    private const int MaxAttempts = OptimisticChange.AttemptsInTurn;
+    private const int MaxAttempts = OptimisticChange.MaxQueuedAttempts;
 
-    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.Restless);
+    private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.KeptChanging);
     private readonly TaskUpdate _update = new(validator, state.Tasks);
 
     public BodyRules Rules => new() { IsKept = true };
@@ -39,7 +39,7 @@ internal sealed class UpdateTaskOperation(
     {
         if (!request.IsDryRun)
             caller.Audit?.AddTask(request.Key, state.Tasks);
-        return await _change.RunInTurnAsync(
+        return await _change.RunQueuedAsync(
             request.Key,
             () => request.Rewinds ? TryRewindAsync(request.Key, request.IsDryRun) : TryAsync(request, caller.Audit),
             caller.Aborted);
@@ -107,7 +107,7 @@ internal sealed class UpdateTaskOperation(
         var record = planned.Before!;
         var update = planned.Steps[0].Update;
         var error = state.Guard?.RefuseTask(update.Definition.Span, record.Definition)
-            ?? await state.RefuseUnknownAsync(TaskCommands.EncodeUpdate(update));
+            ?? await state.RefuseIfTooNewAsync(TaskCommands.EncodeUpdate(update));
         if (error is null && UpdateTaskHandler.Refuse(state.Tasks, record, update, state.Tasks.Order) is { } refusal)
         {
             error = state.ErrorOf(

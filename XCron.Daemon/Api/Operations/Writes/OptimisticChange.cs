@@ -14,10 +14,10 @@ namespace XCron.Daemon.Api.Operations.Writes;
 internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiError keptChanging)
 {
     /// <summary>
-    /// The maxAttempts for <see cref="RunInTurnAsync"/>. It is high, because changes that arrive at the leader are
+    /// The maxAttempts for <see cref="RunQueuedAsync"/>. It is high, because changes that arrive at the leader are
     /// faster, so a change on another node can lose many times in a row.
     /// </summary>
-    public const int AttemptsInTurn = 256;
+    public const int MaxQueuedAttempts = 256;
 
     private readonly Lock _lock = new();
 
@@ -28,7 +28,7 @@ internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiErr
     /// Runs the changes of one task in the order of their arrival. If they ran at once, the state would accept only
     /// one. They still compete with changes on other nodes.
     /// </summary>
-    public async Task<ApiResult<TResponse>> RunInTurnAsync<TResponse>(
+    public async Task<ApiResult<TResponse>> RunQueuedAsync<TResponse>(
         TaskKey task, Func<Task<ApiResult<TResponse>?>> attempt, CancellationToken cancellationToken)
     {
         var own = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -44,7 +44,7 @@ internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiErr
         {
             // If the previous change has found no leader, fail at once. Otherwise each would wait for its own timeout.
             var mayProceed = previous is null || await previous;
-            var result = mayProceed ? await RunAsync(attempt, cancellationToken) : WriteOutcome.OfBarrier;
+            var result = mayProceed ? await RunAsync(attempt, cancellationToken) : WriteOutcome.NoMajority;
 
             // A call whose client has left says nothing about the leader.
             hasLeader = result.Error?.Code != ApiCode.NoLeader || cancellationToken.IsCancellationRequested;
@@ -71,7 +71,7 @@ internal sealed class OptimisticChange(IReplica replica, int maxAttempts, ApiErr
         for (var attempts = 0; attempts < maxAttempts; attempts++)
         {
             if (!await replica.ReadBarrierAsync(cancellationToken))
-                return WriteOutcome.OfBarrier;
+                return WriteOutcome.NoMajority;
             if (await attempt() is { } result)
                 return result;
         }

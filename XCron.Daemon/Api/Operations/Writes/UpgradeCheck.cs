@@ -30,7 +30,7 @@ internal static class UpgradeCheck
     /// <summary>
     /// For a dry run: the error that the command would get, because a member may not know it. Or null.
     /// </summary>
-    public static Task<ApiError?> RefuseUnknownAsync(this StateAccess state, byte[] command) =>
+    public static Task<ApiError?> RefuseIfTooNewAsync(this StateAccess state, byte[] command) =>
         state.RefuseUnlessAsync(version => version.Knows(command), NodeRefusals.ThisRequest, CancellationToken.None);
 
     public static ApiError ErrorOf(Wording what, string obstacle) => new(
@@ -53,7 +53,7 @@ internal static class UpgradeCheck
         {
             MemberOutcome.Done => null,
             MemberOutcome.Refused refused => ErrorOf(what, refused.Why),
-            MemberOutcome.NoLeader or MemberOutcome.Unknown => WriteOutcome.OfBarrier,
+            MemberOutcome.NoLeader or MemberOutcome.Unknown => WriteOutcome.NoMajority,
             _ => throw new UnreachableException($"No answer: {outcome}."),
         };
     }

@@ -148,7 +148,7 @@ internal sealed class ClaimBatcher(
             var claim = WaitsForMemory(record, nowMs) ? null : FindClaim(record, terms, owners, nowMs, turn);
             if (claim is null || IsSlotInUse(record, claim))
             {
-                var dependsOnOthers = record.Runs.HasForeign(self) || record.Ordering.WaitsForEarlierTimes;
+                var dependsOnOthers = record.Runs.HasAttemptToTakeOver(self) || record.Ordering.WaitsForEarlierTimes;
                 var waitMs = dependsOnOthers ? AgainMs : IdleMs;
                 _releases.Add(new ClaimRelease(id, record.Revision, nowMs + waitMs, IsWaiting: true));
                 return;
@@ -174,7 +174,7 @@ internal sealed class ClaimBatcher(
     /// </summary>
     private bool WaitsForMemory(TaskRecord record, long nowMs)
     {
-        var hasSeveralOwnRuns = record.Runs.CountUnderWay() > 1 && !record.Runs.HasForeign(self);
+        var hasSeveralOwnRuns = record.Runs.CountUnderWay() > 1 && !record.Runs.HasAttemptToTakeOver(self);
         return hasSeveralOwnRuns && options.IsSpaceScarce() && Outage.ExpiryOf(record) > nowMs;
     }
 

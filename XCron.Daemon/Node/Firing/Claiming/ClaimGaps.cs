@@ -12,7 +12,7 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 internal sealed class ClaimGaps(TimeProvider time)
 {
     /// <summary>Shorter jumps do little harm.</summary>
-    public const long LeastMs = 10_000;
+    public const long MinMs = 10_000;
 
     private readonly Lock _gate = new();
 
@@ -40,7 +40,7 @@ internal sealed class ClaimGaps(TimeProvider time)
         lock (_gate)
         {
             // Ignore a clock that is behind. The step from its time to the next right claim would look like a jump.
-            if (_lastMs - unixMs >= LeastMs && !Contain(unixMs))
+            if (_lastMs - unixMs >= MinMs && !Contain(unixMs))
                 return;
             for (var index = _gaps.Count - 1; index >= 0; index--)
             {
@@ -52,7 +52,7 @@ internal sealed class ClaimGaps(TimeProvider time)
                     _gaps[index] = (unixMs, toMs);
             }
 
-            if (unixMs - _lastMs >= LeastMs)
+            if (unixMs - _lastMs >= MinMs)
                 _gaps.Add((_lastMs, unixMs));
             _lastMs = unixMs;
         }
@@ -85,5 +85,5 @@ internal sealed class ClaimGaps(TimeProvider time)
         }
     }
 
-    private bool IsFarAhead(long unixMs) => unixMs - time.GetUtcNow().ToUnixTimeMilliseconds() >= LeastMs;
+    private bool IsFarAhead(long unixMs) => unixMs - time.GetUtcNow().ToUnixTimeMilliseconds() >= MinMs;
 }

@@ -80,7 +80,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
             return PlanIdle(record, terms, schedule, nowMs);
 
         // A manual run is not dropped for the next due time, so it starts before that.
-        var mayBeginRun = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.Most : 1);
+        var mayBeginRun = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.MaxCount : 1);
         if (mayBeginRun && runs.FindNextToBegin(isPaused) is { } asked)
         {
             // A busy follower always has a new run, so a retry that was due before it must go first.
@@ -161,11 +161,11 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (record.Phase == TaskPhase.Paused)
             return null;
         if (record.QueuedDueMs != 0)
-            return _due.ServeQueued(Claim(record), record, terms, schedule, nowMs);
+            return _due.PlanQueued(Claim(record), record, terms, schedule, nowMs);
         if (record.NextDueMs != 0)
         {
             return IsDue(record, nowMs)
-                ? _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs)
+                ? _due.PlanDue(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs)
                 : null;
         }
 
@@ -186,7 +186,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
     {
         // A dismissed time is skipped even in a pause, because other tasks may wait for it.
         if (record.Skips(record.NextDueMs) && record.NextRunMs <= nowMs)
-            return _due.Consume(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
+            return _due.PlanDue(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
 
         var (atMs, run) = Tasks?.Order.NextStart(record) ?? default;
         if (atMs == 0 || atMs > nowMs)
@@ -194,8 +194,8 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (run is not null)
             return Claim(record, ClaimAction.Retry, run.Sequence);
         if (record.QueuedDueMs != 0)
-            return _due.ServeQueued(Claim(record), record, terms, schedule, nowMs);
-        return _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
+            return _due.PlanQueued(Claim(record), record, terms, schedule, nowMs);
+        return _due.PlanDue(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
     }
 
     /// <summary>Handles the next due time while runs are open.</summary>
@@ -220,21 +220,21 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (underWay == 0)
         {
             // A run is no longer retried when the next one is due.
-            return _due.Consume(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
+            return _due.PlanDue(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
         }
 
         switch (terms.Overlap)
         {
             case Overlap.Allow:
-                return underWay < OpenRuns.Most
-                    ? _due.Consume(Claim(record, ClaimAction.StartBeside), record, terms, schedule, nowMs)
+                return underWay < OpenRuns.MaxCount
+                    ? _due.PlanDue(Claim(record, ClaimAction.StartBeside), record, terms, schedule, nowMs)
                     : null;
             case Overlap.Skip or Overlap.Queue when wasMissed && terms.Misfire == Misfire.FireAll:
                 return null;
             case Overlap.Skip:
                 return _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
             case Overlap.Queue:
-                return _due.Consume(Claim(record, ClaimAction.Queue), record, terms, schedule, nowMs);
+                return _due.PlanDue(Claim(record, ClaimAction.Queue), record, terms, schedule, nowMs);
             default:
                 throw new InvalidDataException($"overlap is {(int)terms.Overlap}, which this version does not know.");
         }

@@ -47,7 +47,7 @@ internal sealed class DueRewind(
     /// <summary>A node whose clock is ahead can put any task's ledger ahead, without claiming a run.</summary>
     public void DeadlinesJudged(long judgedMs)
     {
-        if (judgedMs - NowMs >= ClaimGaps.LeastMs)
+        if (judgedMs - NowMs >= ClaimGaps.MinMs)
             ClockSetBack(judgedMs);
     }
 
@@ -123,7 +123,7 @@ internal sealed class DueRewind(
             return update;
 
         // A ledger can be ahead of the clock even if the next due time is right.
-        if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.LeastMs).Any())
+        if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.MinMs).Any())
             update = UnchangedUpdate(record);
         update?.CorrectedMs = nowMs;
         return update;
@@ -161,7 +161,7 @@ internal sealed class DueRewind(
         var plannedMs = (calendar?.AsReplanned(record, nowMs) ?? record).NextDueMs;
 
         // A clock that is a few seconds behind must not give a new interval a run at its start.
-        var laterMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.LeastMs).DueMs;
+        var laterMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.MinMs).DueMs;
         if (laterMs == 0 || laterMs >= plannedMs)
             return null;
         return new UpdateTask(UnchangedUpdate(record))

@@ -110,7 +110,7 @@ internal sealed class TimingLoop(
         var setBackMs = Agenda.Begin(_nowMs, options.MaxDue(tasks.TaskBytes) - load.OpenAttempts);
         if (setBackMs >= MinLoggedSetBackMs)
             logger.ClockSetBack(setBackMs);
-        if (setBackMs >= ClaimGaps.LeastMs)
+        if (setBackMs >= ClaimGaps.MinMs)
             Rewind?.ClockSetBack(_nowMs + setBackMs);
 
         TakeChanges();

@@ -158,7 +158,8 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         _load.OpenAttempts > 0 || _timingInbox.ReplacedExpected > Timing.ReplacedDone || _load.OpenAttempts > 0;
 
     /// <summary>Whether this machine lacks file descriptors, ports, threads or time zone data.</summary>
-    public bool IsShort => Dispatcher.WasShort || ShortageException.OfNow() is not null || WhyNotAllRun is not null;
+    public bool LacksResources =>
+        Dispatcher.WasShort || ShortageException.OfNow() is not null || WhyNotAllRun is not null;
 
     /// <summary>
     /// Returns the greatest lateness of the runs that this process has caught up on since the last call, right after
@@ -168,7 +169,7 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
     public long TakeLateAtStartMs() => Interlocked.Exchange(ref _lateAtStartMs, 0);
 
     /// <summary>This session may send again. Continue with postponed attempts and with due tasks.</summary>
-    public void GoOn()
+    public void Resume()
     {
         Timing.Outage.EndsNow();
         _due.Nudge();

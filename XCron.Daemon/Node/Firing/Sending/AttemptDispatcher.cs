@@ -91,7 +91,7 @@ internal sealed class AttemptDispatcher(
                 continue;
 
             // If its queue held it back, the time counts from its turn.
-            var dueMs = record.Queue is null ? record.FreeSinceMs(run) : Math.Max(run.NotBeforeMs, run.ClaimedMs);
+            var dueMs = record.Queue is null ? record.SendableSinceMs(run) : Math.Max(run.NotBeforeMs, run.ClaimedMs);
             oldestMs = Math.Max(oldestMs, nowMs - dueMs);
         }
 
@@ -204,10 +204,10 @@ internal sealed class AttemptDispatcher(
         {
             switch (check.Check(ticket, out var record))
             {
-                case SendVerdict.Clear when ticket.WasShort && !check.IsOwned(record!):
+                case SendVerdict.Clear when ticket.LackedResource && !check.IsOwned(record!):
                     _ending.Add((ticket, new SendOutcome.GivenBack()));
                     break;
-                case SendVerdict.Clear when !ticket.WasShort:
+                case SendVerdict.Clear when !ticket.LackedResource:
                     AddWaiting(ticket, record!.DefinitionBytes.Length);
                     break;
                 case SendVerdict.Clear when tries > 0:

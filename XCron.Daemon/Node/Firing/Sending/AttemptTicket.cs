@@ -11,7 +11,7 @@ namespace XCron.Daemon.Node.Firing.Sending;
 internal readonly record struct AttemptTicket(TaskId Task, long RunSequence, int Attempt, long Revision)
 {
     /// <summary>Whether this machine lacked a resource, such as a file descriptor, at the last try.</summary>
-    public bool WasShort { get; init; }
+    public bool LackedResource { get; init; }
 
     /// <summary>The lane in which it counts as open. A later change of the task's URL does not move it.</summary>
     public required Lane Lane { get; init; }

@@ -43,7 +43,7 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
         {
             if (isShortage)
             {
-                ticket = ticket with { WasShort = true };
+                ticket = ticket with { LackedResource = true };
                 _lastShortage = time.GetTimestamp();
             }
 
@@ -52,7 +52,7 @@ internal sealed class PostponedAttempts(TimeProvider time, ILogger logger)
         }
 
         // The sender has logged a shortage already.
-        if (count == 1 && !ticket.WasShort)
+        if (count == 1 && !ticket.LackedResource)
             logger.AttemptsParked(count);
     }
 

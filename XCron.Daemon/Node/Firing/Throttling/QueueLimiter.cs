@@ -13,7 +13,7 @@ internal sealed class QueueLimiter(TimeProvider time)
     /// <summary>
     /// Below this rate, a burst of more than one callback would exceed the limit by more than 5 % in ten seconds.
     /// </summary>
-    private const double LeastForBursts = 2;
+    private const double MinForBursts = 2;
 
     /// <summary>How far the written requests may be ahead of the rate. This is 4 % of what ten seconds allow.</summary>
     private const double WrittenAheadSeconds = 0.4;
@@ -27,7 +27,7 @@ internal sealed class QueueLimiter(TimeProvider time)
     /// <summary>A claim waits for one to two flushes, so the next one can be slower than the last two.</summary>
     private const double Margin = 1.5;
 
-    private const double MostAheadSeconds = 5;
+    private const double MaxAheadSeconds = 5;
 
     private readonly Lock _lock = new();
     private double _perSecond;
@@ -124,7 +124,7 @@ internal sealed class QueueLimiter(TimeProvider time)
         lock (_lock)
         {
             var usual = Math.Min(took.TotalSeconds, _lastClaimSeconds);
-            _aheadSeconds = usual < SlowClaimSeconds ? 0 : Math.Min(usual * Margin, MostAheadSeconds);
+            _aheadSeconds = usual < SlowClaimSeconds ? 0 : Math.Min(usual * Margin, MaxAheadSeconds);
             _lastClaimSeconds = took.TotalSeconds;
         }
     }
@@ -195,7 +195,7 @@ internal sealed class QueueLimiter(TimeProvider time)
         }
     }
 
-    private static double BurstOf(double perSecond) => perSecond < LeastForBursts ? 1 : 1 + (perSecond * BurstSeconds);
+    private static double BurstOf(double perSecond) => perSecond < MinForBursts ? 1 : 1 + (perSecond * BurstSeconds);
 
     /// <summary>Adds the tokens for the time that has passed since the last call.</summary>
     private void Accrue()

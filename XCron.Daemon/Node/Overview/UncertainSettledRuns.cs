@@ -14,7 +14,7 @@ namespace XCron.Daemon.Node.Overview;
 /// sent again, and that has failed. Nobody can dismiss these runs, so status shows them for a day.
 /// <see cref="RecentRuns"/> reports each ended run to it. Thread-safe.
 /// </summary>
-internal sealed class SettledInDoubt(ITaskReader tasks)
+internal sealed class UncertainSettledRuns(ITaskReader tasks)
 {
     private const long ShownMs = 86_400_000;
 

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Api.Operations.Requests;
 /// order/*/cancel looks like a pattern, but it has a task only if xcron recognizes the middle part of the name as an
 /// id. The filter <c>match</c> would select the other tasks too.
 /// </summary>
-internal static class FamilyReach
+internal static class FamilyWarnings
 {
     /// <summary>Returns a warning if the family would select more tasks as a pattern, and otherwise nothing.</summary>
     /// <param name="tasks">The tasks that the caller sees.</param>

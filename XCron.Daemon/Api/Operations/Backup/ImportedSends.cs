@@ -14,7 +14,7 @@ namespace XCron.Daemon.Api.Operations.Backup;
 /// Counts what the tasks of an import will send, for its response. A backup has tasks that were deleted since, such as
 /// the timeouts of orders that were paid, and the person who restores it must see that first.
 /// </summary>
-internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImportTarget target)
+internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IImportTarget target)
 {
     private const int MaxShown = 20;
 
@@ -92,12 +92,12 @@ internal sealed class ComingSends(StateAccess state, ApiSettings settings, IImpo
         var knownDueMs = task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs;
         var schedule = terms.Type == TaskType.Periodic ? _schedules.Find(terms, knownDueMs) : null;
         if (hasQueuedTime
-            && _planner.ServeQueued(new(), task, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
+            && _planner.PlanQueued(new(), task, terms, schedule, nowMs).Action == ClaimAction.StartQueued)
             return task.QueuedDueMs;
         if (task.NextDueMs == 0 || task.NextRunMs > nowMs)
             return 0;
 
-        var claim = _planner.Consume(new() { Action = ClaimAction.Start }, task, terms, schedule, nowMs);
+        var claim = _planner.PlanDue(new() { Action = ClaimAction.Start }, task, terms, schedule, nowMs);
         if (claim.Action == ClaimAction.Start)
             return claim.ScheduledMs;
 

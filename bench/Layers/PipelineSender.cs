@@ -15,7 +15,7 @@ namespace bench.Layers;
 /// The layers around a request: the daemon's firing on its real state. In place of a log, this applies each command at
 /// once, unless it belongs to a later layer.
 /// </summary>
-internal sealed class StationSender : ILayeredSender, IReplica, IFiringMetrics
+internal sealed class PipelineSender : ILayeredSender, IReplica, IFiringMetrics
 {
     private static readonly OwnerSession Self = new(new NodeId(1), 1);
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
@@ -27,7 +27,7 @@ internal sealed class StationSender : ILayeredSender, IReplica, IFiringMetrics
     private readonly FiringPipeline _station;
     private int _unrecorded;
 
-    public StationSender(Layer layer, int runs, string url)
+    public PipelineSender(Layer layer, int runs, string url)
     {
         (_layer, _unrecorded) = (layer, runs);
         var time = TimeProvider.System;

@@ -8,7 +8,7 @@ namespace XCron.Daemon.State.Tables;
 /// and the link must not close a cycle. The handlers of creates, updates and restores use it. A follower is "unlinked"
 /// while no task has the name that it follows.
 /// </summary>
-internal readonly struct Linking(ITaskLookup state)
+internal readonly struct LinkCheck(ITaskLookup state)
 {
     /// <summary>Finds the predecessor that a definition names. Returns a <see cref="ResultCode"/>.</summary>
     /// <param name="definition">A new definition.</param>
