@@ -57,6 +57,36 @@ internal sealed class LockedClusterTests : KeyedDaemons
 
     [Test]
     [Category("Release")]
+    public async Task A_running_cluster_gets_its_first_secret_without_a_restart()
+    {
+        var file = Path.GetTempFileName();
+        try
+        {
+            await Daemons.StartThreeAsync(
+                _ => ["--peer.shared_secret_file", file], prepare: static (daemon, _) => WithKey(daemon));
+
+            await File.WriteAllTextAsync(file, "a long random text");
+            foreach (var daemon in Daemons.All)
+                await UntilLogHasAsync(daemon, "Changed: [peer] shared_secret");
+
+            var id = await Daemons[0].CreateOneShotAsync(InAnHour, Receiver.Url);
+            foreach (var daemon in Daemons.All)
+                await daemon.AssertHasTasksAsync([id]);
+            var withoutSecret = WithKey(Daemons.Add("--peer.join", Daemons[0].Address));
+            withoutSecret.Start();
+            await UntilLogHasAsync(withoutSecret, "shared secret is different");
+        }
+        finally
+        {
+            File.Delete(file);
+        }
+
+        static Task UntilLogHasAsync(DaemonProcess daemon, string text) => Eventually.HoldsAsync(
+            () => Task.FromResult(daemon.Output.Contains(text, StringComparison.Ordinal)), () => daemon.Output);
+    }
+
+    [Test]
+    [Category("Release")]
     public async Task A_refused_node_joins_when_the_rotation_has_reached_the_leader()
     {
         var file = Path.Combine(Daemons.Add().Directory, "keys.toml");
