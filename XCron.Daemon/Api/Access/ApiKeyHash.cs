@@ -20,6 +20,8 @@ internal sealed partial record ApiKeyHash
     private const int RandomBytes = 32;
 
     private readonly byte[] _bytes;
+
+    // Empty if the configuration gives no label.
     private readonly string _label;
 
     private ApiKeyHash(ApiRole role, string label, string hex, NamePrefix? prefix)
@@ -60,7 +62,8 @@ internal sealed partial record ApiKeyHash
         hash = null;
         NamePrefix? prefix = null;
         var parts = Entry().Match(text).Groups;
-        if (!parts[0].Success || (parts["prefix"].Success && !NamePrefix.TryParse(parts["prefix"].Value, out prefix)))
+        var isMatch = parts[0].Success;
+        if (!isMatch || (parts["prefix"].Success && !NamePrefix.TryParse(parts["prefix"].Value, out prefix)))
             return false;
         var role = Enum.Parse<ApiRole>(parts["role"].Value, ignoreCase: true);
         hash = new ApiKeyHash(role, parts["label"].Value, parts["hex"].Value.ToLowerInvariant(), prefix);

@@ -28,6 +28,8 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
 
     // Guarded by the gate.
     private Task _fetch = Task.CompletedTask;
+
+    // When the last fetch began, and when a demand last caused one. Null for never.
     private long? _fetchedAt;
     private long? _demandedAt;
 
@@ -44,7 +46,7 @@ internal sealed class IssuerKeys(string issuer, HttpClient http, TimeProvider ti
     /// <summary>Why the last fetch has failed, or null.</summary>
     public string? Failure => _failure;
 
-    /// <summary>Fetches if what is known is old. It never fails.</summary>
+    /// <summary>Fetches again 5 minutes after the last fetch, or 30 s after a failed one. It never fails.</summary>
     public Task KeepFreshAsync()
     {
         lock (_gate)

@@ -37,11 +37,13 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
         if (!Algorithms.Contains(token.Alg))
             return (null, NodeRefusals.WrongAlgorithm(string.Join(", ", Algorithms)));
 
-        // The library checks this too. Here it saves a fetch.
+        // The library checks this too. But the token of another issuer has an unknown key, and would cause a fetch.
         if (token.Issuer != options.Issuer)
             return (null, NodeRefusals.WrongIssuer(options.Issuer));
 
         var result = await ValidateAsync(token);
+
+        // The issuer may have begun to sign with a key that this node has not fetched yet.
         if (!result.IsValid && !HasKeyOf(token))
         {
             await keys.DemandAsync();
@@ -84,7 +86,10 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
         return [.. from one in values where one.ValueKind == JsonValueKind.String select one.GetString()];
     }
 
-    /// <summary>Such a token can have the signature and the audience of an access token, and live for longer.</summary>
+    /// <summary>
+    /// Whether a kind such as "refresh-token" or "logout+jwt" says that the token is no access token. Such a token can
+    /// have the signature and the audience of an access token, and live for longer.
+    /// </summary>
     private static bool IsForOtherUse(string kind) =>
         kind.ToLowerInvariant().Split('-', '_', '+')[0] is "refresh" or "offline" or "logout";
 
@@ -123,6 +128,8 @@ internal sealed class TokenCheck(OidcOptions options, IssuerKeys keys, TimeProvi
         var claims = JsonElement.Parse(Base64Url.DecodeFromChars(token.EncodedPayload));
         if (KindClaims.SelectMany(claim => TextsOf(claims, claim)).Append(token.Typ).Any(IsForOtherUse))
             return (null, NodeRefusals.NoAccessToken);
+
+        // The token must have exactly one subject, which is not empty.
         if (TextsOf(claims, "sub") is not [[_, ..] subject])
             return (null, NodeRefusals.NoSubject);
         var name = (options.NameClaim.Length > 0 ? [options.NameClaim] : UsualNames)

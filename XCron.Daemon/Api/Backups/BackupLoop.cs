@@ -82,13 +82,13 @@ internal sealed class BackupLoop(
             // This wait applies if the attempt fails before it has set another wait.
             SetNextAttempt(RetryAfter < options.Every ? RetryAfter : options.Every, _time.GetTimestamp());
             var before = _figures;
-            var isProven = false;
+            var hasShownThatBackupsWork = false;
             _attempt = BackupThread.RunAsync(async () =>
             {
-                isProven = await AttemptAsync(nextWait, deadline);
+                hasShownThatBackupsWork = await AttemptAsync(nextWait, deadline);
             });
             await _attempt.WaitAsync(deadline.Token);
-            var figures = isProven ? new BackupFigures { Works = true } : before;
+            var figures = hasShownThatBackupsWork ? new BackupFigures { Works = true } : before;
             _figures = figures with { Newest = _series!.Newest?.Time };
         }
         catch (Exception error) when (!stopping.IsCancellationRequested)
@@ -99,8 +99,8 @@ internal sealed class BackupLoop(
 
     /// <summary>Lists the store, and writes a backup unless the last process has written a recent backup.</summary>
     /// <returns>
-    /// Whether the attempt has shown that backups work. If it has only listed the store, that counts only after a
-    /// failure, because no attempt had got beyond the listing.
+    /// Whether the attempt has shown that backups work. Usually, a mere listing does not show that. But if earlier
+    /// attempts have failed before the first listing succeeded, that listing shows that their cause is gone.
     /// </returns>
     private async Task<bool> AttemptAsync(TimeSpan nextWait, BackupDeadline deadline)
     {

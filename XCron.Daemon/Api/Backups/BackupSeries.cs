@@ -21,7 +21,10 @@ internal sealed class BackupSeries(IBackupStore store, string prefix, ILogger lo
     private List<BackupName> _names = [];
     private bool _mayHaveUnfinished = true;
 
-    /// <summary>The lost clusters whose tasks this cluster lacks. The first line of each backup names them.</summary>
+    /// <summary>
+    /// Earlier clusters that were lost, and whose tasks nobody has restored here. The first line of each backup names
+    /// them, so that a restore of that backup does not count as bringing their tasks back.
+    /// </summary>
     public Func<IEnumerable<LostBackup>> Lost { get; init; } = static () => [];
 
     /// <summary>As of the last listing or write.</summary>

@@ -19,7 +19,8 @@ internal sealed class BackupThread(BlockingCollection<Action> steps) : Synchroni
 
     private static Task Run(Func<Task> work)
     {
-        // At most one step waits. The queue is not disposed, because the thread that added the last may still use it.
+        // A step is the code after an await, which Post hands to this thread. At most one step waits. The queue is not
+        // disposed, because the thread that has added the last step may still be inside Add.
         var steps = new BlockingCollection<Action>();
         SetSynchronizationContext(new BackupThread(steps));
         var task = RunHereAsync();
@@ -31,6 +32,7 @@ internal sealed class BackupThread(BlockingCollection<Action> steps) : Synchroni
 
         return task;
 
+        // Being async, this puts even an immediate exception of the work into the task.
         async Task RunHereAsync() => await work();
     }
 }

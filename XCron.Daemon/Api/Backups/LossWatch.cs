@@ -49,7 +49,10 @@ internal sealed class LossWatch(
         }
     }
 
-    /// <summary>The newest backup of each lost cluster, oldest first. Any thread can ask.</summary>
+    /// <summary>
+    /// The newest backup of each lost cluster, oldest first. Another cluster counts as lost if its backups ended before
+    /// this cluster began, and nobody has restored its tasks or accepted the loss. Any thread can ask.
+    /// </summary>
     public LostBackup[] Lost =>
     [
         .. from other in _others ?? Reported
@@ -64,7 +67,8 @@ internal sealed class LossWatch(
         {
             var start = tasks.Start;
             var beganMs = start.BeganMs;
-            if (beganMs == 0 || start.IsRestored)
+            var isBeginningUnknown = beganMs == 0;
+            if (isBeginningUnknown || start.IsRestored)
                 return false;
             return time.GetUtcNow().ToUnixTimeMilliseconds() - beganMs < YoungFor.TotalMilliseconds;
         }
@@ -77,7 +81,8 @@ internal sealed class LossWatch(
     private LostBackup[] Reported =>
     [
         .. tasks.OpenIncidents.FindingsOf(FindingKinds.DataLost)
-            .Select(static found => new LostBackup(found.Name!, found.Detail!, found.Until!.Value)),
+            .Select(static found => new LostBackup(
+                Cluster: found.Name!, Location: found.Detail!, Time: found.Until!.Value)),
     ];
 
     /// <summary>Call this about once a second, from one thread at a time.</summary>

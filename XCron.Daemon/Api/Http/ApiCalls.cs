@@ -546,7 +546,7 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
 {
     /// <summary>
     /// Whether a key with a prefix can make the call, on a state with a <see cref="PrefixGuard"/>. If not, the
-    /// call counts as one about the whole cluster, and such a key gets 1061.
+    /// call counts as one about the whole cluster, and such a key is refused as not allowed.
     /// </summary>
     public bool ServesPrefix { get; init; }
 
@@ -557,6 +557,10 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
 
     public FieldTable Query => Binding.Query;
 
+    /// <summary>
+    /// The fields of the body, or null. A call that is journaled also has the field note there, unless its body
+    /// consists of lines.
+    /// </summary>
     public FieldTable? Body => field ??= IsJournaled && !TakesLines ? ChangeNote.AddTo(Binding.Body!) : Binding.Body;
 
     /// <summary>Whether the call changes nothing, although it is a POST that needs a key.</summary>
@@ -565,12 +569,16 @@ internal sealed record ApiCall(string Path, ApiRole Role, string Summary)
     /// <summary>Whether its commands have an author, and its request can have a note.</summary>
     public bool IsJournaled => Method == HttpMethods.Post && Role >= ApiRole.Operate && !ChangesNoTask;
 
-    /// <summary>Whether it selects many tasks at once. The journal then counts one-time tasks too.</summary>
+    /// <summary>
+    /// Whether it selects many tasks at once. The journal usually ignores one-time tasks, but it counts those of such a
+    /// call.
+    /// </summary>
     public bool IsBulk { get; init; }
 
+    /// <summary>The record of the data in a successful response. Null if the response has another format.</summary>
     public Type? Data => Binding.Data;
 
-    /// <summary>Whether the body has one such object per line, without a limit for the whole body.</summary>
+    /// <summary>Whether the body has an object with these fields on each line, and no limit for its size.</summary>
     public bool TakesLines { get; init; }
 
     /// <summary>The fields of a line, if the response has one object per line.</summary>

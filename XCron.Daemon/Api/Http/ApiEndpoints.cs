@@ -41,6 +41,8 @@ internal sealed class ApiEndpoints
         ArgumentNullException.ThrowIfNull(parts);
         _authors = new Authors(parts.State, parts.Keys, parts.Budget);
         _requestIds = new RequestIds(parts.State.Time);
+
+        // All operations now propose through Authors, which adds the caller to each command.
         parts = parts with { State = parts.State with { Replica = _authors } };
         _parts = parts;
         _stats = new StatsOperation(parts.State, parts.Settings, parts.Runs, parts.Cluster, parts.Rates);
@@ -80,6 +82,8 @@ internal sealed class ApiEndpoints
         try
         {
             await _parts.Keys.PrepareAsync(request, route?.Call.Role ?? ApiRole.None);
+
+            // A node that is starting does not know its cluster yet. The barrier waits until it has read its log.
             if (ExpectedCluster.IsTooEarly(request, _parts.Cluster))
                 await _parts.State.Replica.ReadBarrierAsync(context.RequestAborted);
             if (route is null)
@@ -104,6 +108,8 @@ internal sealed class ApiEndpoints
         {
             await ResponseWriter.ErrorAsync(context, requestId, error);
         }
+
+        // A GET has changed nothing, so the client can safely repeat it.
         catch (OutOfMemoryException) when (HttpMethods.IsGet(request.Method) && !context.Response.HasStarted)
         {
             context.Response.Clear();
@@ -208,7 +214,8 @@ internal sealed class ApiEndpoints
         if (route.Refusal is not null)
             return route.Refusal;
 
-        // The calls that can fail for lack of a leader are the calls that need the cluster.
+        // An empty node that may belong to another cluster refuses all calls that need the cluster. These are the calls
+        // that declare the code NoLeader.
         return _parts.RefuseAll() is { } refusal && route.Call.Codes.Contains(ApiCode.NoLeader) ? refusal : null;
     }
 

@@ -19,7 +19,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
 {
     public const string KeyHeader = "X-Api-Key";
     private const string Bearer = "Bearer ";
-    private const int MaxRemembered = 255;
+    private const int MaxRemovedKeys = 255;
     private const int MaxStackBytes = 512;
 
     private static readonly ApiError NoneFits = new(ApiCode.NoKey, NodeRefusals.NoKey);
@@ -60,7 +60,7 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
         if (old.Valid.SequenceEqual(keys) && old.SignIn == newSignIn)
             return;
         var removed = old.Valid.Concat(old.Removed).ExceptBy(keys.Select(static key => key.Hex), static key => key.Hex);
-        _replaced = new KeySet([.. keys], [.. removed.Take(MaxRemembered)], newSignIn);
+        _replaced = new KeySet([.. keys], [.. removed.Take(MaxRemovedKeys)], newSignIn);
         Replaced?.Invoke();
     }
 
@@ -132,7 +132,9 @@ internal sealed class ApiKeys(IReadOnlyList<ApiKeyHash> hashes, bool isOpenToAll
             new CheckedToken(token is null ? null : RoleRule.IdentityOf(token, current.Roles), fault));
     }
 
-    /// <summary>A signed JWT has three parts.</summary>
+    /// <summary>
+    /// The value of the first header that looks like a signed JWT, which has two dots. Null if none does.
+    /// </summary>
     private static string? TokenOf(IHeaderDictionary headers) =>
         Array.Find<string?>([BearerOf(headers), headers[KeyHeader]], static text => text.AsSpan().Count('.') == 2);
 

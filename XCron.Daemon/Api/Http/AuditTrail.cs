@@ -18,28 +18,29 @@ internal sealed class AuditTrail(ApiKeys keys, ILogger logger)
 
     public async ValueTask HandleAsync(HttpContext context, Guid requestId, ApiCall call, IApiEndpoint endpoint)
     {
-        var sent = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
+        // The endpoint writes into a buffer, so that its response can be logged before the client gets it.
+        var toClient = context.Features.GetRequiredFeature<IHttpResponseBodyFeature>();
         using var answer = new MemoryStream();
-        var kept = new StreamResponseBodyFeature(answer);
-        context.Features.Set<IHttpResponseBodyFeature>(kept);
+        var toBuffer = new StreamResponseBodyFeature(answer);
+        context.Features.Set<IHttpResponseBodyFeature>(toBuffer);
         var notes = new AuditNotes();
         context.Features.Set(notes);
         try
         {
             await RespondAsync(context, requestId, endpoint);
-            await kept.CompleteAsync();
+            await toBuffer.CompleteAsync();
         }
         finally
         {
-            // If there is no response, the client has left, and the change may have been made.
-            context.Features.Set(sent);
+            // The call is logged even without a response. The client may have left after the change was made.
+            context.Features.Set(toClient);
             var response = AuditFields.Of(call).Pick(answer.GetBuffer().AsMemory(0, (int)answer.Length));
             logger.Changed(
                 call.Path, CallerOf(context), context.Connection.RemoteIpAddress, requestId,
                 response + notes);
         }
 
-        await sent.Writer.WriteAsync(answer.GetBuffer().AsMemory(0, (int)answer.Length), context.RequestAborted);
+        await toClient.Writer.WriteAsync(answer.GetBuffer().AsMemory(0, (int)answer.Length), context.RequestAborted);
     }
 
     /// <summary>Call this before the first byte, because a download that breaks off has shown secrets too.</summary>

@@ -34,6 +34,8 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     {
         var address = context.Connection.RemoteIpAddress;
         var caller = keys.Find(context.Request);
+
+        // A token has a verified name. Only other callers can name a user in a header.
         var user = caller?.Token is null ? context.Request.Headers[ApiLimits.UserHeader].ToString() : "";
         AuditTrail.NotesOf(context)?.Note = note;
         var author = new Author
@@ -51,6 +53,7 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
 
     public ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command)
     {
+        // The state stores no author for the create of a one-time task, unless the task is paused.
         if (_current.Value is not { } author
             || (CreateCommand.Is(command.Span) && !new CreateCommand(command.Span).NeedsAuthor()))
             return state.Replica.ProposeAsync(command);
@@ -62,7 +65,10 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     public ValueTask<bool> ReadBarrierAsync(CancellationToken cancellationToken) =>
         state.Replica.ReadBarrierAsync(cancellationToken);
 
-    /// <summary>No label has a space, so nobody can pass for a key, a person or xcron itself.</summary>
+    /// <summary>
+    /// The name of the caller in the journal and in a pause. No label has a space, so a key cannot pass for the person
+    /// "user alice". xcron signs its own pauses with certain words, and a key with such a label gets "key " before it.
+    /// </summary>
     private static string? NameOf(Identity? caller) => caller switch
     {
         { Token.Name: var name } => Shorten($"user {name}"),
@@ -87,7 +93,8 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     /// <summary>Older releases know no author. A note must not be lost, so its call fails until the upgrade.</summary>
     private async ValueTask<ProposeOutcome> ProposeBeforeUpgradeAsync(ReadOnlyMemory<byte> command, Author author)
     {
-        // This node may only be behind, as after a restart. Its change would then be missing from the journal.
+        // The cluster may have the journal already, and this node may only be behind, as after a restart. So it catches
+        // up first. Otherwise the change would go without an author, and be missing from the journal.
         if (!await state.Replica.ReadBarrierAsync(CancellationToken.None))
             return new ProposeOutcome.Rejected(RejectReason.NoLeader);
         return await (!state.Tasks.Version.Has(Rule.Journal) && author.Note.Length == 0
@@ -99,6 +106,8 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     {
         if (author is not { Note: "", User: "" } && !HasRoomForNotes(command.Span, author))
             author = new Author(author) { IsMemoryShort = true };
+
+        // Protobuf reads two messages in a row as one, so this sets the author without decoding the command.
         byte[] authored = [.. command.Span, .. new TaskCommand { Author = author }.ToByteArray()];
         return state.Replica.ProposeAsync(authored);
     }
@@ -109,11 +118,12 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
     /// </summary>
     private bool HasRoomForNotes(ReadOnlySpan<byte> command, Author author)
     {
-        var notes = MayPause(TaskCommand.Parser.ParseFrom(command));
-        var moreBytes = notes > 1 ? ((long)notes * author.CalculateSize()) + (budget.MaxTaskBytes() / 5) : 0;
+        var tasks = CountMayBePaused(TaskCommand.Parser.ParseFrom(command));
+        var moreBytes = tasks > 1 ? ((long)tasks * author.CalculateSize()) + (budget.MaxTaskBytes() / 5) : 0;
         return budget.RefuseGrowth(moreBytes) is null;
 
-        static int MayPause(TaskCommand one) =>
-            one.Batch?.Steps.Sum(MayPause) ?? one.Create?.Tasks.Count ?? (one.Pause is null ? 0 : 1);
+        // A create can make its tasks paused, so each of them counts.
+        static int CountMayBePaused(TaskCommand one) =>
+            one.Batch?.Steps.Sum(CountMayBePaused) ?? one.Create?.Tasks.Count ?? (one.Pause is null ? 0 : 1);
     }
 }

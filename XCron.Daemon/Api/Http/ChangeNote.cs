@@ -42,6 +42,8 @@ internal static class ChangeNote
         if (Find(body.Span, out var notJson) is not { } member || notJson is not null)
             return notJson;
         var box = new StrongBox<string>("");
+
+        // The member is read as a document of its own: {"note": "..."}.
         var error = Reader.ReadDocument((byte[])[(byte)'{', .. body.Span[member], (byte)'}'], box);
 
         // Blank out the note and one comma: the comma after the note, or else the comma before it.
@@ -49,13 +51,16 @@ internal static class ChangeNote
         var start = member.Start.Value;
         var end = member.End.Value;
         var next = end + rest.AsSpan(end).IndexOfAnyExcept(" \t\r\n"u8);
-        if (next >= end && rest[next] == ',')
+        var isCommaNext = next >= end && rest[next] == ',';
+        if (isCommaNext)
             end = next + 1;
         else if (rest.AsSpan(0, start).LastIndexOf((byte)',') is >= 0 and var comma)
             start = comma;
         rest.AsSpan(start..end).Fill((byte)' ');
         body = rest;
         note = box.Value!;
+
+        // If the rest still has a note, the field was given twice.
         return error ?? (Find(rest, out _) is null ? null : Reader.Fields.Duplicate(0));
     }
 

@@ -7,8 +7,8 @@ using XCron.Daemon.Text;
 namespace XCron.Daemon.Api.Http;
 
 /// <summary>
-/// Writes a response for a reader of Chinese. A field whose name ends in error_text gets the translation of the stored
-/// error beside it, so no operation has to know the language for that.
+/// Writes a response for a reader of Chinese. Errors are stored in English. If a response has the fields error and
+/// error_text, this fills error_text with the translation of error. So no operation has to know the language for that.
 /// </summary>
 internal static class ChineseJson
 {

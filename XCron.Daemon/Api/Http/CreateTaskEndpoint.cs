@@ -50,6 +50,8 @@ internal sealed class CreateTaskEndpoint(
         }
 
         var audit = isAudited && !isDryRun ? AuditTrail.NotesOf(context) : null;
+
+        // A failure concerns the whole batch. Otherwise there is one outcome, because the batch has one task.
         var (outcomes, failure) = await (isDryRun ? _dryRun : _flow).RunAsync(batch, audit, CancellationToken.None);
         if ((failure ?? outcomes![0].Error) is { } refusal)
             return refusal;

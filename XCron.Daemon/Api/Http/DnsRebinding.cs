@@ -31,8 +31,9 @@ internal static class DnsRebinding
     }
 
     /// <summary>
-    /// Over plain HTTP, a GET to the page's own site has neither Origin nor Sec-Fetch-Site. Firefox lets a page replace
-    /// the User-Agent, but always sends Priority. Sec-Fetch-Mode proves nothing, because Node.js sends it too.
+    /// No single header shows every browser. Over plain HTTP, a GET to the page's own site has neither Origin nor
+    /// Sec-Fetch-Site, so the User-Agent counts too. Firefox lets a page replace the User-Agent, but always sends
+    /// Priority. Sec-Fetch-Mode is not used, because Node.js sends it too.
     /// </summary>
     private static bool IsBrowser(IHeaderDictionary headers) =>
         headers.Origin.Count > 0 || headers.ContainsKey("Sec-Fetch-Site") || headers.ContainsKey("Priority")

@@ -56,17 +56,17 @@ internal sealed class EventFeed(
     private readonly List<Reader> _readers = [];
     private Dictionary<TaskId, TaskRecord?> _tasks = [];
     private Queue<(TaskRecord Before, FinishedRun Run)> _ended = [];
-    private HashSet<(TaskId Task, NamePrefix Prefix)> _left = [];
+    private HashSet<(TaskId Task, NamePrefix Prefix)> _releasedNames = [];
     private long _gatheredBytes;
     private bool _hasNewReader;
     private Task _turning = Task.CompletedTask;
     private bool _isStopped;
 
-    // Written under the lock, and read by the applier without it. A change that is missed this way is not expected by
-    // any reader yet.
-    private volatile bool _isWatched;
+    // Written under the lock, and read by the applier without it. The applier can thus miss a change while the first
+    // stream is being opened. That does no harm, because the stream has not begun yet.
+    private volatile bool _hasReaders;
 
-    // The distinct prefixes of the readers. Written and read like _isWatched.
+    // The distinct prefixes of the readers. Written and read like _hasReaders.
     private volatile NamePrefix[] _prefixes = [];
 
     public TimeProvider Time => state.Time;
@@ -88,9 +88,9 @@ internal sealed class EventFeed(
             _readers.Add(reader);
             NotePrefixes();
             _hasNewReader = true;
-            if (!_isWatched)
+            if (!_hasReaders)
                 _turning = TurnAsync(_turning);
-            _isWatched = true;
+            _hasReaders = true;
             return reader.Messages.Reader;
         }
     }
@@ -101,7 +101,7 @@ internal sealed class EventFeed(
         {
             _readers.RemoveAll(known => known.Messages.Reader == reader);
             NotePrefixes();
-            _isWatched = _readers.Count > 0;
+            _hasReaders = _readers.Count > 0;
         }
     }
 
@@ -119,7 +119,7 @@ internal sealed class EventFeed(
 
     public void TaskChanged(TaskId id, TaskRecord? record)
     {
-        if (!_isWatched)
+        if (!_hasReaders)
             return;
         lock (_lock)
         {
@@ -130,21 +130,21 @@ internal sealed class EventFeed(
 
     public void NameReleased(TaskId id, ReadOnlySpan<byte> name)
     {
-        if (!_isWatched || _prefixes.Length == 0)
+        if (!_hasReaders || _prefixes.Length == 0)
             return;
         lock (_lock)
         {
             foreach (var prefix in _prefixes)
             {
                 if (prefix.Covers(name) && (_tasks.Count < MaxGathered || _tasks.ContainsKey(id)))
-                    _left.Add((id, prefix));
+                    _releasedNames.Add((id, prefix));
             }
         }
     }
 
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
-        if (!_isWatched)
+        if (!_hasReaders)
             return;
         lock (_lock)
         {
@@ -174,11 +174,13 @@ internal sealed class EventFeed(
         return _gatheredBytes <= MaxGatheredBytes;
     }
 
-    /// <summary>Runs as long as there are readers.</summary>
-    private async Task TurnAsync(Task before)
+    /// <summary>
+    /// Runs as long as there are readers. It first waits until the loop of earlier readers has ended.
+    /// </summary>
+    private async Task TurnAsync(Task earlierLoop)
     {
-        // Continue without the lock of the caller that opens the first stream.
-        await before.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        // The caller holds the lock, so the loop must not continue on its stack.
+        await earlierLoop.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         try
         {
             var lastSummary = "";
@@ -195,7 +197,8 @@ internal sealed class EventFeed(
                     Write(common, "cluster", ClusterOperation.ResponseOf(cluster));
                 }
 
-                // This also shows that the stream is alive.
+                // Once a second, each reader gets an event that shows that the stream is alive. It is stats, or alive
+                // for a key with a prefix, which may not see the stats.
                 if (turn % 2 == 0)
                     Write(common, "stats", readStats());
                 SendEach(changes, common.WrittenSpan, turn % 2 == 0 ? Alive : []);
@@ -217,10 +220,10 @@ internal sealed class EventFeed(
             if (_isStopped || _readers.Count == 0)
                 return null;
             var isCut = _gatheredBytes > MaxGatheredBytes || Math.Max(_ended.Count, _tasks.Count) == MaxGathered;
-            var changes = new Changes(_tasks, _ended, _left, [.. _readers], _hasNewReader, isCut);
+            var changes = new Changes(_tasks, _ended, _releasedNames, [.. _readers], _hasNewReader, isCut);
             _tasks = [];
             _ended = [];
-            _left = [];
+            _releasedNames = [];
             _gatheredBytes = 0;
             _hasNewReader = false;
             return changes;
@@ -330,21 +333,25 @@ internal sealed class EventFeed(
     }
 
     /// <summary>
-    /// What one turn has collected. A null in Tasks is a deleted task. Left has the tasks that have given up a name
-    /// under a reader's prefix. IsCut means that a limit was reached, so changes may be missing.
+    /// What one turn has collected. A null in Tasks is a deleted task. ReleasedNames has the tasks that had a name
+    /// under a reader's prefix, and were deleted or renamed. IsCut means that a limit was reached, so changes may be
+    /// missing.
     /// </summary>
     private sealed record Changes(
         Dictionary<TaskId, TaskRecord?> Tasks,
         Queue<(TaskRecord Before, FinishedRun Run)> Ended,
-        HashSet<(TaskId Task, NamePrefix Prefix)> Left,
+        HashSet<(TaskId Task, NamePrefix Prefix)> ReleasedNames,
         Reader[] Readers,
         bool HasNewReader,
         bool IsCut)
     {
-        /// <summary>The changes that a key with a prefix sees. A task that has left the prefix is deleted.</summary>
+        /// <summary>
+        /// The changes that a key with a prefix sees. If "shop/pay" is renamed to "bank/pay", a key for "shop/" sees a
+        /// deleted task.
+        /// </summary>
         public Changes Within(NamePrefix prefix) => this with
         {
-            Tasks = Tasks.Where(task => prefix.Covers(task.Value) || Left.Contains((task.Key, prefix)))
+            Tasks = Tasks.Where(task => prefix.Covers(task.Value) || ReleasedNames.Contains((task.Key, prefix)))
                 .ToDictionary(static task => task.Key, task => prefix.Covers(task.Value) ? task.Value : null),
             Ended = new(Ended.Where(ended => prefix.Covers(ended.Before))),
         };

@@ -11,6 +11,7 @@ internal static class ExpectedCluster
 {
     public const string Header = "X-Xcron-Cluster";
 
+    /// <summary>A client that knows no cluster yet sends this, and learns the id from the response.</summary>
     private const string Any = "any";
 
     private static readonly ApiError Other = new(

@@ -58,6 +58,8 @@ internal sealed class ImportEndpoint(
         var isPaused = query[Paused] == "true";
         if (!ChangeNote.Fits(note))
             return query.Refuse(ChangeNote.Field.Name, note);
+
+        // Who has paused a task, and a note, can be stored only since the version that brought the journal.
         if (isPaused || note.Length > 0)
         {
             var parameter = isPaused ? Paused : ChangeNote.Field.Name;
@@ -73,7 +75,8 @@ internal sealed class ImportEndpoint(
         if (!await state.Replica.ReadBarrierAsync(context.RequestAborted))
             return WriteOutcome.NoMajority;
 
-        // The journal has the user and the note. A million tasks do not each need them.
+        // The user and the note go only into the journal. The pause has neither, because each of a million tasks would
+        // store a copy.
         var author = authors.Begin(context, note, isBulk: true);
         var pause = new PauseMessage { By = TaskWords.PausedByRestore, TimeMs = author.TimeMs };
         var options = new ImportOptions(pause, isPaused, replaces) { IsPart = query[Part] == "true" };

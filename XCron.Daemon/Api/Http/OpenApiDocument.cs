@@ -292,7 +292,10 @@ internal sealed class OpenApiEndpoint(string version, bool isExact) : IStreamEnd
         return null;
     }
 
-    /// <summary>The document with the prefix of a reverse proxy as the URL of its server.</summary>
+    /// <summary>
+    /// The parts of the document for a request. Behind a reverse proxy, the prefix of the path replaces the "/" that is
+    /// the URL of the server.
+    /// </summary>
     private ReadOnlyMemory<byte>[] Under(PathString prefix)
     {
         var document = _document.Value;

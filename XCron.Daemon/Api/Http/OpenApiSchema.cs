@@ -62,7 +62,7 @@ internal sealed class OpenApiSchema(bool isExact)
 
     private void WriteFields(Utf8JsonWriter json, FieldTable table)
     {
-        if (table.Fields.Any(static field => field.Expected.English.Length > 0))
+        if (table.Fields.Any(IsOfRequest))
             json.WriteBoolean("additionalProperties"u8, false);
         if (table.Fields.Any(static field => field.IsRequired))
         {
@@ -123,12 +123,16 @@ internal sealed class OpenApiSchema(bool isExact)
         json.WriteEndObject();
     }
 
-    /// <summary>
-    /// Only the fields of requests have an expected text. Responses get no limits, so that a generated client can read
-    /// later versions.
-    /// </summary>
-    private bool IsExact(Field field) => isExact && field.Expected.English.Length > 0;
+    /// <summary>Responses get no limits, so that a generated client can read later versions.</summary>
+    private bool IsExact(Field field) => isExact && IsOfRequest(field);
 
+    /// <summary>Only the fields of requests have a text that says which values are expected.</summary>
+    private static bool IsOfRequest(Field field) => field.Expected.English.Length > 0;
+
+    /// <summary>
+    /// Writes the type and the limits. In the exact document, a field with two types gets oneOf. For example, a
+    /// duration is a number or a text.
+    /// </summary>
     private void WriteForms(Utf8JsonWriter json, Field field)
     {
         if (!IsExact(field) || TypesOf(field) is not [_, _] types)
@@ -143,6 +147,8 @@ internal sealed class OpenApiSchema(bool isExact)
         foreach (var type in types)
         {
             json.WriteStartObject();
+
+            // A value must match exactly one form of oneOf, so only the first form allows null.
             WriteType(json, field with { Type = type, IsNullable = field.IsNullable && type == types[0] });
             WriteLimits(json, type, field);
             json.WriteEndObject();
@@ -184,7 +190,10 @@ internal sealed class OpenApiSchema(bool isExact)
     private static bool IsName(Field field) => field.Expected == Names.Expected
         || field.Expected == FieldRefusals.QueueName || field.Expected == FieldRefusals.CalendarName;
 
-    /// <summary>Names and ids are only texts here, because a number in JavaScript loses digits.</summary>
+    /// <summary>
+    /// The JSON types that a request can give. Names and ids can be sent as numbers too, but are listed only as texts,
+    /// because a long number loses digits in JavaScript.
+    /// </summary>
     private static FieldType[] TypesOf(Field field) => field switch
     {
         { Type: FieldType.ObjectOrArray } => [FieldType.Object, FieldType.Array],

@@ -38,7 +38,7 @@ internal static class QueryParameters
         return null;
     }
 
-    /// <summary>For a call without query parameters.</summary>
+    /// <summary>For a call without query parameters. A bare "?" is accepted.</summary>
     public static ApiError? ReadNone(QueryString query) => query.HasValue && query.Value.Length > 1
         ? ApiError.BadRequest("this call takes no query parameters; put the fields into the JSON body")
         : null;

@@ -8,7 +8,8 @@ namespace XCron.Daemon.Api.Http;
 /// </summary>
 internal sealed class RefusedKeyLog(ILogger logger, TimeProvider time)
 {
-    // Separate, so that strangers who guess keys cannot hide a forgotten client.
+    // Each throttle tracks a limited number of senders. With only one, strangers who guess keys could fill it, and hide
+    // a forgotten client that still sends a removed key.
     private readonly LogThrottle _unknown = new(time);
     private readonly LogThrottle _removed = new(time);
 

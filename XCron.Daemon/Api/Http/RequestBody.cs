@@ -14,6 +14,8 @@ internal readonly struct RequestBody : IDisposable
     private readonly PipeReader? _reader;
     private readonly SequencePosition _end;
     private readonly byte[]? _rented;
+
+    // The bytes that this body has reserved in ClientMemory.
     private readonly long _heldBytes;
 
     private RequestBody(ApiError error) => Error = error;
@@ -58,6 +60,9 @@ internal readonly struct RequestBody : IDisposable
                 return ReadOnAsync(request, maxBytes);
             if (read.IsCompleted && read.Buffer.Length <= maxBytes)
                 return ValueTask.FromResult(new RequestBody(reader, read.Buffer).Decoded(request, maxBytes));
+
+            // Nothing is consumed, so ReadOnAsync sees these bytes again. Bytes that are marked as examined make its
+            // read wait for more. A body that is too large already is not marked, so that it is refused at once.
             reader.AdvanceTo(read.Buffer.Start, read.Buffer.Length > maxBytes ? read.Buffer.Start : read.Buffer.End);
         }
         catch (IOException exception) when (BrokenBody.IsInvalidHttp(exception))
@@ -130,6 +135,8 @@ internal readonly struct RequestBody : IDisposable
             return this;
         var json = Json.ToArray();
         var heldBytes = _heldBytes;
+
+        // Dispose releases the reservation of this body, so the copy gets one of its own first.
         ClientMemory.Hold(heldBytes);
         Dispose();
         var error = BodyDecoding.Decode(ref json, request.Headers.ContentEncoding.ToString(), maxBytes, ref heldBytes);

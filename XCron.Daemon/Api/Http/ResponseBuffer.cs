@@ -13,47 +13,50 @@ internal sealed class ResponseBuffer(bool mayRefuse) : IBufferWriter<byte>, IDis
     private const int FirstPartBytes = 4096;
     private const int LargestStepBytes = 512 * 1024;
 
-    private readonly List<ReadOnlyMemory<byte>> _full = [];
+    private readonly List<ReadOnlyMemory<byte>> _fullParts = [];
     private readonly byte[] _first = ArrayPool<byte>.Shared.Rent(FirstPartBytes);
+
+    // The part that is being written. Null as long as that is the first part.
     private byte[]? _latest;
-    private int _size = FirstPartBytes;
-    private int _written;
-    private int _held;
+    private int _totalBytes = FirstPartBytes;
+    private int _writtenInPart;
+    private int _heldBytes;
 
     private byte[] Bytes => _latest ?? _first;
 
     /// <summary>The parts are valid until this buffer is disposed.</summary>
-    public ReadOnlyMemory<byte>[] ToParts() => [.. _full, Bytes.AsMemory(0, _written)];
+    public ReadOnlyMemory<byte>[] ToParts() => [.. _fullParts, Bytes.AsMemory(0, _writtenInPart)];
 
-    public void Advance(int count) => _written += count;
+    public void Advance(int count) => _writtenInPart += count;
 
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
     public Memory<byte> GetMemory(int sizeHint = 0)
     {
-        if (_written + Math.Max(1, sizeHint) > Bytes.Length)
-            AddPart(sizeHint + Math.Min(_size, LargestStepBytes));
-        return Bytes.AsMemory(_written);
+        // A new part is about as large as all earlier parts together, up to LargestStepBytes.
+        if (_writtenInPart + Math.Max(1, sizeHint) > Bytes.Length)
+            AddPart(sizeHint + Math.Min(_totalBytes, LargestStepBytes));
+        return Bytes.AsMemory(_writtenInPart);
     }
 
     public void Dispose()
     {
-        ClientMemory.Release(_held);
+        ClientMemory.Release(_heldBytes);
         ArrayPool<byte>.Shared.Return(_first);
     }
 
     private void AddPart(int bytes)
     {
         // The first bytes of a response are not counted, so a small response is never refused.
-        var more = Math.Max(0, _size + bytes - (2 * ClientMemory.UncountedBytes)) - _held;
+        var more = Math.Max(0, _totalBytes + bytes - (2 * ClientMemory.UncountedBytes)) - _heldBytes;
         if (!mayRefuse)
             ClientMemory.Hold(more);
         else if (more > 0 && !ClientMemory.TryHold(more))
             throw new InsufficientMemoryException(ClientMemory.Refusal.Message);
-        _held += more;
-        _full.Add(Bytes.AsMemory(0, _written));
+        _heldBytes += more;
+        _fullParts.Add(Bytes.AsMemory(0, _writtenInPart));
         _latest = new byte[bytes];
-        _written = 0;
-        _size = _size + bytes;
+        _writtenInPart = 0;
+        _totalBytes = _totalBytes + bytes;
     }
 }

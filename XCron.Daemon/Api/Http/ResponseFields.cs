@@ -24,6 +24,8 @@ internal static class ResponseFields
             return Refusal("ApplyRefusal", call.Data, "Only if items are wrong: all their errors.");
         if (call.Data == typeof(ChangeTasksResponse))
             return Refusal("ChangeTasksRefusal", call.Data, "Only if it had begun: what was done so far.");
+
+        // All other calls share one schema. Among them, only the import has data in an error.
         return Refusal("Refusal", typeof(ImportResponse), "Only for an import: what happened to its lines.");
     }
 
@@ -58,6 +60,7 @@ internal static class ResponseFields
 
     private static Field Of(JsonPropertyInfo property)
     {
+        // A task shows its options as raw JSON, whose type says nothing. So the declaration of the option is used.
         if (property.DeclaringType == typeof(TaskResponse) && property.PropertyType == typeof(RawJson))
             return TaskJson.ShownOptions.Fields.Single(option => option.Name == property.Name);
 
@@ -72,6 +75,7 @@ internal static class ResponseFields
         {
             Doc = inner == typeof(Moment) ? $"{doc} In Unix seconds, with up to three decimals." : doc,
             IsRequired = property.IsRequired,
+            // An optional field is usually left out if it is null. With WrittenWith, it can be written as null.
             IsNullable = property.IsRequired
                 ? property.IsGetNullable
                 : ResponseJson.Find<WrittenWithAttribute>(property) is not null,

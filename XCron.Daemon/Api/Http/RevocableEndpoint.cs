@@ -30,7 +30,8 @@ internal sealed class RevocableEndpoint(IApiEndpoint endpoint, ApiKeys keys, Tim
         }
         finally
         {
-            // A check may be under way, and the connection will serve other requests.
+            // A check may still be running on another thread. It must not abort the connection once that serves another
+            // request, so it finds null from now on.
             keys.Replaced -= Check;
             lock (gate)
                 lifetime = null;

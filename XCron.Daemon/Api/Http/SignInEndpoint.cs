@@ -11,6 +11,7 @@ internal sealed class SignInEndpoint(ApiKeys keys)
 {
     public const string Path = "/console/sign-in";
 
+    /// <summary>Null if the console does not sign in: there is no [auth.oidc], or it has no client_id.</summary>
     private TokenCheck? Tokens => keys.SignIn?.Tokens is { Options.ClientId: not "" } tokens ? tokens : null;
 
     /// <summary>The one other origin that the console's scripts may call, or null.</summary>

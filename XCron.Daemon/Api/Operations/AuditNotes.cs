@@ -56,7 +56,8 @@ internal sealed class AuditNotes
         var fields = TaskFields.All.Where(field => !after.IsSame(field, in before))
             .Select(field => field == TaskFields.Name ? $"name to {NameOf(task.Id, definition.Span)}" : field.Path);
 
-        // If no field differs, the update has set the same delay again in format, which moves the run.
+        // An update can change a task although no field differs. If it gives a one-time task the same delay again, that
+        // delay counts from now, and the run moves. The log then names the field format.
         Add(NameOf(task.Id, task.Definition), string.Join(", ", fields.DefaultIfEmpty(TaskFields.Format.Path)));
     }
 

@@ -8,8 +8,9 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.Api.Operations;
 
 /// <summary>
-/// Makes the error or the warning for an <see cref="OrderFault"/>, which says why a task in order cannot rely on a task
-/// that it needs or follows. For example, "report" needs "pay", and "pay" is not watched. The messages name only tasks
+/// Makes the error or the warning for an <see cref="OrderFault"/>, which says why a task with in_order cannot rely on a
+/// task that it needs or follows. For example, "report" needs "pay", and "pay" is not watched. "report" is then the
+/// fault's Task, "pay" is its Other, and its Cause is the one that the request changes. The messages name only tasks
 /// that the API key sees.
 /// </summary>
 internal static class OrderFaults

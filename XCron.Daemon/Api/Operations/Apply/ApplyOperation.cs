@@ -77,8 +77,10 @@ internal sealed class ApplyOperation(
         {
             var attempt = await TryAsync(request, leadMs);
 
-            // The old schedule may have passed the first run of a new one on the way to the log. So the next plan
-            // begins new schedules at about the time when it will be applied.
+            // A new schedule counts from the time of the plan, but the old one runs until the batch is applied. For
+            // example, the new schedule is first due at 12:00:01, and meanwhile the old one starts a run for 12:00:02.
+            // The log may then refuse the batch, so that no time is used twice. So the next plan lets new schedules
+            // begin later, by as long as this try has taken.
             leadMs = (long)state.Time.GetElapsedTime(start).TotalMilliseconds;
             start = state.Time.GetTimestamp();
             return attempt;
@@ -100,11 +102,14 @@ internal sealed class ApplyOperation(
         if (plan.Report.Error is { } wrong)
             return new ApiResult<ApplyResponse>(response, wrong);
 
-        // This comes before the check of the fingerprint, so that a call whose response was lost can be repeated.
+        // There is nothing to change. The field plan is then not checked: a client that has lost the response of its
+        // apply repeats the call with a fingerprint that its own changes have outdated.
         if (plan.Batch.Steps.Count == 0)
             return response;
 
-        // The batch expects what the fingerprint stands for, so no edit gets between this check and the log.
+        // The fingerprint is a hash of the request and of all that the plan has read. A dry run returns it as plan, and
+        // a client sends it back to get only the changes that it has seen. If somebody edits an item after this check,
+        // the log refuses the batch, and the next try finds another fingerprint.
         var fingerprint = request.IsDryRun || request.Plan is not null ? plan.FingerprintOf(request) : null;
         if (request.Plan is not null && request.Plan != fingerprint)
             return Outdated;
@@ -123,7 +128,8 @@ internal sealed class ApplyOperation(
         var outcome = await state.Replica.ProposeAsync(command);
         if (outcome is not ProposeOutcome.Applied applied)
             return WriteOutcome.Of(outcome)!;
-        if (applied.Result.Code != ResultCode.Ok)
+        var hasStateChanged = applied.Result.Code != ResultCode.Ok;
+        if (hasStateChanged)
             return null;
         tasks.LogWarnings(warningLog);
         return response;

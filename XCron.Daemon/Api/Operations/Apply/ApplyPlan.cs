@@ -95,6 +95,8 @@ internal sealed class ApplyPlan : IDisposable
 
             var before = Calendars.Find(item.Name!);
             var after = new StoredCalendar(read.Calendar);
+
+            // Only a key with a prefix has a guard.
             if (State.Guard is { } guard)
                 CompareCalendar(item, before, after, guard);
             else
@@ -122,7 +124,7 @@ internal sealed class ApplyPlan : IDisposable
     {
         foreach (var (item, json) in ItemsOf(ApplyItem.Queue, request.Queues))
         {
-            // A limit that is left out is removed, but a pause stays.
+            // If the item leaves out a limit, the 0 removes it. If it leaves out paused, the queue keeps its pause.
             var queue = new SetQueue { MaxConcurrent = 0, MaxPerSecond = 0 };
             var error = QueueJson.ReadInto(json, queue) ?? State.Guard?.RefuseName("name", queue.Name);
             if (error is not null)
@@ -166,7 +168,8 @@ internal sealed class ApplyPlan : IDisposable
         // task that the key sees has an expectation of its own.
         foreach (var expected in Batch.Expected.Where(static expected => expected.Set.Length == 0))
         {
-            var isPaused = expected.Task.Length > 0
+            var isOfTask = expected.Task.Length > 0;
+            var isPaused = isOfTask
                 && State.Tasks.FindByName(expected.Task) is { Phase: TaskPhase.Paused };
             hash.Add([.. expected.ToByteArray(), isPaused ? (byte)1 : (byte)0]);
         }

@@ -62,7 +62,7 @@ internal sealed class ApplyTaskPlanner
     public IEnumerable<TaskId> Rescheduled =>
         from planned in _tasks.Values
         let task = planned.Task
-        where task.Before is not null && (task.MovesRuns || task.Definition.IsEmpty)
+        where task.Before is not null && (task.MovesRuns || IsDelete(task))
         select task.Before!.Id;
 
     /// <summary>Adds the steps. Returns about how much more memory they need.</summary>
@@ -89,11 +89,19 @@ internal sealed class ApplyTaskPlanner
     {
         foreach (var (item, task) in _tasks.Values)
         {
-            var isCreatedOrUpdated = task.Steps.Count > 0 && !task.Definition.IsEmpty;
+            var isCreatedOrUpdated = task.Steps.Count > 0 && !IsDelete(task);
             if (isCreatedOrUpdated && _state.FindByName(item.Name!) is { } stored)
                 warningLog.Report(stored.Id, task.Definition.Span, task.Before?.DefinitionBytes);
         }
     }
+
+    private static bool IsDelete(PlannedTask task) => task.Definition.IsEmpty;
+
+    /// <summary>
+    /// If renamed_from does not name the task that an item renames, that task was found by its former name. For
+    /// example, an earlier apply renamed "pay" to "charge", and this request declares "pay" again.
+    /// </summary>
+    private static bool IsRenamedBack(TaskRecord renamed, string renamedFrom) => renamed.Definition.Name != renamedFrom;
 
     /// <summary>A task that is renamed, or is created with renamed_from, also stores its former name.</summary>
     private static int BytesOfFormerName(PlannedTask task)
@@ -146,20 +154,21 @@ internal sealed class ApplyTaskPlanner
     /// </summary>
     private (bool IsDelete, int Depth) PositionInBatch(PlannedItem planned)
     {
-        var isDelete = planned.Task.Definition.IsEmpty;
+        var isDelete = IsDelete(planned.Task);
         var depth = DepthOf(planned.Item.Name!);
         return (isDelete, isDelete ? -depth : depth);
     }
 
     /// <summary>
-    /// Reports the tasks in order that could not rely on a task which they need or follow after the batch.
+    /// Reports the tasks with in_order that, after the batch, could not rely on a task which they need or follow.
     /// </summary>
     private void CheckOrder()
     {
         var errors = 0;
         foreach (var fault in _state.Order.NewCheck().Change(_plan.Batch.Steps).NewFaults())
         {
-            // Somebody may just have renamed the task. The log then refuses the batch.
+            // The cause of a fault is a task of the batch. If the plan does not know its name, somebody has renamed it
+            // since it was read, and the log will refuse the batch anyway.
             if (!_tasks.TryGetValue(fault.Cause, out var cause))
                 continue;
             if (fault.IsWarning)
@@ -187,7 +196,9 @@ internal sealed class ApplyTaskPlanner
 
         if (_renames.Register(item.Name, renamedFrom, out var record) is { } refusal)
             errors.Add(refusal);
-        if (errors.Count == 0 && record is not null && record.Definition.Name != renamedFrom)
+
+        // Here, the record is the task that the item renames, or null.
+        if (errors.Count == 0 && record is not null && IsRenamedBack(record, renamedFrom))
         {
             _plan.Report.Warn(
                 item,
@@ -253,6 +264,8 @@ internal sealed class ApplyTaskPlanner
             _plan.Batch.Expected.Add(Expectations.OfTask(item.Name!, null));
         }
 
+        // A new task stores its renamed_from, so that a later restore finds it under the name that the backup has. The
+        // field has nothing to do with settled times, but came with the same cluster version.
         if (record is null && _state.Version.Has(Rule.SettledTimes))
             planned.Steps[0].Create.Tasks[0].FormerName = read.RenamedFrom;
         _plan.Report.Warn(item, TaskWarnings.Of(planned.Definition.Span));
@@ -264,7 +277,8 @@ internal sealed class ApplyTaskPlanner
 
     private ApiError? PlanUpdate(ref TaskDraft task, TaskRecord record, out PlannedTask? planned)
     {
-        // A delay counts from the create, or each apply would move it.
+        // A delay in the definition counts from the create of the task. If it counted from now, each apply would move
+        // it.
         planned = null;
         if (_planner.Normalize(ref task, record.CreateTimeMs) is { } error)
             return error;
@@ -276,7 +290,8 @@ internal sealed class ApplyTaskPlanner
         if (_planner.Update(ref task, withNewNames, _nowMs + _leadMs, out planned) is { } wrong)
             return wrong;
 
-        // If nothing else differs, the planner has made no update that would store the new names.
+        // WithNewNames returns the same object if it has replaced no name. If it has, and nothing else differs, the
+        // planner has seen no change. An update is then still needed to store the new names.
         var namesDiffer = !ReferenceEquals(withNewNames, record);
         if (namesDiffer && planned!.Steps is not [{ Update: not null }, ..])
             planned.Steps.Insert(0, UpdateTo(withNewNames));
@@ -314,9 +329,11 @@ internal sealed class ApplyTaskPlanner
     {
         foreach (var id in _renames.Dependents)
         {
+            // Find returns null for a task that the key does not see.
             var record = _state.Find(id);
             var item = new ApplyItem(ApplyItem.Task, null, _renames.NewNameOf(record?.Definition.Name ?? ""));
-            if (item.Name is "")
+            var isUnnamedOrUnseen = item.Name is "";
+            if (isUnnamedOrUnseen)
             {
                 _plan.Report.Refuse(item with { Name = null }, new ApiError(
                     ApiCode.Conflict,
@@ -410,7 +427,7 @@ internal sealed class ApplyTaskPlanner
     /// The name that a task follows after the batch, or null. For a pruned task, the name that it follows now.
     /// </summary>
     private string? PredecessorOf(string name) =>
-        _tasks.TryGetValue(name, out var planned) && !planned.Task.Definition.IsEmpty
+        _tasks.TryGetValue(name, out var planned) && !IsDelete(planned.Task)
             ? planned.Task.Definition.View.After?.Name
             : _state.FindByName(name)?.Definition.After?.Name;
 

@@ -58,7 +58,8 @@ internal sealed class Renames(ApplyPlan plan, string set)
                 ApiReason.NameTaken);
         }
 
-        // After a rollback of the application, the request has the former name and knows nothing of the rename.
+        // An earlier apply renamed "pay" to "charge". After a rollback of the application, the request declares "pay"
+        // again, without renamed_from. "charge" has "pay" as its former name, and is renamed back.
         task ??= Undeclared[name].FirstOrDefault(candidate => !IsRenamed(candidate.Definition.Name));
         if (task is null)
             return null;

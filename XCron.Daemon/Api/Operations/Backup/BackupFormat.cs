@@ -30,6 +30,7 @@ internal static class BackupFormat
             .Doc("Only in the last line of a backup, which has the number of lines of each kind.");
         foreach (var kind in Kinds)
         {
+            // Releases before the journal do not know the count of changes, so it is left out if it is 0.
             table = table.Count(kind.Plural, line => line[kind], (line, value) => line[kind] = value)
                 .WrittenIf(line => kind is not ChangeLineKind || line[kind] > 0);
         }

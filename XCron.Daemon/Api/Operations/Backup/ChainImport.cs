@@ -40,8 +40,11 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     /// <summary>The pause that the tasks of a replacing unit get. Null if the import replaces no tasks.</summary>
     public PauseMessage? Pause { get; init; }
 
+    /// <summary>Whether the client has asked the import to replace tasks.</summary>
+    public bool MayReplace => Pause is not null;
+
     /// <summary>The task of the cluster that a task of the file replaces, or null.</summary>
-    public TaskRecord? FindReplaced(TaskRecordMessage task) => Pause is null ? null : batch.Namesakes.Find(task);
+    public TaskRecord? FindReplaced(TaskRecordMessage task) => MayReplace ? batch.Namesakes.Find(task) : null;
 
     /// <summary>The watched task of the cluster whose successes this definition follows, or null.</summary>
     public TaskRecord? FindJoined(EncodedDefinition definition)
@@ -67,6 +70,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
                 return;
             }
 
+            // If a task of the cluster has changed since the plan, the log gives every item the code Changed.
             var codes = await batch.SendAsync(entry.Command, tasks[0].Line);
             if (codes is [ResultCode.Changed, ..] && tries < MaxTries)
                 continue;
@@ -135,6 +139,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         if (codes.Count == 0)
             return;
 
+        // A unit is written whole or not at all, so the first code speaks for all items.
         var isWritten = codes[0] == ResultCode.Ok;
         foreach (var (index, task) in tasks.Index())
         {
@@ -156,19 +161,19 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
     /// <param name="shown">Collects the replaced tasks for the response.</param>
     private ApiError? Add(Restore command, TaskRecordMessage line, RestoreEffects? unit, List<ReplacedTask> shown)
     {
-        var task = RestoredTask.RecordOf(line, queue: null, target.Queues);
+        var restored = RestoredTask.RecordOf(line, queue: null, target.Queues);
         var nowMs = state.NowMs;
-        var joined = task.IsFollower ? FindJoined(task.Definition) : null;
-        task = WithWatch(task, joined);
+        var joined = restored.IsFollower ? FindJoined(restored.Definition) : null;
+        restored = WithWatch(restored, joined);
 
         var replaced = unit is null ? null : FindReplaced(line);
         if (replaced is not null)
         {
             if (replaced.Ledger is { OlderCount: > 0 })
                 return CannotReplace(line, "it has more outstanding runs than it can list; dismiss the oldest first");
-            task = TakeOver(task, replaced, nowMs, out var succession);
+            restored = TakeOver(restored, replaced, nowMs, out var succession);
             Expect(command, replaced, isReplaced: true);
-            shown.Add(Describe(task, replaced, succession));
+            shown.Add(Describe(restored, replaced, succession));
             if (succession.MayLackMakeUps)
             {
                 report.Warn(
@@ -180,19 +185,23 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         // If the backup is from Monday, and the predecessor succeeded on Tuesday, the follower owes Tuesday.
         if (joined is not null)
         {
-            var due = DueTimesOf(task);
+            var due = DueTimesOf(restored);
+
+            // The time of the backup and the ends of runs come from different clocks. So a success shortly before that
+            // time may be missing from the backup too.
             var upToDateUntilMs = batch.Namesakes.BackupMs - MaxClockOffsetMs;
-            task = MissedSuccesses.Owe(task, WithPredecessors(joined), due, upToDateUntilMs, nowMs);
+            restored = MissedSuccesses.Owe(restored, WithPredecessors(joined), due, upToDateUntilMs, nowMs);
             Expect(command, joined, isReplaced: false);
         }
 
-        var message = SnapshotFormat.MessageOf(task with { Links = null });
+        // The import has found the ids of the predecessor and the followers, and has put them into the line.
+        var message = SnapshotFormat.MessageOf(restored with { Links = null });
         message.Predecessor = line.Predecessor;
         message.Followers.Add(line.Followers);
         if (unit is not null)
         {
             RestoredTask.Pause(message, Pause!);
-            unit.Add(replaced, task);
+            unit.Add(replaced, restored);
         }
 
         command.Items.Add(new RestoreItem { Task = message });
@@ -212,18 +221,21 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
             return task;
 
         var watched = DebtRules.Watch(task, joined?.Ledger!.Terms ?? task.Definition.Watch, sinceMs: 0);
+
+        // If the task gets its first ledger here, its earlier failures have no debts, and would look settled. The mark
+        // Extra says that the ledger does not know these runs.
         return MarkRules.BeginsLedger(task, watched, state.Tasks.Version) ? MarkRules.MarkExtra(watched) : watched;
     }
 
     /// <summary>Gives a restored task what the replaced task has done, so that no time is sent twice.</summary>
-    private TaskRecord TakeOver(TaskRecord task, TaskRecord replaced, long nowMs, out Succession succession)
+    private TaskRecord TakeOver(TaskRecord restored, TaskRecord replaced, long nowMs, out Succession succession)
     {
         succession = new Succession(
             replaced, state.Tasks.Order.WithPredecessors(replaced), state.Tasks.Failures, DueTimesOf, nowMs,
             state.Tasks.Version);
-        task = succession.PassTo(task, BusinessDays.ZoneOf(FirstOfChain(task)));
-        var isRenamed = replaced.Definition.Name != task.Definition.Name;
-        return isRenamed ? task with { FormerName = replaced.Definition.Name } : task;
+        restored = succession.PassTo(restored, BusinessDays.ZoneOf(FirstOfChain(restored)));
+        var isRenamed = replaced.Definition.Name != restored.Definition.Name;
+        return isRenamed ? restored with { FormerName = replaced.Definition.Name } : restored;
     }
 
     /// <summary>
@@ -251,6 +263,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         return null;
     }
 
+    /// <summary>Finds a task by its name in the file, even if the cluster has it under another name.</summary>
     private TaskRecord? FindInCluster(string name) => target.FindByName(name) ?? _renamed.GetValueOrDefault(name);
 
     /// <summary>Makes the log refuse the command if this task of the cluster has changed in the meantime.</summary>
@@ -272,7 +285,7 @@ internal sealed class ChainImport(StateAccess state, IImportTarget target, Impor
         return steps;
     }
 
-    /// <summary>Those of the first task in its chain. For a follower, they include the taken ones.</summary>
+    /// <summary>The task at the start of the chain, or the task itself if it follows no task of the cluster.</summary>
     private TaskRecord FirstOfChain(TaskRecord task) => WithPredecessors(task)[^1];
 
     /// <summary>

@@ -104,6 +104,8 @@ internal sealed class ChangeLineKind : ILineKind
         read.Change.Entry.IsJson = true;
         try
         {
+            // WithJsonValues checks the JSON of the line, and writes it in the form with which stored_values is
+            // compared.
             read.Change.Entry = WithCompactValues(WithJsonValues(read.Change.Entry), read.Stored);
             return new LineContent(new RestoreItem { Change = read.Change });
         }

@@ -87,7 +87,11 @@ internal sealed partial class DeferredTasks(
 
     private IEnumerable<int> Indexes => Enumerable.Range(0, _entries.Count);
 
-    /// <summary>Keeps a task if it has to wait for the end of the file, and returns whether it has done so.</summary>
+    /// <summary>
+    /// Keeps a task if it has to wait for the end of the file, and returns whether it has done so. After false without
+    /// an error, the caller writes the task at once. Either it need not wait, or its id is taken, and the log will only
+    /// report that.
+    /// </summary>
     /// <param name="error">Set if there is no memory to keep the task. The result is then false.</param>
     public bool TryDefer(LineContent content, long line, out ApiError? error)
     {
@@ -99,7 +103,10 @@ internal sealed partial class DeferredTasks(
             && target.Queues.Of(task.Definition.Span) is { Limits.MaxConcurrent: > 0 };
         var isExpiring = task is { Ledger: not null, ExpireAtMs: not 0 };
         var replaces = chains.FindReplaced(task) is not null;
-        var importReplaces = chains.Pause is not null;
+        var importReplaces = chains.MayReplace;
+
+        // A later line may link this task to a replacing unit, if the task needs others, or is watched and so can be
+        // needed.
         var mayBeLinkedByNeeds = importReplaces && (task.Ledger is not null || task.Definition.View.Needs.Length > 0);
         var mustWait = isInChain || needsSlot || isExpiring || replaces || mayBeLinkedByNeeds;
         if (!mustWait)
@@ -164,10 +171,16 @@ internal sealed partial class DeferredTasks(
         var predecessorsByName = Indexes.Where(HasFollowersInFile).ToLookup(index => _entries[index].Name!);
         var ready = new PriorityQueue<int, (Rank, int?, int)>(
             Indexes.Where(index => !HasFollowersInFile(index)).Select(index => (index, PriorityOf(index))));
+
+        // A task begins a group if its rank is later than all ranks so far. The first two ranks need no new log entry:
+        // a replacing unit always has its own, and a slot holder can share one with the tasks that were not deferred,
+        // because none of them needs a slot.
         var highestRank = Rank.SlotHolder;
         while (ready.TryDequeue(out var index, out _))
         {
             var entry = _entries[index];
+
+            // An entry without a record exists in the cluster already. It is here only to link its chain.
             if (entry.Record is not null)
             {
                 var beginsGroup = ranks[index] > highestRank;
@@ -255,6 +268,7 @@ internal sealed partial class DeferredTasks(
     /// </summary>
     private Dictionary<int, int> FindReplacingUnits()
     {
+        // The own names of the tasks that can be in a unit. A task without a name has "" there, and is left out.
         var namesInFile = _entries.Where(static entry => entry.NameAndNeeds is [not "", ..])
             .Select(static entry => entry.NameAndNeeds[0]).ToHashSet();
         var mentionedBy = Indexes.SelectMany(NamesMentionedBy, static (index, name) => (index, name))

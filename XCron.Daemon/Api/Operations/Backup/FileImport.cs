@@ -44,7 +44,9 @@ internal sealed class FileImport(
         NowMs = state.NowMs,
     };
 
-    // A member older than 0.5 would drop an entry if its own journal already has one at the same position.
+    // Whether the journal of a backup is imported. A member older than 0.5 cannot merge two journals: it drops an
+    // imported entry if its own journal has one at the same position. So until then, only a cluster without tasks takes
+    // it.
     private readonly bool _takesJournal =
         state.Tasks.Version.Has(Rule.ReplacingRestores) || state.Tasks.Counters.Tasks == 0;
 
@@ -104,6 +106,8 @@ internal sealed class FileImport(
         var isBackup = backupMs != 0;
         if (!hasWrittenAll || !isBackup)
             return;
+
+        // The loss is settled already, or the backup was written after this cluster began.
         if (state.Tasks.Start.IsRestored || backupMs >= state.Tasks.Start.BeganMs)
             return;
 
@@ -183,7 +187,8 @@ internal sealed class FileImport(
         var content = kind.Read(line.Bytes, context);
         if (content.Warning is { } warning)
             report.Warn(warning);
-        if (content is { Item: null, Error: null })
+        var isSkippedAsFinished = content is { Item: null, Error: null };
+        if (isSkippedAsFinished)
             report.CountFinished();
         if (content.Item is not { } item)
             return content.Error;
@@ -224,6 +229,9 @@ internal sealed class FileImport(
         var item = content.Item!;
         _batch.Needs.NoteRead(item.Task);
         _batch.Namesakes.NoteRead(item.Task);
+
+        // The cluster has this task under another name. The log would find the name free, and both tasks would run. So
+        // the line is refused here.
         if (!options.Replaces && _batch.Namesakes.FindRenamed(item.Task) is not null)
         {
             _batch.ReportResult(ResultCode.NameTaken, item, TaskLineKind.Instance, line);
@@ -284,6 +292,7 @@ internal sealed class FileImport(
         var error = RefusalOf(deferred);
         if (error is null)
         {
+            // A follower of a watched task of the cluster may owe the successes that it has missed.
             if (Chains.FindJoined(deferred.Item.Task.Definition.Span) is not null)
                 await Chains.WriteAsync([deferred], replaces: false);
             else

@@ -157,11 +157,12 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
                 report.CountUnchanged(kind);
                 break;
 
-            // The task is usually there and was edited, so neither its runs nor its jobs count as lost.
+            // A task with this id exists, and is usually the same task after an edit. So unlike the other refusals
+            // below, this one reports no lost times and no refused job.
             case ResultCode.IdTaken:
                 report.Reject(line, ErrorOf(code, item));
                 break;
-            case ResultCode.NameTaken when item.Task is null && AcceptsDifferences:
+            case ResultCode.NameTaken when item.Task is null && AcceptsDifferences: // a queue or a calendar
                 ReportDifference(kind, item, line);
                 break;
             case var _ when item.Task is not null:
@@ -246,7 +247,8 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         if (MayUseAllSpareMemory)
             return SpareBytes(budget);
 
-        // Any import that has begun gets 5%, because pages fill in another order than in the node that wrote the file.
+        // The same tasks can need a little more memory here than on the node that wrote the file, because they fill the
+        // pages in another order. So an import that has begun may exceed the limit by 5%.
         return _hasWritten ? budget.MaxTaskBytes() / 20 : 0;
     }
 
@@ -279,7 +281,8 @@ internal sealed class ImportBatch(ApiSettings settings, MemoryBudget budget, IIm
         var record = RestoredTask.RecordOf(item.Task, queue: null, target.Queues);
         if (record is { IsWatched: true, NextDueMs: not 0 } && record.Definition.Type == TaskType.Periodic)
         {
-            // The task also owes the times since the backup, up to the moment when its namesake took over.
+            // The task also owes the times since the backup. If the backup is from Monday, and its namesake was created
+            // on Thursday, these are the times until Thursday. Without a namesake, they are those until now.
             var due = new ScheduleCache().FindDueTimes(record, target.Calendars);
             record = DebtRules.AddDebts(record, DebtPlanner.Name(record, due, namesake?.CreateTimeMs ?? NowMs));
         }

@@ -32,7 +32,8 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
     {
         EncodedDefinition definition = task.Definition;
 
-        // The state lacks the tasks of a dry run, so the check then also gets all that a task in order can rely on.
+        // The check is about tasks with in_order, and looks up in the state what they need or follow. A dry run writes
+        // nothing to the state, so the check must then be given those other tasks too.
         if (definition.IsInOrder || (isDryRun && CanBeReliedOn(task)))
             _check.Add(new TaskId(task.TaskId), definition);
     }
@@ -63,6 +64,9 @@ internal sealed class ImportedNeeds(StateAccess state, MemoryBudget budget, bool
 
     public void Dispose() => _memory.Dispose();
 
+    /// <summary>
+    /// Whether a task with in_order can need or follow this one: it is in a chain, or has done_within.
+    /// </summary>
     private static bool CanBeReliedOn(TaskRecordMessage task)
     {
         var isInChain = task.Predecessor != 0 || task.Followers.Count > 0;

@@ -89,6 +89,7 @@ internal sealed class ImportedSends(StateAccess state, ApiSettings settings, IIm
         if (WaitsForEarlier(task, hasQueuedTime ? task.QueuedDueMs : task.NextDueMs))
             return 0;
 
+        // An interval such as "every 2 hours" needs one of its due times to count from.
         var knownDueMs = task.NextDueMs != 0 ? task.NextDueMs : task.QueuedDueMs;
         var schedule = terms.Type == TaskType.Periodic ? _schedules.Find(terms, knownDueMs) : null;
         if (hasQueuedTime

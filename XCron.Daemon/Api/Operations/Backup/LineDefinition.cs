@@ -77,6 +77,8 @@ internal static class LineDefinition
         var task = new TaskDraft();
         if (TaskJson.Read(line.Task, ref task) is not null)
             return false;
+
+        // in_order needs done_within, unless the task is a follower and inherits it.
         var isFollowerInOrder = task.IsSet(TaskFields.InOrder) && !task.IsSet(TaskFields.DoneWithin);
         return task.IsSet(TaskFields.Set) || isFollowerInOrder;
     }
@@ -104,13 +106,17 @@ internal static class LineDefinition
 
         var format = fields.Text(TaskFields.Format);
         var isFollower = ScheduleParser.ReadAfter(format) is not null;
+
+        // A task that has begun keeps the due time of its line, even if that is none. Any other task, such as one from
+        // a line written by hand, gets its first due time as in a create.
         var hasBegun = context.IsBackup || RestoredTask.HasWork(record) || line.IsFinished || isFollower
             || WaitsForResume(record, fields.Type, format);
         long checkedAtMs;
         if (hasBegun)
         {
-            // The schedule was valid when the task was stored, so none of its times may count as passed. With a due
-            // time given, the validator computes none.
+            // The schedule was valid when the task was stored, so it must not be refused because its times have passed
+            // since. It is therefore checked as of time 0. Any DueMs other than 0 keeps the validator from computing a
+            // due time.
             fields.DueMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
             checkedAtMs = 0;
         }
@@ -136,10 +142,11 @@ internal static class LineDefinition
             record.Plan = fields.Plan;
         }
 
+        // The field paused of the definition decides only if the line has no state.
         if (line.State.Length == 0 && fields.IsSet(TaskFields.Paused))
             record.Phase = (int)TaskPhase.Paused;
 
-        // Only a backup has the delay and the expire time.
+        // An export has neither the delay by jitter nor the expire time, so they are computed.
         if (!context.IsBackup)
         {
             if (record is { NextDueMs: not 0, NextDelayMs: 0 })
@@ -186,6 +193,8 @@ internal static class LineDefinition
             return false;
         if (ScheduleParser.ReadDelayMs(format) != 0)
             return true;
+
+        // A periodic task that has never run or skipped a time is treated as new, and gets a due time.
         var isUntouched = record is { RunSequence: 0, MissedCount: 0, Plan: null };
         return type == TaskType.Periodic && !isUntouched;
     }

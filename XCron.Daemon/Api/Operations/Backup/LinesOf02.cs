@@ -25,6 +25,7 @@ internal static class LinesOf02
     /// <summary>Changes a task of an export into the nearest one that 0.2 takes. No run is lost or added.</summary>
     public static void Adapt(TaskRecordMessage task)
     {
+        // 0.2 does not know the field unsent.
         var runs = RestoredTask.OpenRunsOf(task);
         foreach (var run in runs)
             run.Unsent = false;

@@ -58,10 +58,15 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
         var definition = task.Definition.View;
         if (definition.Type != TaskType.Periodic || definition.Set.IsEmpty)
             return null;
+
+        // If the cluster has the name or the id of the task, no task under another name stands for it.
         if (target.FindByName(definition.Name) is not null || target.Find(new TaskId(task.TaskId)) is not null)
             return null;
 
         var set = SetOf(definition);
+
+        // The file has "pay". The cluster may have "charge", which was renamed from "pay". Or the file has "charge",
+        // renamed from "pay", and the cluster has "pay" after a rollback.
         var withNewerName = TasksByFormerName(set)[definition.Name].Select(target.Find);
         var withOlderName = task.FormerName.Length == 0 ? null : target.FindByName(task.FormerName);
         return withNewerName.Prepend(withOlderName).OfType<TaskRecord>()
@@ -85,7 +90,9 @@ internal sealed class Namesakes(StateAccess state, IImportTarget target)
         if (!IsPeriodicAndNotFromFile(candidate) || SetOf(candidate.Definition) != set)
             return false;
 
-        // A task that existed beside the task of the file is another task, which has only taken a free name.
+        // The candidate must have been created in place of the task of the file. If it is older than the backup, or the
+        // file has its name too, both existed at the same time. It is then another task, whose name only happens to
+        // match.
         var existedBeside = candidate.CreateTimeMs <= BackupMs || _readNames.Contains(candidate.Definition.Name);
         return !existedBeside;
     }

@@ -64,8 +64,8 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
     }
 
     /// <summary>
-    /// Warns of successes that should have waited for a time which the restore makes due. For example, a task in order
-    /// has done Tuesday, and the backup brings back an unsettled Monday.
+    /// Warns of successes that should have waited for a time which the restore makes due. For example, a task with
+    /// in_order has done Tuesday, and the backup brings back an unsettled Monday.
     /// </summary>
     private Wording? OfEarlySuccesses(PlannedTask task, Dictionary<string, long> dueMs)
     {
@@ -73,8 +73,13 @@ internal sealed class RestoreEffects(StateAccess state, CalendarTable calendars)
             return null;
 
         var definition = task.After!.Definition;
+
+        // A task waits for the tasks that it needs, and with in_order for its own earlier times. No task has the name
+        // "".
         var awaitedNames = definition.Needs.Append(task.After.IsInOrder ? definition.Name : "");
         var (firstMs, awaited) = awaitedNames.Min(name => (dueMs.GetValueOrDefault(name, long.MaxValue), name));
+
+        // The successes of the task in the cluster from that time on.
         List<long> early =
         [
             .. new RecordAccount(before).Rows

@@ -158,7 +158,7 @@ internal sealed class TaskLineKind : ILineKind
         if (context.IsBackup || !MayBeSkipped(read))
             return Complete(read, context);
 
-        // A finished task that is watched is imported after all if another task needs it.
+        // Only a watched task (it has a ledger) can be needed. It is imported after all if another task needs it.
         if (read.Record.Ledger is not null && Complete(read, context) is { Item: not null } watched)
             return watched with { IsOnlyIfNeeded = true };
         return LineContent.Skipped;
@@ -221,7 +221,10 @@ internal sealed class TaskLine
 
     public bool IsFinished => Phase is not (TaskPhase.Scheduled or TaskPhase.Paused);
 
-    /// <summary>States such as "running" are no phases: they follow from the runs of a scheduled task.</summary>
+    /// <summary>
+    /// A state such as "running" is no phase, because it follows from the runs. Such a state, or none, gives the phase
+    /// 0, which is Scheduled.
+    /// </summary>
     private TaskPhase Phase => (TaskPhase)Math.Max(0, Array.IndexOf(Phases, State));
 
     public static TaskLine Of(TaskRecordMessage record, LineWriter writer)

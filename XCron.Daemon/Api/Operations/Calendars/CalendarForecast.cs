@@ -57,11 +57,15 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
             }
 
             var terms = task.Definition.Terms;
+
+            // This node may lack the time zone of the task. The task then counts as not checked.
             if (_schedules.FindPlanner(task, terms, oldTable) is not { } oldPlanner
                 || _schedules.FindPlanner(task, terms, newTable) is not { } planner)
                 continue;
 
             notChecked--;
+
+            // The task is passed as both before and after, because only its calendar changes.
             if (task.IsWatched)
                 found.Add(effects.OfRuns(task, task, isWatched: true).Concat(OfDebts(task, terms, planner)));
             if (task.Ordering.SendsEveryTime)
@@ -122,6 +126,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
 
         var claim = DebtPlanner.Complete(planner.Replan(task, _nowMs), task, terms, planner.Schedule, _nowMs)!;
         var replanned = state.AccountOf(DebtRules.Replan(planner.AsReplanned(task, _nowMs), claim.Owed, _nowMs));
+
+        // With only_latest, a debt that gives way to another time is not lost, so only the numbers are compared.
         var ended = task.Definition.Watch.OnlyLatest
             ? account.DebtCount - replanned.DebtCount
             : account.Times.Count(timeMs => account.At(timeMs).Debt is not null && replanned.At(timeMs).Debt is null);
@@ -149,7 +155,8 @@ internal sealed class CalendarForecast(StateAccess state, ApiSettings settings)
         if (terms.Overlap == Overlap.Skip && task.Runs.CountUnderWay() > 0)
             return 0;
 
-        // The ledger still has the debts of the former calendar, so they are planned again before asking for a hold.
+        // With in_order, the run waits if an earlier time is unsettled. The ledger may still owe a day that this
+        // calendar does not have, so its debts are planned again before asking.
         if (task.Ordering.WaitsForEarlierTimes
             && state.Tasks.Order.HoldOf(DebtRules.Replan(task, new OwedTimes(), _nowMs), task.NextDueMs) is not null)
             return 0;

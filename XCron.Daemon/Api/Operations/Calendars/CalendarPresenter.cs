@@ -42,7 +42,8 @@ internal static class CalendarPresenter
     /// <summary>About a calendar that replaces another, or is new.</summary>
     public static IEnumerable<Wording> WarningsOf(StoredCalendar calendar, StoredCalendar? before, StateAccess state)
     {
-        // This day has ended in every time zone.
+        // The day of 36 hours ago has ended in every time zone: a day has 24 hours, and no zone is more than 12 hours
+        // behind UTC.
         var past = DateOnly.FromDateTime(state.Time.GetUtcNow().UtcDateTime.AddHours(-36));
         if (calendar.Through <= past)
             yield return ChangeWarnings.CalendarEnded(calendar.Through);

@@ -21,6 +21,7 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
     /// <summary>The days off on which the expression is due, as far as they concern the runs of a period.</summary>
     public DayOffResponse[] DaysOff(long afterMs, long lastRunMs)
     {
+        // With working_days, such as "the last working day of the month", no run is skipped or moved.
         if (terms.WorkingDays != 0)
             return [];
 
@@ -46,9 +47,11 @@ internal sealed class CalendarPreview(ScheduleParse.Parsed parsed, CalendarTerms
         ? ChangeWarnings.CalendarEnds(calendar.Name, calendar.Through)
         : null;
 
+    /// <summary>The dates on which the expression alone is due, each once.</summary>
     private IEnumerable<DateOnly> DueDates(long afterMs)
     {
-        // If no working day follows, all later dates move back, so the search has a limit.
+        // With runs that move to the previous working day, and a calendar whose working days end, every later date
+        // moves back into the period. The caller would then never stop, so the search has a limit.
         const int MaxDates = WorkCalendar.MaxYears * 366;
         for (var count = 0; count < MaxDates; count++)
         {

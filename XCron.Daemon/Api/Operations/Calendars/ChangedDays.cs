@@ -25,6 +25,8 @@ internal sealed class ChangedDays
     {
         var first = DateOnly.FromDateTime(DateTime.UnixEpoch.AddMilliseconds(nowMs)).DayNumber - PastDays;
         var listed = before.Message.Off.Concat(before.Message.On).Concat(after.Message.Off).Concat(after.Message.On);
+
+        // With the same weekdays, only a date that a version lists can differ. Otherwise any date can.
         var candidates = before.Message.Weekdays == after.Message.Weekdays
             ? listed.Where(day => day >= first).Distinct().Order()
             : Enumerable.Range(first, WorkCalendar.MaxYears * 366);

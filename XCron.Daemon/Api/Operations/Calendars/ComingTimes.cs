@@ -30,8 +30,10 @@ internal sealed class ComingTimes
         if (FirstMs == 0)
             return;
 
-        // A mark names a run whatever the calendar is, and marks rise with time. If the task has used a later mark than
-        // that of its next run, it is finishing a day whose runs were merged. After that day, its owner plans it again.
+        // A mark names a run whatever the calendar is, and marks rise with time. In the example above, Monday's run at
+        // 09:00 has also used the mark of Tuesday at 09:00, so the next run, Monday at 10:00, has a lower mark than the
+        // highest used one. That shows the gap. To find its end, let the task use up Monday, and plan it again as its
+        // owner would.
         if (Schedule.MarkOf(FirstMs) < Task.Plan!.UsedMark)
         {
             _firstDayEndMs = planner.Zone.EndOf(planner.Zone.DateOf(FirstMs));

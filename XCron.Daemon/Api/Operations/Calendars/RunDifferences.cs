@@ -16,6 +16,7 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
     /// <summary>The runs that only one version has, by time. Each is found when it is asked for.</summary>
     public IEnumerable<RunChange> DroppedAndAdded()
     {
+        // A new calendar can drop a queued time, but never adds one.
         if (before.Task.QueuedDueMs != after.Task.QueuedDueMs)
             yield return new RunChange { Before = new Moment(before.Task.QueuedDueMs), Runs = 1 };
 
@@ -78,7 +79,9 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
         return [beforeFirstRun, afterLastRun];
     }
 
-    /// <summary>The period between two times, where 0 means never.</summary>
+    /// <summary>
+    /// The period between two times. 0 means never, so with one 0 the period begins at the other time and has no end.
+    /// </summary>
     private static Period Between(long oneMs, long otherMs) => oneMs == 0 || otherMs == 0
         ? new Period(Math.Max(oneMs, otherMs), long.MaxValue)
         : new Period(Math.Min(oneMs, otherMs), Math.Max(oneMs, otherMs));
@@ -105,7 +108,10 @@ internal sealed class RunDifferences(ComingTimes before, ComingTimes after, Zone
         }
     }
 
-    /// <summary>Runs also differ where the two versions begin or end differently.</summary>
+    /// <summary>
+    /// Outside the changed days, runs also differ where the two versions begin, resume or end differently. For example,
+    /// with max_runs, a new day off adds a run at the end.
+    /// </summary>
     private IEnumerable<Period> DifferentEnds()
     {
         if (before.FirstMs != after.FirstMs)

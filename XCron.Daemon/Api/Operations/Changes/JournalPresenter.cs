@@ -30,6 +30,8 @@ internal static class JournalPresenter
     public static JournalChange Of(ChangeEntry entry)
     {
         var (before, after) = ValuesOf(entry);
+
+        // A create or a delete has the values of the whole item, but no list of changed fields.
         var hasFields = before.Count + after.Count > 0
             && entry.Action is not (ChangeAction.Create or ChangeAction.Delete);
         return new JournalChange
@@ -97,6 +99,9 @@ internal static class JournalPresenter
         var task = TaskDraft.Decode(definition.Memory);
         var compared = TaskDraft.Decode(other.Memory);
         var shown = values.Of(in task, in compared);
+
+        // FieldValues leaves out the name, but an update can rename the task. ValuesOf drops it again if it is the
+        // same.
         if (!other.IsEmpty && task.IsSet(TaskFields.Name))
             shown[TaskFields.Name.Path] = values.ValueOf(task.Text(TaskFields.Name));
         return shown;
@@ -130,6 +135,8 @@ internal static class JournalPresenter
     {
         if (beginning.Length == 0)
             return;
+
+        // The fields text and body are stored under one number. A text is stored as a JSON string.
         var isText = number == TaskDefinition.BodyFieldNumber && beginning[0] == '"';
         var field = isText ? TaskFields.Text : Array.Find(TaskFields.All, field => field.Number == number)!;
         shown[field.Path] = values.ValueOf(beginning);

@@ -56,7 +56,8 @@ internal sealed class ListChangesOperation(StateAccess state)
         if (await request.Consistency.AwaitAsync(state, caller.Aborted) is { } error)
             return error;
 
-        // The task that has the name now may have had another one, or may be in a summary.
+        // A query by name also finds entries by the id of the task that has this name now. So it finds the changes
+        // under a former name, and the summaries that list the id.
         var task = request.Key == default ? null : request.Key.FindIn(state.Tasks);
         var journal = state.Tasks.Journal;
         var taskId = (task?.Id ?? request.Key.Id).Value;
@@ -89,8 +90,10 @@ internal sealed class ListChangesOperation(StateAccess state)
             lastOrder = entry.Order;
         }
 
-        // Nothing can have happened to a task before its create, so a query by id needs the journal only from then on.
-        // But if the whole result lacks the create of a periodic task, the journal may have dropped the create itself.
+        // The result is complete if the journal has dropped nothing since fromMs. Nothing can have happened to a task
+        // before its create, so for a query by id, fromMs is just after the create. The exception is a periodic task
+        // whose create is not in the result, although no filter or page has cut it off. The journal may then have
+        // dropped the create itself, so earlier gaps count too.
         var isWholeResult = !hasMore && request is { By: null, BeforeOrder: long.MaxValue, UntilMs: long.MaxValue };
         var lacksCreate = isWholeResult && !hasCreate && IsPeriodic(task);
         var afterCreateMs = task is not null && request.Key.Name is null && !lacksCreate ? task.CreateTimeMs + 1 : 0;
@@ -140,6 +143,9 @@ internal sealed class ListChangesOperation(StateAccess state)
     private static bool IsPeriodic(TaskRecord? task) =>
         task is not null && task.Definition.Type == TaskType.Periodic;
 
+    /// <summary>
+    /// Whether a summary may be about the task that is asked for, although it does not list that task.
+    /// </summary>
     private static bool MayOmitTask(ChangeEntry summary, Query query, TaskRecord? task)
     {
         var omitsTasks = summary.Count > summary.Tasks.Count;
@@ -149,8 +155,9 @@ internal sealed class ListChangesOperation(StateAccess state)
         if (!IsPeriodic(task))
             return omitsTasks || lacksNames;
 
-        // A summary lists its periodic tasks until it is full. Before a task was created, another task may have had its
-        // name.
+        // A summary lists the ids of its periodic tasks until it is full, so only a full one can omit this task. But a
+        // query by name is also about earlier tasks with that name. A summary without names, from before this task was
+        // created, may have one of them under an unknown id.
         var isFull = summary.Tasks.Count == ChangeSummary.MaxRemembered;
         var mayHaveFormerOwnerOfName = lacksNames && summary.Tasks.Count > 0 && summary.TimeMs < task!.CreateTimeMs;
         return (omitsTasks && isFull) || mayHaveFormerOwnerOfName;
@@ -169,14 +176,18 @@ internal sealed class ListChangesOperation(StateAccess state)
         if (mayOmitTask && names.Any(name => name.StartsWith(entry.Name, StringComparison.Ordinal)))
             return true;
 
-        // Nothing says which name or team a deleted task had, so the prefix of a summary rules nothing out.
+        // If the query has the id of a deleted task, the name of that task is unknown. So the prefix of a summary
+        // cannot rule it out. A team also does not get the ids in a summary of several teams, and the task may be among
+        // them.
         var asksForDeletedId = query.Key.Id != default && task is null;
         if (!asksForDeletedId || VisiblePartOf(entry, task) is null)
             return false;
         return mayOmitTask || !IsVisible(entry);
     }
 
-    /// <summary>Returns the prefix of all names that the query is about.</summary>
+    /// <summary>
+    /// Returns the prefix of all names that the query is about. For a team, that is at least its own prefix.
+    /// </summary>
     private string NameOf(Query query, TaskRecord? task)
     {
         var name = query.Key.Name ?? (task is null ? query.Prefix : task.Definition.Name);

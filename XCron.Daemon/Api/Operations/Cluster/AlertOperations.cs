@@ -39,6 +39,7 @@ internal sealed class ListAlertsOperation(
 
     private AlertListResponse ResponseOf(AlertState alerts, Language language)
     {
+        // The open incidents, latest first. A share only repeats a part of another problem for one team.
         var open = alerts.Incidents.Where(static one => one.Closed == 0 && !one.IsShare()).Reverse().ToArray();
         var targets = sender.AlertTargets();
         var families = FamilyNews.Of(open, state.Tasks);
@@ -46,7 +47,8 @@ internal sealed class ListAlertsOperation(
         {
             Addresses = targets.Select(static target => target.Name),
 
-            // A flood of failed orders must not hide a settlement that is not done, or a node that is gone.
+            // Failing tasks are sorted last before the list is cut. So a flood of failed orders cannot hide a
+            // settlement that is not done, or a node that is gone.
             Incidents = open.OrderBy(static incident => incident.Kind == IncidentKind.TaskFailing).Take(MaxIncidents)
                 .OrderByDescending(static incident => incident.Opened)
                 .Select(one => IncidentOf(one, language) with { Match = families.GetValueOrDefault(one)?.Name.Match }),

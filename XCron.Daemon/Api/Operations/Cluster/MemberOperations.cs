@@ -23,7 +23,8 @@ internal sealed class MemberOperation(
 {
     private static readonly ObjectReader<MemberBody> Reader = MemberBody.NewReader();
 
-    // A leader may have made the change before its connection broke, and a removal may have drained its node.
+    // Even without a leader, the outcome is unknown. A leader may have made the change before its connection broke, and
+    // a removal may already have drained its node.
     private static readonly ApiError NoLeader = new(
         ApiCode.NoLeader,
         NodeRefusals.LeaderSilent,
@@ -44,11 +45,14 @@ internal sealed class MemberOperation(
 
     public async ValueTask<ApiResult<MemberChangeResponse>> RunAsync(MemberBody request, ICaller caller)
     {
+        // The journal has entries about members, and so their notes, since the version that brought drains.
         if (hasNote() && await state.RefuseUntilUpgradedAsync(Rule.DrainedNodes, "note", caller.Aborted) is { } tooOld)
             return tooOld;
 
         var before = cluster.Read();
         var member = request.FindIn(before)?.Id;
+
+        // Adding a member that exists, or making the leader the leader, changes nothing, and gets no entry.
         var (journalAction, isChange) = action switch
         {
             MemberAction.Add => (ChangeAction.Add, member is null),
@@ -69,6 +73,7 @@ internal sealed class MemberOperation(
         if (ErrorOf(outcome) is { } error)
             return error;
 
+        // If the removed node was drained, the entry also ends that drain.
         if (action == MemberAction.Remove && member is { } removed)
             entry.Gone.Add(removed.Value);
         if (isChange && !isLeaving)
@@ -139,6 +144,7 @@ internal sealed class DrainOperation(StateAccess state, IClusterView cluster)
         if (WriteOutcome.Of(outcome) is { } error)
             return error;
 
+        // A drained node keeps its shards if no other node can take them.
         var stillSends = request.IsDrained && state.Tasks.Ownership.Owners.Any(owner => owner.Node == member.Id);
         return new MemberChangeResponse
         {

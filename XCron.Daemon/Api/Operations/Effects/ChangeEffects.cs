@@ -33,8 +33,11 @@ internal sealed class ChangeEffects
     private readonly CalendarTable _calendars;
     private readonly Func<string, PlannedTask?> _findChanged;
     private readonly Timetables.Shared _schedules;
-    private readonly Timetables _before;
-    private readonly Timetables _after;
+    private readonly Timetables _oldTimetables;
+    private readonly Timetables _newTimetables;
+
+    // The tasks that Of has seen, the tasks that have a warning about ended debts, and the needs that were compared. So
+    // a request with several tasks gets each warning once.
     private readonly HashSet<TaskId> _changed = [];
     private readonly HashSet<TaskId> _warned = [];
     private readonly HashSet<(TaskId Task, string Needed)> _comparedNeeds = [];
@@ -48,8 +51,8 @@ internal sealed class ChangeEffects
         _calendars = calendars;
         _findChanged = findChanged;
         _schedules = new(state.NowMs);
-        _before = new Timetables(state.Tasks.FindByName, state.Tasks.Calendars, _schedules);
-        _after =
+        _oldTimetables = new Timetables(state.Tasks.FindByName, state.Tasks.Calendars, _schedules);
+        _newTimetables =
             new Timetables(name => findChanged(name)?.After ?? state.Tasks.FindByName(name), calendars, _schedules);
     }
 
@@ -96,47 +99,54 @@ internal sealed class ChangeEffects
         if (change.IsPaused && !wasPausedFollower)
             warnings.AddRange(OfPaused(change.After!.Definition));
 
-        if (change.Before is not { } task)
+        if (change.Before is not { } before)
         {
             if (AdvisesBackfills)
                 warnings.AddRange(OfPastStart(change.After!.Definition, _state.NowMs));
             return [.. warnings];
         }
 
-        _changed.Add(task.Id);
+        _changed.Add(before.Id);
         if (change.After is not { } after)
-            return OfDelete(task);
+            return OfDelete(before);
 
-        var watch = _after.StartOf(after)?.Watch;
+        // The done_within after the change, which a follower gets from the first task of its chain.
+        var watch = _newTimetables.StartOf(after)?.Watch;
         if (change.IsReplacement)
-            warnings.AddRange(OfLostOptions(task, after));
+            warnings.AddRange(OfLostOptions(before, after));
+
+        // A replace makes a new task in place of one that has finished or has another type. IsNew is then true although
+        // there is a task before, and the new task has none of its runs.
         if (change.IsNew)
-            warnings.AddRange(OfRestart(task, after));
-        if (task.IsWatched)
-            warnings.AddRange(OfDebts(change, task, watch));
-        warnings.AddRange(OfRuns(task, after, isWatched: task.IsWatched && watch is { WithinMs: not 0 }));
+            warnings.AddRange(OfRestart(before, after));
+        if (before.IsWatched)
+            warnings.AddRange(OfDebts(change, before, watch));
+        warnings.AddRange(OfRuns(before, after, isWatched: before.IsWatched && watch is { WithinMs: not 0 }));
         if (change.IsNew)
         {
             warnings.AddRange(OfPastStart(after.Definition, _state.NowMs));
         }
         else
         {
-            warnings.AddRange(OfOpenRuns(change, task, after));
-            warnings.AddRange(OfBacklog(change, task, after with { Links = task.Links }));
+            warnings.AddRange(OfOpenRuns(change, before, after));
+
+            // The preview has only a placeholder for its chain links. The warnings look up the real chain, so it gets
+            // the stored links back.
+            warnings.AddRange(OfBacklog(change, before, after with { Links = before.Links }));
         }
 
         return [.. warnings];
     }
 
     /// <summary>The part of <see cref="Of"/> that depends only on when the runs are due.</summary>
-    public IEnumerable<Wording> OfRuns(TaskRecord task, TaskRecord after, bool isWatched)
+    public IEnumerable<Wording> OfRuns(TaskRecord before, TaskRecord after, bool isWatched)
     {
-        if (_before.Of(task) is not { } old || _after.Of(after) is not { } next)
+        if (_oldTimetables.Of(before) is not { } old || _newTimetables.Of(after) is not { } next)
             return [];
 
         // The new times matter for the tasks that this task needs, and for the tasks that need a step of its chain.
-        var steps = task.IsWatched && !_state.Tasks.Needs.IsEmpty ? _state.Tasks.Order.WithFollowers(task) : [];
-        var ownNeeds = after.Definition.Needs.Select(name => (Task: task.Id, Needed: name));
+        var steps = before.IsWatched && !_state.Tasks.Needs.IsEmpty ? _state.Tasks.Order.WithFollowers(before) : [];
+        var ownNeeds = after.Definition.Needs.Select(name => (Task: before.Id, Needed: name));
         var needsOfOthers =
             from step in steps
             let name = step.Definition.Name
@@ -145,7 +155,7 @@ internal sealed class ChangeEffects
         var needs = ownNeeds.Concat(needsOfOthers);
         return
         [
-            .. new RunComparison(task, after, old, next, _schedules, _state).Warnings(isWatched),
+            .. new RunComparison(before, after, old, next, _schedules, _state).Warnings(isWatched),
             .. needs.Where(_comparedNeeds.Add).Select(need => OfNeed(need.Task, need.Needed)).OfType<Wording>()
                 .Take(MaxNamed),
         ];
@@ -189,10 +199,10 @@ internal sealed class ChangeEffects
             ]
             : [];
 
-    private static IEnumerable<Wording> OfLostOptions(TaskRecord task, TaskRecord after)
+    private static IEnumerable<Wording> OfLostOptions(TaskRecord before, TaskRecord after)
     {
         using var values = new FieldValues();
-        var old = TaskDraft.Decode(task.DefinitionBytes);
+        var old = TaskDraft.Decode(before.DefinitionBytes);
         var next = TaskDraft.Decode(after.DefinitionBytes);
         var plain = new TaskDraft();
         var lost = values.Of(in old, in plain).Keys.Except(values.Of(in next, in plain).Keys).ToList();
@@ -224,12 +234,12 @@ internal sealed class ChangeEffects
     {
         if (_state.Tasks.Find(id) is not { } task || !task.Definition.Needs.Contains(needed))
             return null;
-        var after = _after.Find(task.Definition.Name) ?? task;
+        var after = _newTimetables.Find(task.Definition.Name) ?? task;
         if (!after.Definition.Needs.Contains(needed))
             return null;
 
-        var wasAlreadyEarly = FindRunBeforeNeeded(_before, task, needed) is not null;
-        if (wasAlreadyEarly || FindRunBeforeNeeded(_after, after, needed) is not { } times)
+        var wasAlreadyEarly = FindRunBeforeNeeded(_oldTimetables, task, needed) is not null;
+        if (wasAlreadyEarly || FindRunBeforeNeeded(_newTimetables, after, needed) is not { } times)
             return null;
         return ChangeWarnings.RunsBeforeNeeded(DebtWarnings.NameOf(task), needed, times.Own, times.Needed);
     }
@@ -272,21 +282,21 @@ internal sealed class ChangeEffects
     /// <summary>
     /// Warns of open runs that the change does not reach: runs of a former chain, and runs with the old body.
     /// </summary>
-    private IEnumerable<Wording> OfOpenRuns(PlannedTask change, TaskRecord task, TaskRecord after)
+    private IEnumerable<Wording> OfOpenRuns(PlannedTask change, TaskRecord before, TaskRecord after)
     {
-        var zone = _state.Tasks.ZoneOf(task) ?? Zone.Utc;
-        var leavesChain = task.IsFollower && after.Definition.After is null;
-        if (leavesChain && task.Runs.FindWaitingOfChain() is not null)
+        var zone = _state.Tasks.ZoneOf(before) ?? Zone.Utc;
+        var leavesChain = before.IsFollower && after.Definition.After is null;
+        if (leavesChain && before.Runs.FindWaitingOfChain() is not null)
         {
-            var runs = task.Runs
+            var runs = before.Runs
                 .Where(static run => run is { State: RunState.NotBegun, IsByHand: false })
                 .OrderBy(static run => run.ScheduledMs)
                 .Select(run => ChangeWarnings.RunFor(
-                    RunId.Format(task.Id, run.Sequence), DebtCauses.Format(run.ScheduledMs, zone)));
+                    RunId.Format(before.Id, run.Sequence), DebtCauses.Format(run.ScheduledMs, zone)));
             yield return ChangeWarnings.ChainRunsStay(change.IsPaused, Wording.Join(", ", "、", runs));
         }
 
-        if (task.Definition.Body.SequenceEqual(after.Definition.Body))
+        if (before.Definition.Body.SequenceEqual(after.Definition.Body))
             yield break;
 
         // A one-time task has no later run that would send the new body.
@@ -295,7 +305,7 @@ internal sealed class ChangeEffects
             : null;
         if (onlyRun is not null && !after.RetriesForTime)
         {
-            yield return ChangeWarnings.OldBodyUntilEnd(RunId.Format(task.Id, onlyRun.Sequence));
+            yield return ChangeWarnings.OldBodyUntilEnd(RunId.Format(before.Id, onlyRun.Sequence));
             yield break;
         }
 
@@ -304,23 +314,29 @@ internal sealed class ChangeEffects
         {
             yield return ChangeWarnings.KeepsOldBody(
                 DebtCauses.Format(kept.ScheduledMs, zone), _state.Tasks.Version.Has(Rule.RetriesTakeNewBodies),
-                RunId.Format(task.Id, kept.Sequence));
+                RunId.Format(before.Id, kept.Sequence));
         }
     }
 
     /// <summary>Warns of waiting times that the change sends or drops, by a resume or by switching in_order.</summary>
-    private IEnumerable<Wording> OfBacklog(PlannedTask change, TaskRecord task, TaskRecord after)
+    private IEnumerable<Wording> OfBacklog(PlannedTask change, TaskRecord before, TaskRecord after)
     {
         var isInOrder = after.Definition.IsInOrder;
         var resumes = change.Steps is [.., { Resume: not null }];
-        if (!isInOrder && !task.IsInOrder)
+
+        // in_order stays off. Only the resume of a follower gets a warning.
+        if (!isInOrder && !before.IsInOrder)
             return after.IsFollower && resumes ? BacklogWarnings.OfResume(_state, after, _calendars) : [];
 
-        after = OrderRules.Switch(task, after);
-        if (!task.IsInOrder)
+        // If in_order is switched on or off, the ledger is adapted as the log will do it. If it is switched on, that is
+        // the only subject.
+        after = OrderRules.Switch(before, after);
+        if (!before.IsInOrder)
             return BacklogWarnings.OfSwitchOn(_state, after, _calendars);
 
-        var ofNewDays = change.MovesRuns ? BacklogWarnings.OfNewDays(_state, task, after, _calendars) : [];
+        // The task had in_order, so a new schedule can drop waiting times or add some. Then in_order is either switched
+        // off, or it stays on and a resume sends what has waited.
+        var ofNewDays = change.MovesRuns ? BacklogWarnings.OfNewDays(_state, before, after, _calendars) : [];
         if (!isInOrder)
             return ofNewDays.Concat(BacklogWarnings.OfSwitchOff(_state, after, _calendars));
         return resumes ? ofNewDays.Concat(BacklogWarnings.OfResume(_state, after, _calendars)) : ofNewDays;
@@ -338,6 +354,8 @@ internal sealed class ChangeEffects
         var keepsOnlyLatest = watch is { OnlyLatest: true };
         List<TaskRecord> concerned = endsWatch || keepsOnlyLatest ? WithFollowers(task) : [task];
         var becomesFollower = !task.IsFollower && change.Definition.View.After is not null;
+
+        // Before 0.5, a task that becomes a follower loses its debts.
         var getsNewLedger = change.IsNew || (becomesFollower && !KeepsDebts);
         var named = 0;
         var others = 0L;

@@ -57,7 +57,10 @@ internal sealed class FieldValues : IDisposable
             before.TryGetValue(field, out var old) && old.Utf8.Span.SequenceEqual(after[field].Utf8.Span)),
     ];
 
-    /// <summary>Returns the fields of a task that have another value in the other task.</summary>
+    /// <summary>
+    /// Returns the values of the first task, for the fields in which the other task differs. Call it both ways round to
+    /// get the values before and after a change. Against an empty draft, it returns all that is set.
+    /// </summary>
     public Values Of(in TaskDraft task, in TaskDraft other)
     {
         var values = new Values();

@@ -17,7 +17,8 @@ internal sealed record PlannedTask(TaskRecord? Before, TaskRecord? After, List<T
     public ByteString Definition => UnsafeByteOperations.UnsafeWrap(After?.DefinitionBytes);
 
     /// <summary>
-    /// Whether the request creates a new task, which has none of the runs of a task that it replaces.
+    /// Whether the request creates a new task. Before can still be set: a replace makes a new task in place of one that
+    /// has finished or has another type. The new task has none of its runs.
     /// </summary>
     public bool IsNew => Steps is [{ Create: not null }, ..];
 

@@ -38,13 +38,20 @@ internal sealed class RunComparison(
         new(MaxRunsInYear: 366, static day => day, static day => day.AddDays(1), ChangeWarnings.OnDay),
     ];
 
+    private static Period Day => Periods[^1];
+
     private string Name => DebtWarnings.NameOf(task);
 
     /// <param name="isWatched">Whether the task has done_within before and after the change.</param>
     public IEnumerable<Wording> Warnings(bool isWatched)
     {
-        if (ReferenceEquals(old.Schedule, next.Schedule))
+        // Timetables gives equal schedules the same object.
+        var isSameSchedule = ReferenceEquals(old.Schedule, next.Schedule);
+        if (isSameSchedule)
             return [];
+
+        // The runs of the next four years by each schedule. A task with up to 12 runs a year is judged by months, one
+        // with up to 53 by weeks, and so on.
         var before = schedules.Count(old.Schedule);
         var after = schedules.Count(next.Schedule);
         var period = Array.Find(
@@ -63,7 +70,10 @@ internal sealed class RunComparison(
 
     private static string Format(long timeMs, Timetable table) => DebtCauses.Format(timeMs, table.Zone);
 
-    /// <summary>The same times can get other dates in a new zone. No run is then lost or added.</summary>
+    /// <summary>
+    /// Whether the zone changes, but the next runs stay at the same instants. They can get other dates in the new zone,
+    /// but no run is lost or added.
+    /// </summary>
     private bool IsOnlyNewZone()
     {
         const int ComparedRuns = 3;
@@ -107,7 +117,7 @@ internal sealed class RunComparison(
         var when = period.Words(first);
 
         // A day on which the new schedule is never due, such as a Sunday, lacks no run.
-        var expectsRun = usualRuns > 0 || period != Periods[^1];
+        var expectsRun = usualRuns > 0 || period != Day;
         if (runsWithChange == 0 && isWatched && expectsRun)
         {
             var gap = ChangeWarnings.Gap(Name, when);
@@ -122,8 +132,9 @@ internal sealed class RunComparison(
                 return ChangeWarnings.GapAtPastTime(gap, Format(newTimeMs, next));
         }
 
-        // A second run that an earlier change has caused gets no new warning, unless it moves to another day. In that
-        // case, the person may have tried to take the second run back.
+        // The task may already run twice in this period, because of an earlier change. That gets no new warning, unless
+        // this change moves the second run to another day. The person may then have meant to take that run back, and
+        // must learn that it still comes.
         var hasMoved =
             old.Zone.DateOf(old.ComingAfter(oldStartMs - 1)) != next.Zone.DateOf(next.ComingAfter(startMs - 1));
         var acceptedRuns = hasMoved
@@ -143,6 +154,8 @@ internal sealed class RunComparison(
         var startMs = old.Zone.StartOf(first);
         var end = period.After(first);
         var endMs = old.Zone.StartOf(end) - 1;
+
+        // All times before the next due time are used. Without a next due time, all times are.
         var usedUntilMs = table.First.NextDueMs == 0 ? long.MaxValue : table.First.NextDueMs - 1;
 
         // In a former zone, the period may have begun earlier or ended later.
@@ -200,6 +213,8 @@ internal sealed class RunComparison(
             var entry = journal[index];
             if (entry.TaskId != old.First.Id.Value)
                 continue;
+
+            // An entry that a restore has kept as JSON has no definition to decode.
             if (entry.Decode() is not { Action: ChangeAction.Update, IsJson: false } change)
                 continue;
 
@@ -225,7 +240,7 @@ internal sealed class RunComparison(
     {
         const int Factor = 10;
         const int Years = Timetables.Shared.CountedYears;
-        var daily = Periods[^1].MaxRunsInYear * Years;
+        var daily = Day.MaxRunsInYear * Years;
         var wasAtMostDaily = before != 0 && before <= daily + 1;
         var isMuchMoreOften = after > Math.Max(daily + 1, Factor * before);
         return wasAtMostDaily && isMuchMoreOften ? ChangeWarnings.MoreOften(Name, before / Years, after / Years) : null;

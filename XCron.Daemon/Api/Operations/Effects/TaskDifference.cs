@@ -29,6 +29,8 @@ internal static class TaskDifference
         }
 
         var after = TaskDraft.Decode(task.After.DefinitionBytes);
+
+        // A new task shows the fields in which it differs from a task that has nothing but the set.
         var plain = new TaskDraft();
         plain.Set(TaskFields.Set, set);
         var change = task.Before is { } record
@@ -41,15 +43,19 @@ internal static class TaskDifference
     private static ApplyChange OfUpdate(
         ApplyItem item, TaskRecord record, bool isPaused, in TaskDraft after, FieldValues values)
     {
-        // The stored field paused is only what a client last asked for, and the task's phase can differ from it. If the
-        // phase changes, show the real former phase. If the phase stays and the task changes its set, hide the field.
-        // Otherwise show the stored values, because they may be the only difference.
+        // The stored field paused is only what a client last asked for, and an operator may have paused or resumed the
+        // task since. So if the change pauses or resumes the task, show the real former phase. A task that moves into
+        // another set stays paused even if its new definition lacks paused. Showing "true to false" would promise a
+        // resume, so the field is made equal, which hides it. In all other cases, show the stored values, because they
+        // may be the only difference.
         var before = TaskDraft.Decode(record.DefinitionBytes);
         var wasPaused = record.Phase == TaskPhase.Paused;
         if (wasPaused != isPaused)
             before.Set(TaskFields.Paused, wasPaused ? 1 : 0);
         else if (!before.IsSame(TaskFields.Set, in after))
             before.Set(TaskFields.Paused, after.Number(TaskFields.Paused));
+
+        // The old and the new values of the fields that differ.
         var old = values.Of(in before, in after);
         var next = values.Of(in after, in before);
         if (!before.IsSame(TaskFields.Name, in after))

@@ -95,6 +95,9 @@ internal sealed class Timetables(Func<string, TaskRecord?> find, CalendarTable c
             var key = (terms.Format, terms.Timezone, work, calendar?.Hash);
             if (_parsed.TryGetValue(key, out var known))
                 return known;
+
+            // The times of @delay depend on when runs end, so they are unknown. An interval is backdated, so that it
+            // also has the times before now.
             var result = ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) switch
             {
                 ScheduleParse.Parsed { Schedule: DelaySchedule } => null,

@@ -39,6 +39,8 @@ internal sealed class GrowthEstimate(ITaskLookup tasks)
 
         var name = definition.Name;
         _defined[name] = newWatch;
+
+        // Unlinked followers that wait for this name join the task, and inherit its watch too.
         return bytes + PassOn(newWatch, [.. before?.Followers ?? [], .. tasks.Unlinked.Of(name)]);
     }
 

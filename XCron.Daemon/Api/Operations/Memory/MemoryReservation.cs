@@ -36,7 +36,10 @@ internal sealed class MemoryReservation(MemoryBudget budget) : IDisposable
         return error;
     }
 
-    /// <summary>For changes that are made together, and must all fit.</summary>
+    /// <summary>
+    /// For changes that are made together, and must all fit. Add only asks whether any memory is free before the new
+    /// bytes, so here the check counts them as used already.
+    /// </summary>
     public ApiError? AddAll(long bytes) => Add(bytes, assumedBytes: bytes);
 
     /// <summary>The error if no memory is free, or null. For a task whose size is known only afterwards.</summary>

@@ -42,6 +42,10 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
             .ThenBy(static one => one.Endpoint, StringComparer.Ordinal).Take(MaxListed);
     }
 
+    /// <summary>
+    /// The attempts that were sent and have ended, by endpoint. A run has only its last attempt. The earlier ones come
+    /// from failedAttempts, which can have the last one too, so that is left out there.
+    /// </summary>
     private static ILookup<string, FinishedRun> AttemptsOf(
         List<TaskRun> runs, (TaskId Task, FinishedRun Attempt)[] failedAttempts)
     {
@@ -63,6 +67,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
 
     private string StateOf(List<FinishedRun> latestFirst, UndoneFamily? waiting)
     {
+        // Retries that are overdue show that the nodes hold them back to spare the endpoint.
         var areRetriesHeldBack = waiting?.AreRetriesHeldBack(_nowMs) == true;
         if (areRetriesHeldBack && latestFirst.Take(FailuresInARow).All(HasFailed))
             return EndpointStates.BackingOff;
@@ -100,6 +105,7 @@ internal sealed class EndpointFigures(StateAccess state, IRecentRuns recentRuns)
             WaitingSince = Moment.OrNull(waiting?.SinceMs ?? 0),
         };
 
+        // By nearest rank: the position is rounded up, so P50 of three durations is the second.
         double? Percentile(int percent) => durationsMs is []
             ? null
             : ResponseValue.Seconds(durationsMs[(((durationsMs.Length * percent) + 99) / 100) - 1]);
