@@ -20,7 +20,7 @@ internal sealed class PrefixGuard(NamePrefix prefix)
     /// <summary>The error for everything that cannot be limited to a prefix.</summary>
     public ApiError WholeCluster { get; } = new(ApiCode.NotAllowed, NodeRefusals.WholeCluster(prefix));
 
-    /// <summary>The error for a calendar in an apply that does not exist.</summary>
+    /// <summary>The error if an apply would create a calendar. All teams share the calendars.</summary>
     public ApiError NewCalendar => new(ApiCode.NotAllowed, NodeRefusals.SharedCalendar(Prefix));
 
     /// <summary>The warning for a calendar in an apply that differs from the stored one.</summary>

@@ -69,7 +69,8 @@ internal static class StateErrors
             ActionRefusals.HasFollowers(FollowersOf(state, about)),
             ApiReason.HasFollowers),
 
-        // If the check finds no fault now, the state has changed again since the command was applied.
+        // The code does not say which rule of in_order or needs is broken, so the check is repeated here. If it finds
+        // no fault now, the state has changed again since the command was applied.
         ResultCode.BreaksOrder =>
             OrderFaults.Refuse(state, about.Task.FindIn(state.Tasks), about.Definition.Span) ?? KeptChanging,
         ResultCode.JobAtWork => Conflict(ActionRefusals.JobAtWork(RunOf(state, about)), ApiReason.RunInProgress),

@@ -48,7 +48,8 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
         var targets = new Dictionary<string, Target>(StringComparer.OrdinalIgnoreCase);
         foreach (var run in runs)
         {
-            // Skipped runs have not called the service. Runs that are waiting for a retry have called it and failed.
+            // Skipped runs have not called the service, so they have no start. Runs that are waiting for a retry have
+            // called it and failed.
             var attempt = run.Ended ?? run.Open!.LastAttempt;
             if (attempt is not { StartMs: > 0, Status: not RunStatus.Cancelled } || run.Url.Length == 0)
                 continue;
@@ -100,6 +101,7 @@ internal sealed class TargetsOperation(StateAccess state, IRecentRuns recentRuns
                 LastFailure = attempt;
         }
 
+        /// <summary>The shortest duration that at least this percentage of the calls do not exceed.</summary>
         public long Percentile(int percent)
         {
             if (!_isSorted)

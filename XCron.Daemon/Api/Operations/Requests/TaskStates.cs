@@ -44,7 +44,8 @@ internal static class TaskStates
         if (isRunning)
             return "running";
 
-        // A due task is shown as waiting only if a queue, its order or its service can hold it back.
+        // A due task is shown as waiting only if something can hold it back: a queue, in_order, or, with retry.for, a
+        // service that is in trouble.
         var isDue = phase == TaskPhase.Scheduled && nextRunMs != 0
             && nextRunMs <= time.GetUtcNow().ToUnixTimeMilliseconds();
         return isDue && CanBeHeldBack(definition) ? Waiting : NameOf(phase);

@@ -129,7 +129,8 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         if (planner.Plan(request.Plan?.FirstSequence, out var backfill) is { } error)
             return error;
         var response = ResponseOf(request, task, backfill) with { Warnings = planner.Warnings };
-        if (backfill.Times.Count == 0)
+        var isAllLeftOut = backfill.Times.Count == 0;
+        if (isAllLeftOut)
             return response with { Existing = true, Plan = null };
         if (request.Plan is { } plan && plan != BackfillPlan.Of(backfill))
             return OtherPlan;
@@ -151,13 +152,15 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         {
             Existing = true, Backfill = Reports.ProgressOf(task, known).WithWords(request.Language),
         };
-        if (known.StoppedBy.Length == 0)
+        var isStopped = known.StoppedBy.Length > 0;
+        if (!isStopped)
             return response;
         if (known.Steps.Any(step => state.Tasks.Find(new TaskId(step.TaskId)) is null))
         {
             return new ApiError(ApiCode.Conflict, ActionRefusals.StepMissing);
         }
 
+        // A command that has only the hash of the plan tells the state to continue the stored backfill.
         var start =
             new StartBackfill { TaskId = task.Id.Value, NowMs = state.NowMs, Backfill = new() { Plan = known.Plan } };
         return request.IsDryRun ? response : await ProposeAsync(request, new() { Backfill = start }, response);
@@ -176,6 +179,7 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
 
     private async Task<ApiResult<BackfillResponse>?> CancelAsync(Request request, TaskRecord task)
     {
+        // The request can name any step, but only the first step stores the backfill.
         var first = task.Backfill?.Active is null ? Backfills.FirstOf(task, state.Tasks) : task;
         if (first is null)
         {
@@ -196,6 +200,8 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
                 return null;
             if (state.ErrorOf(outcome, request.Key) is { } error)
                 return error;
+
+            // The backfill may have moved on since it was read. The result has it as the cancel found it.
             active = Backfill.Parser.ParseFrom(((ProposeOutcome.Applied)outcome).Result.Data.Span);
         }
 
@@ -241,6 +247,10 @@ internal sealed class BackfillOperation(StateAccess state, ApiSettings settings,
         ],
     };
 
+    /// <summary>
+    /// Times has the unfinished times, and Step is the step that works on the oldest of them. If Monday is at the
+    /// second step, the first step has already done Monday, so its runs count from Tuesday.
+    /// </summary>
     private static int CountRunsToCome(Backfill backfill, int stepIndex)
     {
         var hasPassedFirstTime = stepIndex < backfill.Step;

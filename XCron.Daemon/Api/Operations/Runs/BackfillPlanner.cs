@@ -82,8 +82,9 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     }
 
     /// <summary>
-    /// Keeps the number of the dry run, so that the plan stays the same. If a step has reached that number since, the
-    /// number is higher, and the plan no longer matches that of the dry run.
+    /// With again, the runs need new ids, so they are numbered above all due times. This keeps the first number of the
+    /// dry run, so that the plan stays the same. If a step has reached that number since, the result is higher, and the
+    /// plan no longer matches that of the dry run.
     /// </summary>
     private long FirstSequenceOfRepetition(long? plannedSequence)
     {
@@ -122,6 +123,7 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             _steps.Add(step);
             foreach (var id in step.Task.Followers.Reverse())
             {
+                // A follower that is not found has just been deleted, or is outside the prefix of the key.
                 if (state.Tasks.Find(id) is not { } follower)
                     return state.Guard is null ? StateErrors.KeptChanging : Unseen();
                 if (follower.Definition.After?.When == AfterWhen.Succeeds)
@@ -163,12 +165,15 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         if (new ScheduleCache().FindWithCalendar(head, state.Tasks.Calendars, _nowMs) is not { } schedule)
             return new ApiError(ApiCode.Conflict, ActionRefusals.ZoneMissing(terms.Timezone));
 
+        // These due times have no jitter and ignore start_at, because a backfill reaches back before the start.
         var due = new DueTimes(schedule, 0, 0, terms.EndAtMs, 0);
         var firstUnusedMs = FirstUnusedMs(head, due);
         var taskBeganMs =
             _earlier.Append(task).Max(static one => Math.Max(one.CreateTimeMs, one.Definition.Terms.StartAtMs - 1));
 
-        // Three ends within the range: of the past, of what the schedule has used, and of what the backfill sends.
+        // The range is cut three times: at the present, before the first time that the schedule has yet to send, and,
+        // without again, where the task began. For example, a task was created on Wednesday and is paused since
+        // Thursday evening. On Saturday, Tuesday is sent, Wednesday and Thursday are "later", and Friday is "coming".
         var pastEndMs = Math.Min(untilMs - 1, _nowMs);
         var usedEndMs = Math.Min(pastEndMs, firstUnusedMs - 1);
         var sentEndMs = again ? usedEndMs : Math.Min(usedEndMs, taskBeganMs);
@@ -203,7 +208,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         if (head.NextDueMs == 0)
             return long.MaxValue;
 
-        // After a change of the hour, today's run can still be due at the old hour. It stands for the whole day.
+        // After a change from 18:00 to 06:00, Monday's run can still be due at 18:00. The backfill must not send Monday
+        // 06:00 as well, so the whole of Monday is left to the schedule.
         var isOnSchedule = due.NextAfter(head.NextDueMs - 1) == head.NextDueMs;
         return isOnSchedule ? head.NextDueMs : Zone.StartOf(Zone.DateOf(head.NextDueMs));
     }
@@ -219,8 +225,8 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     }
 
     /// <summary>
-    /// Names the times after the task began for which it has no run, skip or dismissal. An earlier schedule did not
-    /// have these times, so no list of repairs shows them.
+    /// Warns of the times after the task began for which it has no run, skip or dismissal. For example, the task ran
+    /// only on working days, and now runs daily. It never owed last Sunday, so no list of repairs shows that day.
     /// </summary>
     private void WarnOfUnowed(DueTimes due, long afterMs, long lastMs)
     {
@@ -241,7 +247,10 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             _warnings.Add(RunWarnings.NeverOwed(Name(unowed)));
     }
 
-    /// <summary>Refuses a range with an open run. In order, an unsettled earlier time refuses it too.</summary>
+    /// <summary>
+    /// Refuses a range with an open run. With in_order, it also refuses if the backfill would have to wait: for an
+    /// unsettled time before the range, or for a task before the first step that has not settled all these times.
+    /// </summary>
     private ApiError? RefuseOpenRuns(List<long> times)
     {
         var firstMs = Math.Min(sinceMs, times[0]);
@@ -271,11 +280,14 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     /// </summary>
     private ApiError? LeaveOut(List<long> times)
     {
-        var before = _earlier.ConvertAll(DaysOf);
-        var early = times.FindAll(timeMs => before.Exists(step => TimeOf(step, timeMs).IsUnsettled));
-        if (times.RemoveAll(early.Contains) > 0)
-            _warnings.Add(RunWarnings.LeftOutEarly(Name(early)));
+        // If a task before the first step has not settled Monday, it is too early for any step to do Monday.
+        var earlierTasks = _earlier.ConvertAll(DaysOf);
+        var tooEarly = times.FindAll(timeMs => earlierTasks.Exists(step => TimeOf(step, timeMs).IsUnsettled));
+        if (times.RemoveAll(tooEarly.Contains) > 0)
+            _warnings.Add(RunWarnings.LeftOutEarly(Name(tooEarly)));
 
+        // A step comes after its predecessor in the list, so it can see which times the predecessor has blocked. A step
+        // that has done a time does not pass the block on.
         List<(long TimeMs, Verdict Verdict)> verdicts = [];
         foreach (var step in _steps)
         {
@@ -308,14 +320,19 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
     private static TimeAccount TimeOf(BusinessDays step, long timeMs) =>
         step.Account.At(step.FindRun(timeMs) ?? timeMs);
 
+    /// <summary>
+    /// <c>plannedMs</c> is a time of the backfill. <c>time</c> is what the step knows of that day, and can be at
+    /// another hour if the schedule has changed.
+    /// </summary>
     private Verdict Judge(Step step, TimeAccount time, long plannedMs)
     {
-        // "dismiss --until" also covers the times before the task was created, which nobody has meant to dismiss.
+        // "dismiss --until" also covers the times before the task was created, which nobody has meant to dismiss. So
+        // such a time counts as dismissed only if the task knows a run or a result for it.
         var isDismissed = time is { Standing: Standing.Dismissed, IsForgotten: false }
             && (time.Result is not null || step.Days.FindRun(plannedMs) is not null
                 || time.ScheduledMs > step.Task.CreateTimeMs);
 
-        // A follower cannot have done a day that the step before it has yet to do.
+        // A step may have done Monday and forgotten it. But it cannot have, if the step before it has yet to do Monday.
         var waitsForStepBefore = step.Before is { } before && !before.LeftOut.Contains(plannedMs);
         var mayBeDone = !waitsForStepBefore && step.Days.IsForgotten(plannedMs);
         var ofSameDay = !again && time.IsUnsettled ? step.Nearby.OfSameDay(time) : null;
@@ -381,7 +398,10 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
 
     /// <summary>The latest backfill with again that has already repeated some of these times, or null.</summary>
     private Backfill? FindEarlierRepetition(List<long> times) => task.Backfill?.All.LastOrDefault(former =>
-        former.FirstSequence != 0 && former.SinceMs <= times[^1] && times[0] <= former.DoneUntilMs);
+    {
+        var wasWithAgain = former.FirstSequence != 0;
+        return wasWithAgain && former.SinceMs <= times[^1] && times[0] <= former.DoneUntilMs;
+    });
 
     /// <summary>
     /// The first few runs of another schedule that are near these times, and may be for the same period. Only the first
@@ -393,6 +413,10 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
             .SelectMany(_steps[0].Nearby.FindOfOtherSchedule).Distinct().Take(MaxNamed),
     ];
 
+    /// <summary>
+    /// Warns if a task that needs a step has already succeeded for <c>firstMs</c> or later. The backfill does not run
+    /// that task again.
+    /// </summary>
     private Wording? WarningOf(TaskRecord needer, long firstMs)
     {
         List<long> ran =
@@ -421,7 +445,11 @@ internal sealed class BackfillPlanner(StateAccess state, TaskRecord task, long s
         Send,
         Dismissed,
         Done,
+
+        /// <summary>The day already has a run at another hour, from an earlier schedule.</summary>
         AtOtherHour,
+
+        /// <summary>The step may have done the day, and has forgotten it.</summary>
         Unknown,
     }
 

@@ -90,9 +90,9 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
     }
 
     /// <summary>
-    /// Dismisses the times in the task and then in its later steps. If the call ends halfway, the next step owes the
-    /// time, and status says so. In the other order, a first step that succeeds meanwhile would silently lose its
-    /// followers.
+    /// Dismisses the times in the task and then in its later steps, with one command for each. If the call ends
+    /// halfway, the next step still owes the time, and status says so. The reverse order could hide a loss: if the
+    /// first step then succeeded on Monday, its followers would have dismissed Monday, and nothing would show that.
     /// </summary>
     private async Task<ApiResult<DismissResponse>> DismissStepsAsync(Request request, CancellationToken aborted)
     {
@@ -111,12 +111,15 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         var warnings = new List<Wording>();
         foreach (var step in steps)
         {
-            // In order, a later step cannot have had an attempt for a time that the step before it has not done.
+            // With in_order, a time without any attempt can be dismissed only with skip. A later step cannot have had
+            // an attempt for a time that the step before it has not done, so it gets skip without being asked.
             var own = request with
             {
                 Key = new TaskKey(step.Id, null), Skips = request.Skips || (first.IsInOrder && step.IsFollower),
             };
             var (response, error) = await _change.RunAsync(() => TryAsync(own, aborted), aborted);
+
+            // This step has nothing to dismiss, which is an error only if it is the only step.
             if (error?.Reason == ApiReason.NotWatched && steps.Count > 1)
                 continue;
             if (error is not null)
@@ -140,10 +143,10 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         }
 
         var order = state.Tasks.Order;
-        if (order.WithFollowers(first).Exists(step => !state.Shows(step.Id) && order.OwesDismissed(step)))
-        {
+        var hasOwingStepOfOtherTeam =
+            order.WithFollowers(first).Exists(step => !state.Shows(step.Id) && order.OwesDismissed(step));
+        if (hasOwingStepOfOtherTeam)
             warnings.Add(RunWarnings.StepOfOtherTeam);
-        }
 
         var dismissed = done.Sum(static step => step.Dismissed);
         var foundNoTime = dismissed == 0 && request.UntilMs == 0;
@@ -174,6 +177,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
                     task.IsWatched ? ActionRefusals.DismissUntil : ActionRefusals.PauseInstead));
         }
 
+        // A task without done_within owes nothing, so only its runs can be dismissed. That needs a newer cluster
+        // version. If the task has had no failure, an upgrade would not help, so the error does not ask for one.
         if (task is { IsWatched: false, Runs.IsEmpty: true, LastRun: null, OwnBodies: null })
             return state.ErrorOf(ResultCode.NotWatched, request.Key)!;
         if (!task.IsWatched && await state.RefuseUntilUpgradedAsync(
@@ -226,6 +231,8 @@ internal sealed class DismissRunOperation(StateAccess state, ApiSettings setting
         public long UntilMs;
         public bool Skips;
         public bool IsDryRun;
+
+        /// <summary>"dismiss" or "run", or empty if the request does not say what the followers do.</summary>
         public string Followers = "";
     }
 }

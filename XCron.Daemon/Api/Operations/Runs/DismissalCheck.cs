@@ -29,7 +29,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     // The latest time that the command dismisses.
     private readonly long _lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
 
-    // Whether a person has done work by hand that a backfill has yet to finish.
+    // Whether the person says that the work was done by hand (followers = run), for a time that a backfill has yet to
+    // finish.
     private readonly bool _isDoneInBackfill =
         command.RunsFollowers && Backfills.HasYetToDo(account.Task, command.ScheduledMs, state.Tasks);
 
@@ -43,7 +44,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
     /// <summary>
     /// Whether the ledger must keep the dismissal of one time until that time arrives. For example, on Monday a person
-    /// dismisses Tuesday's run of a task in order.
+    /// dismisses Tuesday's run of a task with in_order. Without in_order, that is possible only with skip, in a
+    /// follower that would otherwise owe the time after its predecessor has dismissed it.
     /// </summary>
     public bool IsAhead(bool skips)
     {
@@ -57,6 +59,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <summary>Returns why the command must not be sent, or null.</summary>
     public ApiError? Refuse(bool skips)
     {
+        // The dismissal of a coming time takes an entry in the ledger, unless the time already has one.
         var isLedgerFull = command.Ahead && account.Debts.Count >= Ledger.MaxDebts - 1;
         if (isLedgerFull && account.At(_lastMs).Debt is null)
             return new(ApiCode.Conflict, ActionRefusals.TooManyListed(Ledger.MaxDebts), ApiReason.LimitReached);
@@ -65,7 +68,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
         if (_task.Ordering.DismissalStopsSending)
             return RefuseInOrder(skips);
 
-        // The schedule would send the time anyway, so "skip" would promise too much.
+        // Without in_order, the schedule sends a dismissed time anyway, so "skip" would promise too much.
         var skipsInVain = skips && !_task.IsFollower && IsComing;
         return skipsInVain ? ApiError.BadRequest(ActionRefusals.SkipWithoutOrder) : null;
     }
@@ -74,8 +77,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <param name="dismissed">How many times the command has dismissed.</param>
     public Wording[] WarningsOf(long dismissed)
     {
-        var asksFollowers = dismissed != 0 || _task.IsInOrder;
-        Wording?[] warnings = [WarningOfTask(dismissed), asksFollowers ? WarningOfFollowers() : null];
+        var mayAffectFollowers = dismissed != 0 || _task.IsInOrder;
+        Wording?[] warnings = [WarningOfTask(dismissed), mayAffectFollowers ? WarningOfFollowers() : null];
         return [.. warnings.OfType<Wording>()];
     }
 
@@ -144,7 +147,11 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     private bool HasBackfillReachedTask()
     {
         var backfill = Backfills.FirstOf(_task, state.Tasks)?.Backfill!.Active;
-        if (backfill is null || !Covers(backfill.Times[0]))
+        if (backfill is null)
+            return false;
+
+        var currentTimeMs = backfill.Times[0];
+        if (!Covers(currentTimeMs))
             return false;
 
         var currentStep = state.Tasks.Find(Backfills.TurnOf(backfill));
@@ -180,7 +187,8 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
 
     private Wording? WarningOfTask(long dismissed)
     {
-        // A repeated call is no error, but a wrong time must not look like a success.
+        // A repeated call is no error, but a wrong time must not look like a success. And a full ledger only counts its
+        // older debts, so none of them can be dismissed by itself.
         if (dismissed == 0)
         {
             var onlyCountedUntilMs = account.OlderDebts.UntilMs;
@@ -196,6 +204,7 @@ internal sealed class DismissalCheck(StateAccess state, TaskAccount account, Dis
     /// <summary>For a task that is not in order: says what may still be sent in spite of the dismissal.</summary>
     private Wording? WarningOfFurtherSending()
     {
+        // With retry.for, the dismissal ends the retries. Only an attempt that has already gone out may still do work.
         if (_task.RetriesForTime)
         {
             var mayStillWork = _task.Runs.Any(static run => !run.HasAttemptToCome || run.MayBeAtWork);

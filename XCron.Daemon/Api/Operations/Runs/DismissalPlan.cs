@@ -15,7 +15,9 @@ namespace XCron.Daemon.Api.Operations.Runs;
 /// </summary>
 internal sealed class DismissalPlan
 {
-    /// <summary>As NextOwedMs, a time long past makes the debt watch check the task at once.</summary>
+    /// <summary>
+    /// A command's NextOwedMs says when the task is next checked for new debts. A time long past means at once.
+    /// </summary>
     private const long AtOnceMs = 1;
 
     /// <summary>As NextOwedMs, 0 keeps the value that the ledger has.</summary>
@@ -40,6 +42,9 @@ internal sealed class DismissalPlan
         var account = state.AccountOf(task);
         var givenMs = Math.Max(wish.ScheduledMs, wish.UntilMs);
         var times = new ScheduledTimes(state, account);
+
+        // A person gives whole seconds, so look up the exact time that is meant. It is null if the task has no such
+        // time, and for an until in the future, which is taken as it is.
         var foundMs = wish.UntilMs > nowMs ? null : times.Find(givenMs);
         var timeMs = foundMs ?? givenMs;
         Command = new DismissRun
@@ -57,12 +62,15 @@ internal sealed class DismissalPlan
         Check = new DismissalCheck(state, account, Command);
         if (state.Tasks.Version.Has(Rule.TimesInOrder))
         {
-            // In order, the dismissal makes room in the ledger, so the watch must list further times.
+            // With in_order, a full ledger lists only the oldest debts. The dismissal makes room in it, so the next
+            // times must be listed at once.
             Command.NextOwedMs = task.Ordering.ListsOldestDebts ? AtOnceMs : NextDueAfter(nowMs);
             Command.ExpireAtMs = settings.ExpireAtMs(nowMs);
             Command.Ahead = foundMs is not null && Check.IsAhead(wish.Skips);
         }
 
+        // A new until also replaces an earlier until that reaches into the future. The command lists the future times
+        // that are dismissed from now on, because some followers owe them.
         var changesFutureTimes = Command.UntilMs != 0 && Math.Max(Command.UntilMs, account.DismissedUntilMs) > nowMs;
         if (changesFutureTimes && state.Tasks.Version.Has(Rule.OwedComingTimes))
             Command.Coming = DebtPlanner.NameComing(task, _due, nowMs, Command.UntilMs);
@@ -94,16 +102,16 @@ internal sealed class DismissalPlan
     }
 
     /// <summary>
-    /// Corrects the counts that the log returns. A task in order lists its oldest debts and only counts the later ones,
-    /// so the log does not know their times. If Monday and Tuesday are only counted and until is Monday, the log
-    /// reports both as dismissed, although Tuesday is still outstanding.
+    /// Corrects the counts that the log returns. A task with in_order lists its oldest debts and only counts the later
+    /// ones (Owed.Later), so the log does not know their times. If Monday and Tuesday are only counted and until is
+    /// Monday, the log reports both as dismissed, although Tuesday is still outstanding.
     /// </summary>
     public DismissResult Correct(DismissResult result)
     {
         var hasCountedDebts = Command is { UntilMs: not 0, Owed.Later: > 0 };
         var hasEndedCounted = hasCountedDebts && result.Dismissed > Command.Owed.Later && result.Outstanding == 0;
-        var lastOwedMs = Math.Max(Command.UntilMs, Command.NowMs - _task.Definition.Watch.WithinMs);
-        var stillOwed = hasEndedCounted ? _due!.Count(Command.UntilMs, lastOwedMs) : 0;
+        var lastOutstandingMs = Math.Max(Command.UntilMs, Command.NowMs - _task.Definition.Watch.WithinMs);
+        var stillOwed = hasEndedCounted ? _due!.Count(Command.UntilMs, lastOutstandingMs) : 0;
         return new() { Dismissed = result.Dismissed - stillOwed, Outstanding = result.Outstanding + stillOwed };
     }
 

@@ -91,6 +91,7 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
             return badConsistency;
         var rows = new HistoryQuery(selector)
         {
+            // The rows come newest first, so the cursor is the upper limit of the search.
             Until = from,
             EndedUntilMs = endedUntilMs,
             TaskId = key.Id.Value,
@@ -175,7 +176,8 @@ internal sealed class ListHistoryOperation(StateAccess state, HistoryReader? his
         if (query.BeginMs != 0)
             return query.BeginMs > newest.CompleteSinceMs;
 
-        // The query asks for all time. The tasks of a restored or lost cluster have lived before this log began.
+        // The query asks for all time. So the history must begin before the first entry of the log (term 0), and no
+        // task may have had runs elsewhere: before an import or a restore, or in a lost cluster.
         var beginsWithLog = newest is { After.Term: 0, ImportedMs: 0 };
         return beginsWithLog && clusterView.Read() is { FollowsAnother: false } cluster && !cluster.Lost.Any();
     }

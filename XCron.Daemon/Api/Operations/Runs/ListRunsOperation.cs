@@ -202,7 +202,10 @@ internal sealed class ListRunsOperation(
         return found.Take();
     }
 
-    /// <summary>A recent run does not change after its end, so only its task knows of a later dismissal.</summary>
+    /// <summary>
+    /// The node's copy of a recent run does not change after the run has ended, so only the task knows of a later
+    /// dismissal. <c>only</c> is the task's account if the list is of one task.
+    /// </summary>
     private bool IsDismissed(TaskRun run, TaskAccount? only)
     {
         if (run.Ended is { Status: RunStatus.Ok })
@@ -250,7 +253,8 @@ internal sealed class ListRunsOperation(
         var unsettled = new UnsettledRuns(state, _presenter);
         var rows = unsettled.Find(request);
 
-        // A ledger accounts for every owed time. A task without a ledger knows only the times in its history.
+        // A ledger accounts for every owed time. A task without a ledger knows only the times in its history. A list of
+        // all tasks has no account, and can only be of outstanding times, which come from ledgers.
         var isFromLedger = account is null || account.Task.IsWatched || request.Status == Outstanding;
         return new RunListResponse
         {
@@ -321,8 +325,13 @@ internal sealed class ListRunsOperation(
         {
         }
 
+        /// <summary>The task that task_id or name selects, or null.</summary>
         public required TaskKey? Task { get; init; }
 
+        /// <summary>
+        /// The task of Task or Run, once RunAsync has found it. Null for a list of all tasks, and if the task of Run is
+        /// gone.
+        /// </summary>
         public TaskRecord? Record { get; set; }
 
         public required (TaskId Task, long Sequence)? Run { get; init; }
@@ -360,7 +369,9 @@ internal sealed class ListRunsOperation(
 
         private bool HasAskedId(TaskRun run) => Run is null || Run == (run.Task, run.Cursor.Sequence);
 
-        /// <summary>Any run can be dismissed. The operation checks that, because it needs the task.</summary>
+        /// <summary>
+        /// A run of any status can be dismissed, so that filter passes here. IsDismissed checks it, with the task.
+        /// </summary>
         private bool HasAskedStatus(TaskRun run) => Status switch
         {
             null or Dismissed => true,

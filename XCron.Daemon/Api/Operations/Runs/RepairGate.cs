@@ -11,7 +11,8 @@ namespace XCron.Daemon.Api.Operations.Runs;
 
 /// <summary>
 /// Decides whether a caller may retry a time. <see cref="RepairCheck"/> judges by the state, and this adds the caller's
-/// role and the free memory. The parameter <c>opening</c> counts the runs of the task that the caller opens first.
+/// role and the free memory. A call can open several runs of one task. <c>opening</c> counts those that it has opened
+/// since it read the task, and that the task's record therefore does not show.
 /// </summary>
 internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole role)
 {
@@ -26,6 +27,7 @@ internal sealed class RepairGate(StateAccess state, MemoryBudget budget, ApiRole
         if (verdict.Outcome != RepairOutcome.Opens)
             return verdict;
 
+        // A run for a time that needs none is more than a repair, so it takes the role write.
         if (!time.IsUnsettled && role.Lacks(ApiRole.Write, ActionRefusals.NeedlessRun) is { } notAllowed)
             return new(RepairOutcome.Refused) { Error = notAllowed };
         return RefuseMemory(task, opening) is { } full ? new(RepairOutcome.NoMemory) { Error = full } : verdict;

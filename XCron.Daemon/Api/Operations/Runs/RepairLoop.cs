@@ -30,7 +30,9 @@ internal sealed class RepairLoop(
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly List<(RepairItem Item, RepairVerdict Why)> _waiting = [];
-    private bool _hasWaited;
+
+    // Whether the first pass is over, so that every time that is judged now has waited.
+    private bool _isPolling;
 
     public bool IsDryRun { get; init; }
 
@@ -51,12 +53,13 @@ internal sealed class RepairLoop(
             await Task.Delay(PollInterval, state.Time, cancellationToken);
             RepairItem[] again = [.. from one in _waiting orderby one.Item.Task.Value, one.Item.TimeMs select one.Item];
             _waiting.Clear();
-            _hasWaited = true;
+            _isPolling = true;
             error = await WriteAsync(again, cancellationToken);
             var hasProgressed = _waiting.Count < again.Length;
             idlePolls = hasProgressed ? 0 : idlePolls + 1;
         }
 
+        // The times that still wait are counted with the reason for their wait.
         _waiting.ForEach(one => count(one.Item, one.Why));
         return error;
     }
@@ -127,7 +130,7 @@ internal sealed class RepairLoop(
             return Refusal(item, ResultCode.UnknownTask);
 
         // A time that has waited is judged again only when its task has room.
-        if (_hasWaited && item.NeedsRoom && !check.HasRoom(item.TimeMs, opening))
+        if (_isPolling && item.NeedsRoom && !check.HasRoom(item.TimeMs, opening))
             return Refusal(item, ResultCode.TooManyRuns);
         return judge(check, item, opening);
     }
@@ -174,7 +177,10 @@ internal sealed record RepairItem(TaskId Task, long TimeMs, RunAccount? Seen)
     /// <summary>Whether the repair opens a further run in the task.</summary>
     public bool NeedsRoom { get; init; } = Seen is not { IsOpen: true };
 
-    /// <summary>Whether this is still the run that the call has seen. False if somebody has retried it since.</summary>
+    /// <summary>
+    /// Whether this is still the run that the call has seen. An open run stays the same through further attempts. An
+    /// ended run does not if somebody has retried it since, because a retry keeps its number.
+    /// </summary>
     public bool Means(RunAccount latest)
     {
         if (Seen is null || latest.Sequence != Seen.Sequence)

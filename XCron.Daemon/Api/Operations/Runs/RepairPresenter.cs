@@ -41,7 +41,10 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
         return reports.Of(task, time).WithWords(language) with { Cause = null };
     }
 
-    /// <summary>The unsettled time for which a due time waits. Null if the time is 0, not due yet or free.</summary>
+    /// <summary>
+    /// The unsettled time for which a due time waits. Null if there is no due time (0), if it has not come yet or will
+    /// be skipped, or if nothing holds it back.
+    /// </summary>
     public TaskTime? WaitOf(TaskRecord task, long timeMs)
     {
         if (timeMs == 0 || timeMs > state.NowMs || task.IsAboutToSkip(timeMs))
@@ -75,7 +78,8 @@ internal sealed class RepairPresenter(StateAccess state, TaskAccount? only)
 
         var time = account.At(run.ScheduledMs);
         var isLatest = (time.Latest?.Sequence ?? run.Cursor.Sequence) == run.Cursor.Sequence;
-        if (run.DueMs != 0 && time.Standing != Standing.Dismissed)
+        var hasNotStarted = run.DueMs != 0;
+        if (hasNotStarted && time.Standing != Standing.Dismissed)
         {
             var wait = WaitOf(account.Task, run.DueMs);
             var status = wait is null ? row.Status : RunPresenter.Waiting;

@@ -77,6 +77,8 @@ internal static class ReportReader
         report = new ReportRun();
         warnings = [];
         List<string> faults = [];
+
+        // Read strictly first. If that fails, begin again, and keep whatever is valid.
         var error = Reader.ReadGivenFields(body, report, out var seen);
         if (error is null && Fields.FirstMissing(seen) is { } missing)
             return missing;
@@ -172,6 +174,7 @@ internal static class ReportReader
     /// </summary>
     private static void FitTexts(ReportRun report, int maxMessageBytes, List<string> faults)
     {
+        // The memory budget lowers the limit for messages only while memory is short.
         var isScarce = maxMessageBytes < ReportRules.MaxMessageBytes;
         var maxWorkerBytes = Math.Min(maxMessageBytes, ReportRules.MaxWorkerBytes);
         if (report.HasLog)
@@ -183,7 +186,8 @@ internal static class ReportReader
 
         string Fit(string name, string text, int maxBytes, Func<string, int, string> cut)
         {
-            // The state masks only whole tokens, and the cut can go through one.
+            // A worker may print its token. The state hides only whole tokens, and the cut could leave half of one. So
+            // hide it before the cut.
             text = ReportToken.Mask(text, report.Secret.Span);
             var fitting = cut(text, maxBytes);
             var bytes = Encoding.UTF8.GetByteCount(text);

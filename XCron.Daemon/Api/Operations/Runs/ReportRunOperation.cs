@@ -63,14 +63,16 @@ internal sealed class ReportRunOperation(
         report.ExpireAtMs = settings.ExpireAtMs(report.NowMs);
         throttle.AddWaitingDetails(report);
 
-        // A report always counts, so it does not wait for an upgrade.
+        // An older cluster cannot store the worker and the log. A report must never be refused for that, so they are
+        // dropped.
         if (!state.Tasks.Version.Has(Rule.RunDetails))
         {
             report.ClearWorker();
             report.ClearLog();
         }
 
-        // This node may be behind, so only the current state can show that a report changes nothing.
+        // A report that changes nothing is not written. But this node may be behind, and not know the run yet. So it
+        // catches up and judges again before it believes that.
         var (code, after) = Judge(report);
         var hasPassedBarrier = after is null;
         if (after is null)
@@ -84,7 +86,8 @@ internal sealed class ReportRunOperation(
             return (code, null);
         if (report.Status == ReportStatus.Running && !throttle.TryPass(report))
         {
-            // The throttle has kept the report, and writes it later.
+            // The throttle has kept the report, and writes it later. The response must still say whether the worker
+            // should stop, and that needs the current state.
             var isCurrent = hasPassedBarrier || await state.Replica.ReadBarrierAsync(cancellationToken);
             return isCurrent ? (Judge(report).Code, null) : (0, WriteOutcome.Of(new ProposeOutcome.Unknown()));
         }
@@ -93,6 +96,7 @@ internal sealed class ReportRunOperation(
         if (outcome is ProposeOutcome.Applied applied)
             return ((int)applied.Result.Code, null);
 
+        // The report could not be written, so the owner must not take the missing report for a silent worker.
         noteOutage();
         return (0, WriteOutcome.Of(outcome));
     }

@@ -19,7 +19,7 @@ internal sealed class ReportThrottle(IReplica replica, TimeProvider time)
     private static readonly TimeSpan Round = TimeSpan.FromMilliseconds(500);
 
     private readonly Lock _gate = new();
-    private readonly ChangeSignal _used = new();
+    private readonly ChangeSignal _hasRuns = new();
 
     // Guarded by _gate: the runs that have reported in this round, by the secret of their token.
     private Dictionary<Guid, (long Since, int Writes, ReportRun? Waiting)> _runs = [];
@@ -34,9 +34,10 @@ internal sealed class ReportThrottle(IReplica replica, TimeProvider time)
         lock (_gate)
         {
             if (_runs.Count == 0)
-                _used.Set();
+                _hasRuns.Set();
 
-            // The loop ends a round late if its last writes are slow. No report must wait for that.
+            // RunAsync ends a round late if the writes of the previous round are slow. Reports must not be held back
+            // for that long, so a run whose round is clearly over begins a new one here.
             if (!_runs.TryGetValue(key, out var run) || time.GetElapsedTime(run.Since) > 1.5 * Round)
                 run = (time.GetTimestamp(), 0, null);
             var passes = run.Writes < MaxWritesInRound;
@@ -45,7 +46,10 @@ internal sealed class ReportThrottle(IReplica replica, TimeProvider time)
         }
     }
 
-    /// <summary>Copies the worker and the log from a waiting report, which this report may overtake.</summary>
+    /// <summary>
+    /// Copies the worker's name and log from a waiting report, unless this report has its own. If this report ends the
+    /// run, the waiting one comes too late, and they would be lost.
+    /// </summary>
     public void AddWaitingDetails(ReportRun report)
     {
         lock (_gate)
@@ -63,7 +67,7 @@ internal sealed class ReportThrottle(IReplica replica, TimeProvider time)
     {
         while (true)
         {
-            await _used.WaitAsync(stopping);
+            await _hasRuns.WaitAsync(stopping);
             await Task.Delay(Round, time, stopping);
 
             // If a write fails, the worker's next report replaces it.
@@ -78,7 +82,10 @@ internal sealed class ReportThrottle(IReplica replica, TimeProvider time)
         return earlier ?? later.Clone();
     }
 
-    /// <summary>Returns the reports that wait. Their runs get no other write in the next round.</summary>
+    /// <summary>
+    /// Returns the reports that wait. Their runs begin the next round with all writes used up, so a worker that stays
+    /// in its loop gets one write in each round. The other runs are forgotten.
+    /// </summary>
     private List<ReportRun> EndRound()
     {
         lock (_gate)
@@ -87,7 +94,7 @@ internal sealed class ReportThrottle(IReplica replica, TimeProvider time)
             var busy = _runs.Where(static run => run.Value.Waiting is not null).ToList();
             _runs = busy.ToDictionary(static run => run.Key, _ => (now, MaxWritesInRound, (ReportRun?)null));
             if (_runs.Count > 0)
-                _used.Set();
+                _hasRuns.Set();
             return busy.ConvertAll(static run => run.Value.Waiting!);
         }
     }

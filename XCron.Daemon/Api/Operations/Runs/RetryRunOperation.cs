@@ -90,6 +90,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
 
         if (request.Run is { } run)
         {
+            // The run had its own body, but the task no longer keeps a body for that time. A retry would send the
+            // task's body instead.
             var runWithBody = account.FindRun(run.Sequence) is { HasOwnBody: true } found ? found : null;
             if (runWithBody is not null && !account.At(runWithBody.ScheduledMs).HasOwnBody)
                 return state.ErrorOf(ResultCode.BodyForgotten, request.Key)!;
@@ -115,7 +117,8 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
 
         var repair = Repair.ForNamed(time);
 
-        // A task can know of a success whose run it has forgotten. The number of a first run is its scheduled time.
+        // This is the result if nothing is written. A task can know of a success whose run it has forgotten. The result
+        // then names the first run of that time, whose number is the time itself.
         var sequenceWithoutRun = time.Standing == Standing.Succeeded ? time.ScheduledMs : 0;
         var result = new ChangeResult(account.Task.Id, time.Latest?.Sequence ?? sequenceWithoutRun)
         {

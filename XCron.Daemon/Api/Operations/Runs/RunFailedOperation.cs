@@ -43,6 +43,9 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             return WriteOutcome.NoMajority;
         // After a restart, the recent runs are read from the state in the background.
         await recentRuns.Seeded.WaitAsync(caller.Aborted);
+
+        // A person who lists run_ids gets these runs even if their times are settled. A person who selects by error
+        // knows how the runs failed, and so accepts that their work may have been done.
         var ask = new RepairAsk(request.Runs is null ? RepairAsker.Bulk : RepairAsker.ByName)
         {
             KeepsIds = request.KeepsIds,
@@ -102,6 +105,7 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
             yield return known;
         }
 
+        // The loop above has removed its tasks from recent. The rest are gone, or have not passed its checks.
         foreach (var (task, runs) in recent)
         {
             if (filter.Set is null || (state.Tasks.Find(task) is { } record && filter.MatchesSet(record.Definition)))
@@ -110,8 +114,8 @@ internal sealed class RunFailedOperation(StateAccess state, MemoryBudget budget,
     }
 
     /// <summary>
-    /// For example, the filter begins on Monday, but the task's oldest known run ended on Tuesday, and the task has
-    /// counted more failures than it knows.
+    /// Whether the task may have forgotten failures that the filter selects. For example, the filter begins on Monday,
+    /// but the task's oldest known run ended on Tuesday, and the task has counted more failures than it knows.
     /// </summary>
     private static bool MayLackMatchingFailures(TaskRecord task, TaskRun[] known, RunSelector selector)
     {

@@ -31,7 +31,8 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
             _ => OfDue(run),
         };
 
-        // This node may have forgotten attempts, but the state keeps the attempt that decides the run's work.
+        // The attempts come from this node's memory, which may have forgotten some. The state keeps one of them, the
+        // attempt from which the run's work (such as in_doubt) follows, so that one is added.
         FinishedRun[] earlier =
         [
             .. (attempts ?? []).Append(run.Open?.DecidingAttempt ?? run.Ended?.DecidingAttempt).OfType<FinishedRun>()
@@ -108,12 +109,12 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
     public RunResponse Of(TaskId task, string name, OpenRun run, TaskAccount? only)
     {
         var last = run.LastAttempt;
-        var isWaiting = !run.IsUnderWay;
+        var isBetweenAttempts = !run.IsUnderWay;
         return Link(name, new RunResponse
         {
             RunId = RunId.Format(task, run.Sequence),
             ScheduledTime = new Moment(run.ScheduledMs),
-            StartTime = Moment.OrNull(isWaiting && last is not null ? last.StartMs : run.ClaimedMs),
+            StartTime = Moment.OrNull(isBetweenAttempts && last is not null ? last.StartMs : run.ClaimedMs),
             Attempt = run.Attempt,
             Status = StatusName(run),
             NextAttemptTime = Moment.OrNull(run.NextAttemptMs),
@@ -124,12 +125,13 @@ internal sealed class RunPresenter(StateAccess state, IClusterView clusterView, 
             ErrorKind = StoredErrors.KindOf(last?.Error),
             Address = ResponseValue.OrNull(last?.Address ?? ""),
             Answer = ResponseValue.OrNull(last?.Answer ?? ""),
-            Node = NameOf(new NodeId(isWaiting ? last?.NodeId ?? 0 : run.Job?.NodeId ?? run.ClaimedBy.Node.Value)),
+            Node = NameOf(
+                new NodeId(isBetweenAttempts ? last?.NodeId ?? 0 : run.Job?.NodeId ?? run.ClaimedBy.Node.Value)),
             AcceptTime = Moment.OrNull(run.Job?.AcceptedMs ?? 0),
             HeartbeatTime = Moment.OrNull(run.Job?.LastReportMs ?? 0),
             Progress = run.Job?.Progress,
             Message = ResponseValue.OrNull(run.Job?.Message ?? ""),
-            Worker = ResponseValue.OrNull((isWaiting ? last?.Worker : run.Job?.Worker) ?? ""),
+            Worker = ResponseValue.OrNull((isBetweenAttempts ? last?.Worker : run.Job?.Worker) ?? ""),
             Log = LogOf(run.Job is { Log: not "" } job ? job.Log : last?.Log ?? "", run.Sequence, only),
             OwnBody = run.HasOwnBody,
             AfterRunId = ResponseValue.OrNull(run.AfterRun),

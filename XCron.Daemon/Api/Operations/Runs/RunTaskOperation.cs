@@ -95,6 +95,9 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             return WriteOutcome.NoMajority;
         var task = key.FindIn(state.Tasks);
         var gate = new RepairGate(state, budget, caller.Role);
+
+        // A task that stores its settled times must not count a run for 10:17 as the run of a due time. The state
+        // cannot compute due times, so the command says that this time is extra: not of the schedule, and not owed.
         var isExtra = false;
         if (task is not null && request.HasTime && SettledRules.AreKeptBy(task))
         {
@@ -107,6 +110,7 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
                 return state.ErrorOf(ResultCode.StillDue, key)!;
         }
 
+        // If the time already has an open run, the call opens no further run, and needs no memory for one.
         if (task is not null && task.Runs.FindAt(request.ScheduledMs) is null
             && gate.RefuseMemory(task) is { } noMemory)
             return noMemory;
@@ -117,8 +121,9 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             return noRoom;
         caller.Audit?.AddTask(key, state.Tasks);
 
-        // A run with its own body must not take a due time from the schedule, even one that a pause holds back. So if
-        // now is exactly such a time, the run is for the millisecond before it.
+        // A run for now gets the present millisecond as its time. A paused task may have a due time at exactly that
+        // millisecond, which it has yet to send. A run with its own body must not take that time from the schedule, so
+        // it is then for the millisecond before.
         var isNowDueTime = !body.IsEmpty && task is { NextDueMs: not 0 } && request.NowMs > task.NextDueMs
             && !IsOffSchedule(task, request.NowMs);
         var command = new RunTask
@@ -171,7 +176,10 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             : OfFollowers(task, request);
     }
 
-    /// <summary>A follower of successes runs once for each time, however often the step before it does.</summary>
+    /// <summary>
+    /// For again: warns of the followers that have already run for this time. A follower of successes runs once for
+    /// each time, so the repetition does not start them again.
+    /// </summary>
     private Wording[]? OfFollowers(TaskRecord task, Request request)
     {
         const int MaxNamed = 10;
@@ -201,8 +209,9 @@ internal sealed class RunTaskOperation(StateAccess state, MemoryBudget budget)
             ActionRefusals.TimeToCome(UnixTime.Format(request.ScheduledMs), UnixTime.Format(request.NowMs)));
 
     /// <summary>
-    /// Whether the time is after the next due time of a task that is behind, for example a paused one, and is not one
-    /// of its due times. Clients send the current time, so that they can safely repeat the call.
+    /// Whether the time is after the task's next due time, and is not one of its due times. A task that is paused since
+    /// Monday still has Monday as its next due time. Its schedule may yet send Tuesday 06:00, but never Tuesday 10:17.
+    /// Clients send such a current time as scheduled_time, so that they can safely repeat the call.
     /// </summary>
     private bool IsOffSchedule(TaskRecord task, long scheduledMs)
     {

@@ -34,6 +34,7 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
     /// </summary>
     public long? Find(long givenMs)
     {
+        // A whole second stands for all its milliseconds. The first source with a match decides.
         var lastMs = givenMs % SecondMs == 0 ? givenMs + SecondMs - 1 : givenMs;
         var stored = account.Task.Settled?.Between(givenMs, lastMs) ?? [];
         IEnumerable<long>[] sources = [account.Times.Concat(stored), Around(givenMs), TimesOfChain];
@@ -104,6 +105,9 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
             yield return timeMs;
         if (account.Task.IsWatched || account.Task.IsFollower || FindSchedule() is not { } due)
             yield break;
+
+        // The schedule may have changed since the skip. It fits if it has the row's first time, and as many times as
+        // the row has counted.
         var fitsRow = due.NextAfter(firstMs - 1) == firstMs && due.Count(firstMs, lastMs) == row.Missed - 1;
         if (!fitsRow)
             yield break;
@@ -136,7 +140,10 @@ internal sealed class ScheduledTimes(StateAccess state, TaskAccount account)
         return times.Where(static ms => ms > 1);
     }
 
-    /// <summary>Null if the first task of the chain has no fixed times, or an interval whose phase is lost.</summary>
+    /// <summary>
+    /// Null if the first task of the chain has no fixed times. Also null for an interval without a next due time,
+    /// because the times of an interval can be computed only from one of them.
+    /// </summary>
     private DueTimes? FindSchedule()
     {
         var first = FirstOfChain;

@@ -15,7 +15,9 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
     public const string Outstanding = "outstanding";
     public const string Unsettled = "unsettled";
 
-    /// <summary>How many times of a task are computed from its schedule, beside those that the state names.</summary>
+    /// <summary>
+    /// How many times of a task are computed from its schedule, because the state does not list them.
+    /// </summary>
     private const int MaxUnnamed = 3000;
 
     private readonly RepairPresenter _repairs = new(state, null);
@@ -29,10 +31,13 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
         var tasks = request.Record is { } only ? [(0, only.Id)] : state.Tasks.Debts.FindOutstanding();
         foreach (var (oldestMs, id) in tasks)
         {
-            // The tasks come by their oldest debt, so a full page can end the search. A cursor has its time negated.
+            // The tasks come in the order of their oldest debts. If the page is full and ends on Monday, a task whose
+            // oldest debt is Tuesday ends the search. The cursor of a row stores its time negated, in EndMs.
             if (found.Last is { } last && oldestMs > -last.EndMs)
                 break;
             var task = request.Record ?? state.Tasks.Find(id);
+
+            // The filters take a run. This one only carries the name, URL and queue of the task, so its time is 0.
             if (task is null || !TaskRun.Due(task, 0).IsOfTaskIn(request))
                 continue;
 
@@ -40,7 +45,8 @@ internal sealed class UnsettledRuns(StateAccess state, RunPresenter presenter)
             var times = isOutstanding ? account.Outstanding.Select(TimeOf) : UnsettledOf(state, account, isWaiting);
             foreach (var timeMs in times)
             {
-                // The first row of outstanding times also stands for the oldest debts, which the ledger only counts.
+                // A full ledger only counts its older debts, and its first row stands for all of them. That row matches
+                // if since and until include any part of their span.
                 var lastMs = Math.Max(timeMs, isOutstanding ? account.OlderDebts.UntilMs : 0);
                 var cursor = RunCursor.OfDue(timeMs, id);
                 if (request.Covers(timeMs, lastMs, cursor))

@@ -77,9 +77,14 @@ internal sealed class BacklogFindings(StateAccess state, IRecentRuns recentRuns,
     {
         var slots = backlog.Limits.MaxConcurrent;
         var perSecond = backlog.Limits.MaxPerSecond;
+
+        // A queue with both limits that stays well below its rate is held back by something else.
         var isBelowRate = slots > 0 && backlog.PerSecond < ShareOfRate * perSecond;
         if (perSecond > 0 && !isBelowRate)
             return Findings.OfRate;
+
+        // The limit for a host can be lower than max_concurrent, so that the queue never uses all its slots. Long jobs
+        // can use them all anyway, because a job keeps its slot after its request has ended.
         var reachesSlots = slots > 0 && (backlog.HasLongJobs || settings.Slots.Reach(slots) == slots);
         return reachesSlots ? Findings.OfSlots : Findings.OfHost;
     }

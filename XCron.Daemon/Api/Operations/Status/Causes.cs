@@ -51,7 +51,8 @@ internal static class Causes
         var isShown = true;
         foreach (var found in linked)
         {
-            // A consequence is shown if its cause is, so it leaves isShown as it is.
+            // A consequence is shown if its cause is, so it leaves isShown as it is. An item with Rest already sums up
+            // what did not fit into a list, so it is always shown.
             if (found is { CausedBy: null, Rest: true })
             {
                 isShown = true;
@@ -105,6 +106,7 @@ internal static class Causes
             cause.Kind == found.CausedBy && cause.Name == found.WaitsFor!.Queue,
         (FindingKinds.QueuePaused, FindingKinds.RunsOutstanding) =>
             cause.Kind == found.CausedBy && (found.Rest || cause.Name == found.Run!.Queue),
+        // In all other cases, the caller has named the kind of the cause in CausedBy, and perhaps its task.
         _ => cause.Kind == found.CausedBy && (found.CauseTaskId is null || IsAbout(cause, found.CauseTaskId)),
     };
 

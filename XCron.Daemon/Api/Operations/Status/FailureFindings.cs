@@ -28,17 +28,17 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
         var late = Find(state.Tasks.Debts.FindOutstanding().Select(static one => one.Task)).Select(state.AccountOf);
         var count =
             state.Guard is null ? state.Tasks.Debts.Outstanding.Runs : late.Sum(static one => one.OutstandingCount);
-        List<Finding> own = [];
+        List<Finding> unexplained = [];
         List<Finding> caused = [];
         foreach (var found in late.Take(TaskFindings.MaxTasks).Select(OfOutstanding).OfType<Finding>())
         {
-            var list = found.CausedBy is null ? own : caused;
+            var list = found.CausedBy is null ? unexplained : caused;
             list.Add(found);
-            if (own.Count > Findings.MaxOfKind)
+            if (unexplained.Count > Findings.MaxOfKind)
                 break;
         }
 
-        return Findings.NameFirst(FindingKinds.RunsOutstanding, [.. own, .. caused], count);
+        return Findings.NameFirst(FindingKinds.RunsOutstanding, [.. unexplained, .. caused], count);
     }
 
     /// <summary>
@@ -54,17 +54,21 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
             static incident => new TaskId((long)incident.Subject), static incident => incident.BeganMs);
         TaskRecord[] watched = [.. Find(state.Tasks.Debts.FindWithFailures()).Take(TaskFindings.MaxTasks)];
 
-        // Two kinds of task are failing although their last run has not failed. A run in order that keeps failing never
-        // ends, but it has an incident. And a task can have a failed run that it does not owe.
-        TaskRecord[] further =
+        // Two kinds of task are failing although their last run has not failed. With in_order, a run that keeps failing
+        // is retried and never ends, so only its incident shows it. And a watched task can have an older failed run
+        // that is no debt (see HasOlderFailureWithoutDebt).
+        TaskRecord[] otherFailing =
         [
             .. Find(incidentSinceMs.Keys).Concat(watched.Where(HasOlderFailureWithoutDebt))
                 .Where(static task => !task.HasFailed).DistinctBy(static task => task.Id),
         ];
         var newestFirst = failingSinceMs.OrderByDescending(static pair => (pair.Value, pair.Key))
             .Select(static pair => pair.Key);
-        var byImportance = watched.Where(static task => task.HasFailed).Concat(further).Concat(Find(newestFirst))
+        var byImportance = watched.Where(static task => task.HasFailed).Concat(otherFailing).Concat(Find(newestFirst))
             .DistinctBy(static task => task.Id);
+
+        // Each cause can explain one task, which then moves to the end. So take enough tasks to fill the list with
+        // unexplained ones, and one more.
         var periodic = byImportance.Take(Findings.MaxOfKind + causes.Length + 1)
             .Select(task => OfFailing(task, SinceMsOf(task.Id)));
 
@@ -72,7 +76,7 @@ internal sealed class FailureFindings(StateAccess state, IRecentRuns recentRuns,
         return Findings.NameFirst(
             FindingKinds.TasksFailing,
             [.. periodic.Concat(oneTime).OrderBy(static found => found.CausedBy is not null)],
-            failingSinceMs.Count + further.Length + oneTime.Sum(static found => found.Count));
+            failingSinceMs.Count + otherFailing.Length + oneTime.Sum(static found => found.Count));
 
         long SinceMsOf(TaskId task) => failingSinceMs.GetValueOrDefault(task, incidentSinceMs.GetValueOrDefault(task));
     }

@@ -77,7 +77,10 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
 
     private Finding OfPaused(UndoneFamily family)
     {
+        // A pause is a problem only if the time of its runs is running out.
         var found = Of(FindingKinds.RunsPaused, family) with { RunningOut = family.IsProblem };
+
+        // The runs wait in a paused queue that this key cannot resume, so there is no action.
         if (family.Traits.HasFlag(UndoneTraits.InForeignQueue))
             return found with { Detail = Findings.OfQueue, RunningOut = false };
 
@@ -138,13 +141,16 @@ internal sealed class FamilyFindings(StateAccess state, IRecentRuns recentRuns, 
         var dismiss = DismissAllOf(family, run);
         return found with
         {
+            // Beside a command, the detail is the beginning that all names share, such as "order/".
             Detail = retry?.Command is null ? null : ResponseValue.OrNull(family.Name!.Split('*')[0]),
             Run = run,
             Actions = [.. new[] { retry, dismiss }.OfType<NextStep>()],
         };
     }
 
-    /// <summary>The example decides, because it is a run that can be retried if the family has any such run.</summary>
+    /// <summary>
+    /// If any run of the family can be retried, its example is such a run. So the example alone decides.
+    /// </summary>
     private NextStep? RetryAllOf(UndoneFamily family, TaskTime? example)
     {
         if (example?.Next?.Action != NextActions.Retry)

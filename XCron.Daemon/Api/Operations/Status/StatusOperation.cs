@@ -86,12 +86,18 @@ internal sealed class StatusOperation(
 
     private SortedFindings FindUndone() => SortedFindings.Of(_families.FindUndone().Concat(Backlogs.Find()));
 
-    /// <summary>A silent node has an alert already, which explains the rest of its trouble.</summary>
+    /// <summary>
+    /// The problems of the cluster that no incident of a node reports yet. A silent node already has an alert
+    /// (member_gone), which also explains why it is not ready, has broken links or cannot write.
+    /// </summary>
     private IEnumerable<Finding> FindOfClusterForAlerts(ClusterFigures cluster)
     {
         Finding[] incidents = [.. state.Tasks.OpenIncidents.Where(Incidents.IsOfNode).Select(ProblemOf)];
         var silent = incidents.Where(static one => one.Kind == FindingKinds.MemberGone)
             .Select(static one => one.Name).ToHashSet();
+
+        // The incidents are linked too, so that they can be causes, and are then removed because they have their own
+        // alerts. node_down is removed because member_gone is its alert.
         var ofNodes =
             from found in Causes.Link([.. OfNodes(cluster), .. incidents])
             where found.Kind != FindingKinds.NodeDown && !Array.Exists(incidents, one => one.Kind == found.Kind)
@@ -115,13 +121,16 @@ internal sealed class StatusOperation(
     /// </summary>
     private Finding[] FindWithoutState(ClusterFigures cluster)
     {
-        // The cluster may work well without this node, which knows nothing about that.
+        // This node is left out of the cluster, or has not started. The cluster may work well without it, so the node
+        // reports only itself.
         if ((cluster.LeftOut ?? cluster.NotStarted) is { } absence)
         {
             var own = new Finding { Kind = FindingKinds.NodeNotReady };
             return [state.Guard is null ? own with { Name = absence.Host, Detail = absence.Why } : own];
         }
 
+        // If other members follow the log and this node is not ready, the fault is its own. Otherwise the cluster is
+        // taken to have no leader.
         Finding[] nodes = [.. OfNodes(cluster)];
         var host = clusterView.HostOf(cluster.Self);
         var doOthersWork = cluster.Members.Any(member => member.Id != cluster.Self && member.FollowsLog);

@@ -78,6 +78,8 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
             let namedIds = (found.Tasks ?? []).Select(static task => task.TaskId)
             let ids = namedIds.Prepend(blockerId).OfType<string>().ToList()
             where ids.Count == 0 || ids.Exists(WantsAlerts)
+            // A holdup is reported by an incident of its blocker or of any waiting task. A stopped backfill is reported
+            // only by an incident of its blocker. Other problems have no blocker, and so find no incident.
             let reportedAs = found.WaitsFor is not null
                 ? ids.SelectMany(id => incidentKinds[id])
                 : incidentKinds[blockerId ?? ""]
@@ -98,6 +100,9 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
         // All steps of a chain count the same waiting times, so only the first step is listed.
         var behind = Find(state.Tasks.Debts.FindBehind(state.NowMs).Select(static entry => entry.Task));
         var heads = behind.Take(MaxTasks).Select(FirstStepInOrder).DistinctBy(static task => task.Id);
+
+        // Several tasks can wait for the same run, the root of their backlogs. They get one finding. The most urgent
+        // task is sorted first, so it decides whether that finding is a problem.
         var holdups =
             from task in heads
             let backlog = Backlog.Of(task, state.Tasks, state.NowMs)
@@ -164,19 +169,20 @@ internal sealed class TaskFindings(StateAccess state, IRecentRuns recentRuns, Zo
     {
         if (state.Tasks.Dropped.Read() is not { } dropped)
             return [];
-        var visible = dropped.Latest.Where(task => state.Guard?.Prefix.Covers(task.Name) != false).Reverse().ToList();
-        if (visible.Count == 0 || state.NowMs - visible[0].TimeMs > DroppedFailures.ShownForMs)
+        var newestFirst =
+            dropped.Latest.Where(task => state.Guard?.Prefix.Covers(task.Name) != false).Reverse().ToList();
+        if (newestFirst.Count == 0 || state.NowMs - newestFirst[0].TimeMs > DroppedFailures.ShownForMs)
             return [];
         return
         [
             new()
             {
                 Kind = FindingKinds.FailuresDropped,
-                Count = state.Guard is null ? dropped.Count : visible.Count,
+                Count = state.Guard is null ? dropped.Count : newestFirst.Count,
                 More = state.Guard is not null && dropped.Count > dropped.Latest.Count,
-                Since = new Moment(state.Guard is null ? dropped.FirstMs : visible[^1].TimeMs),
-                Until = new Moment(visible[0].TimeMs),
-                Tasks = visible.Select(static task => new FoundTask
+                Since = new Moment(state.Guard is null ? dropped.FirstMs : newestFirst[^1].TimeMs),
+                Until = new Moment(newestFirst[0].TimeMs),
+                Tasks = newestFirst.Select(static task => new FoundTask
                 {
                     TaskId = new TaskId(task.TaskId).ToString(),
                     Name = ResponseValue.OrNull(task.Name),

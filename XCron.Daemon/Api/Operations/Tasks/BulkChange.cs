@@ -23,6 +23,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// </remarks>
 internal sealed class BulkChange(StateAccess state, ApiSettings settings, MemoryBudget budget, BulkRequest request)
 {
+    /// <summary>The most commands in one log entry.</summary>
     private const int MaxSteps = 500;
 
     // The commands for the next log entry.
@@ -31,13 +32,14 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     private readonly List<MatchedTask> _changedTasks = [];
     private readonly List<MatchedTask> _refusedTasks = [];
 
-    // The tasks that wait for the second pass of a delete, and the dependents that this call deletes.
+    // The tasks that wait for the second pass of a delete, and the tasks that this call deletes and that can be
+    // dependents. Only a follower or a task with in_order can be one.
     private readonly HashSet<TaskId> _postponed = [];
     private readonly HashSet<TaskId> _deletedDependents = [];
 
     // What the command for a task will cause. The response counts it when the log has applied that command.
     private readonly Dictionary<TaskId, TaskResume> _resumes = [];
-    private readonly Dictionary<TaskId, long> _debts = [];
+    private readonly Dictionary<TaskId, long> _debtsToEnd = [];
 
     private readonly WarningList _warnings = new();
     private AuditNotes? _audit;
@@ -108,7 +110,10 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         return null;
     }
 
-    /// <summary>Returns each postponed task after its dependents. The tasks that keep a dependent come last.</summary>
+    /// <summary>
+    /// Returns each postponed task after its dependents. The tasks that keep a dependent come last, so that they are
+    /// counted as refused.
+    /// </summary>
     private IEnumerable<TaskRecord> SecondPass()
     {
         var next = new Stack<TaskId>(_postponed.OrderDescending());
@@ -131,6 +136,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
 
     private bool LosesAllDependents(TaskRecord task) => DependentsOf(task).All(_deletedDependents.Contains);
 
+    /// <summary>Only a watched task can meet the needs of another task.</summary>
     private IEnumerable<TaskId> DependentsOf(TaskRecord task) => task.IsWatched
         ? task.Followers.Concat(state.Tasks.Needs.Of(task.Definition.Name))
         : task.Followers;
@@ -164,7 +170,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
         if (code == ResultCode.Ok && Action == BulkAction.Resume)
             _resumes[task.Id] = TaskResume.Make(task, state, settings);
         if (Action == BulkAction.Delete && task.IsWatched)
-            _debts[task.Id] = new RecordAccount(task).DebtCount;
+            _debtsToEnd[task.Id] = new RecordAccount(task).DebtCount;
 
         var name = task.Definition.Name;
         if (code != ResultCode.Ok || IsDryRun)
@@ -173,8 +179,9 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
             return;
         }
 
-        // The log checks that a listed task is unedited, but it finds such a task only by name. The step for a task
-        // without a name is written first. That is safe, because such a task has no followers.
+        // With task_ids, the log checks that the task is still unedited, but it finds the task for that check only by
+        // name. The step for a task without a name is not checked, and BulkWriter writes it before the checked ones.
+        // That is safe, because no task can follow or need a task without a name.
         var isChecked = request.Only is not null && name.Length > 0;
         _steps.Add(new(task.Id, name, CommandFor(task), isChecked ? Expectations.OfTask(name, task) : null));
     }
@@ -224,7 +231,7 @@ internal sealed class BulkChange(StateAccess state, ApiSettings settings, Memory
     private void Count(TaskId id, string name, int code)
     {
         _resumes.Remove(id, out var resume);
-        _debts.Remove(id, out var debts);
+        _debtsToEnd.Remove(id, out var debts);
         if (code == ResultCode.Ok)
         {
             _audit?.AddTask(id, name);

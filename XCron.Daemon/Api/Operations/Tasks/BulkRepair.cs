@@ -24,7 +24,10 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
 {
     private readonly RepairTally _tally = new(state);
 
-    /// <summary>A dismissal in bulk plans no pause, so it ends at the present.</summary>
+    /// <summary>
+    /// The last time to dismiss, or 0 if the request has no until. Unlike dismissRun, this call dismisses no future
+    /// times.
+    /// </summary>
     private readonly long _untilMs = Math.Min(request.UntilMs, state.NowMs);
 
     // For list_ids. A task moves from _found to _listed when the loop finds a time of it that can be repaired.
@@ -130,6 +133,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
             _tally.NoteDismissal(task, times[0].ScheduledMs);
         if (request.ListsIds)
             _found[task.Id] = ListedTask.Of(task) with { Runs = ShownRuns.Of(times) };
+
+        // A retry has one item for each time. A dismissal has one item for the whole task, and opens no run.
         return Retries
             ? times.Select(time => BulkRetries.ItemOf(account, time))
             : [new(task.Id, times[0].ScheduledMs, times[0].Latest) { NeedsRoom = false }];
@@ -144,6 +149,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         if (account.IsOneTime && account.Task.LastRun is { IsDismissed: true } && account.Task.Runs.IsEmpty)
             _tally.LeaveOut(LeftOutRuns.Dismissed, 1);
 
+        // The call reaches either all times of the task that can be retried, or only those that are retrying or were
+        // shown. An id in task_ids reaches all, unless the task has expired or the dry run showed only open runs.
         var shown = ShownOf(account.Task.Id);
         var showedNoEndedRun = shown is { UntilMs: 0 };
         var isNamed = request.Only is not null && account.Task.Phase != TaskPhase.Expired && !showedNoEndedRun;
@@ -195,6 +202,8 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
 
     private RepairVerdict JudgeDismissal(TaskAccount account, RepairItem item)
     {
+        // A one-time task is dismissed only if its run is still the one that the call has found. If somebody has
+        // retried or dismissed it since, there is nothing to do.
         var isAsSeen = account.At(item.TimeMs) is { IsUnsettled: true } time
             && (time.Latest is { } run ? item.Means(run) : item.Seen is null);
         if (account.IsOneTime && !isAsSeen)
@@ -238,7 +247,10 @@ internal sealed class BulkRepair(StateAccess state, ApiSettings settings, Repair
         }
     }
 
-    /// <summary>A retry does not bring the next attempt of a periodic task forward, unless it is in order.</summary>
+    /// <summary>
+    /// Whether the run still waits for the same attempt. That happens because a retry does not bring the next attempt
+    /// of a periodic task forward, unless the task has in_order.
+    /// </summary>
     private bool IsStillWaiting(RepairItem item) =>
         state.Tasks.Find(item.Task)?.Runs.Find(item.Seen!.Sequence) is { IsRetrying: true } run
         && run.Attempt == item.Seen.Attempt;

@@ -25,7 +25,7 @@ internal sealed record BulkRequest(BulkAction Action, TaskFilter Filter)
 
     public bool IsDryRun { get; init; }
 
-    /// <summary>The only tasks that may change, or null for all that match.</summary>
+    /// <summary>The field task_ids: the only tasks that may change. Null for all that match the filter.</summary>
     public Dictionary<TaskId, ListedTask>? Only { get; init; }
 
     /// <summary>Whether a dry run lists all tasks that would change, in an order in which they can change.</summary>

@@ -42,7 +42,8 @@ internal sealed class BulkWriter(IReplica replica, Action<BulkStep, int> count)
                 var half = steps.Length / 2;
                 return await WriteAsync(steps[..half], isAtomic) ?? await WriteAsync(steps[half..], isAtomic);
 
-            // The space that is reserved for deletes and pauses is not open to atomic batches.
+            // A full disk keeps a reserve for deletes and pauses, but atomic batches may not use it. So the steps are
+            // written without their expectations.
             case ProposeOutcome.Rejected { Reason: RejectReason.DiskFull } when isAtomic:
                 return await WriteAsync(steps, isAtomic: false);
             case var outcome:

@@ -90,6 +90,8 @@ internal sealed class ChangeTasksOperation(StateAccess state, ApiSettings settin
             && caller.Role.Lacks(ApiRole.Write, ActionRefusals.Deleting) is { } refusal)
             return refusal;
 
+        // Each action needs a cluster version, for which one of that version's rules stands here. The end of a pause
+        // came with the same version as backfills.
         var (rule, what) = request switch
         {
             { Action: BulkAction.Retry } => (Rule.RetriesById, "retry"),

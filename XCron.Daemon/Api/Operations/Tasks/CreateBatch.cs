@@ -36,7 +36,10 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
     /// <summary>The tasks with if_exists = replace.</summary>
     public IReadOnlyList<ReplacingCreate> Replacing => _replacing ?? (IReadOnlyList<ReplacingCreate>)[];
 
-    /// <summary>Most creates are of one-time tasks, which have no author and must not pay for one.</summary>
+    /// <summary>
+    /// Whether the log must record who has sent the call. It does not for plain creates of one-time tasks, which are
+    /// most creates, and so stay cheap.
+    /// </summary>
     public bool NeedsAuthor =>
         _replacing is not null || (Command.Count > 0 && new CreateCommand(Command).NeedsAuthor());
 
@@ -59,6 +62,8 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
         {
             _replacing ??= [];
             _replacing.Add(new(index, task.Text(TaskFields.Name), copy));
+
+            // The replacement now looks for the task with this name, so a refusal needs no JSON for that.
             copy = null;
         }
 
@@ -74,7 +79,10 @@ internal sealed class CreateBatch(MemoryBudget budget) : IDisposable
         }
     }
 
-    /// <summary>Whether the request of a named task has the field retry.</summary>
+    /// <summary>
+    /// Whether the request of a named task has the field retry. Without it, the task gets a default that may have
+    /// changed, so a repeated create does not compare that field.
+    /// </summary>
     public bool HasRetry(int indexInCommand) => _withRetry?.BinarySearch(indexInCommand) >= 0;
 
     /// <summary>Returns the outcomes of all tasks, in the order of the request.</summary>

@@ -30,7 +30,7 @@ internal sealed class CreateTasksOperation(
     private static readonly FieldTable Elements =
         new("tasks.", [new("element", FieldType.Object, "an object with the fields of createTask")]);
 
-    // These buffers are large objects, which stay in memory for long as garbage.
+    // The buffers are reused. As garbage, such large objects would stay in memory for long.
     private readonly ObjectPool<ArrayBufferWriter<byte>> _buffers = ObjectPool.Create<ArrayBufferWriter<byte>>();
     private readonly CreateFlow _flow = new(state, settings, budget, warningLog, validator);
 
@@ -103,7 +103,8 @@ internal sealed class CreateTasksOperation(
             if (error is null)
                 batch.Memory.AddUnchecked(growth.Add(null, CreateCommandEncoder.Append(tasks, in task, nowMs)));
 
-            // If a task is invalid, skip it completely and continue with the next one.
+            // atStart is a copy of the reader from before this task. SkipValue moves it behind the task, and returns
+            // the task's JSON. After an invalid task, reading goes on from that copy, which has no error.
             var text = !isRead || CreateBatch.NeedsJson(in task, error) ? atStart.SkipValue() : default;
             batch.Add(in task, error, text.Span);
             if (!isRead)

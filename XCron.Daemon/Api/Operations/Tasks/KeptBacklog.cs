@@ -41,6 +41,8 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
 
         // The time of a debt has come, even if the clock of this node is behind.
         nowMs = owed.Append(nowMs).Max();
+
+        // The first step has the schedule. A follower also waits for the times that any step up to it still owes.
         var times = WaitingTimes.Of(steps[0], state.Calendars, nowMs);
         if (task.IsFollower)
             times = [.. times.Union(owed).Where(timeMs => FollowerRules.Takes(task, timeMs)).Order()];
@@ -57,7 +59,9 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
                 return ErrorOf(field);
         }
 
-        // A long backlog is not listed to its end. It then reaches up to now, and its times must be counted.
+        // A new max_runs, end_at or start_at must still allow all waiting times. A long backlog is not listed to its
+        // end. It then reaches up to now, and its times are counted in the first task of the chain. A follower adds one
+        // for the time that this task may already have started.
         var isCut = times.Count >= WaitingTimes.MaxListed;
         var unbegun = isCut
             ? Backlog.CountDue(state.Order.FirstOf(record), state, nowMs) + (record.IsFollower ? 1 : 0)

@@ -326,10 +326,14 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
             var task = new TaskFrame(scan.Frame);
             if (!Offer(task) && isSorted)
                 break;
+
+            // Once the page is full, the scan may skip the tasks that run later than its last task.
             if (order == TaskOrder.NextRun && _first.Last is { } last)
                 scan.DueByMs = last.Key;
             if (count % TasksPerClockCheck == 0 && hasTime is not null && !hasTime())
             {
+                // In the order of ids, the next page can go on from here. Otherwise any unread task might belong on
+                // this page, so there is no cursor.
                 return isSorted && order == TaskOrder.Id
                     ? Take(searchedTo: new TaskCursor(order, 0, default, task.Id))
                     : Take() with { Next = null, IsComplete = false };
@@ -383,7 +387,10 @@ internal sealed class TaskSearch(ITaskReader tasks, TaskFilter filter, TaskOrder
         }
     }
 
-    /// <summary>Null for the last range. Ids are spread evenly, so one shard can stand for all.</summary>
+    /// <summary>
+    /// The last id of the range that begins after <c>start</c>, or null for the last range. Ids are spread evenly over
+    /// the shards, so it counts only in shard 0, with which a scan begins.
+    /// </summary>
     private TaskId? EndOfRange(TaskId start)
     {
         using var scan = new TaskScan(tasks, start);

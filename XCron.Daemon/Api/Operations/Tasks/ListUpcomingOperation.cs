@@ -96,24 +96,28 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         private readonly FirstFew<(TaskId, ScheduleKey, long NextMs), (bool IsFrequent, long FirstMs, TaskId)> _first =
             new(query.Limit + 1);
 
-        // All runs of the span as one step, or null if it has none. Many tasks share a schedule.
+        // For each schedule, its first run and the number of its runs in the whole span, or null if it has none. Many
+        // tasks share a schedule, so this is computed once.
         private readonly Dictionary<ScheduleKey, UpcomingStep?> _totals = [];
-        private readonly byte[] _terms = new byte[ScheduleKey.UsualBytes];
-        private readonly TimeSteps _whole = new(query.Steps.FromMs, query.Steps.ToMs - query.Steps.FromMs, 1);
+        private readonly byte[] _keyBuffer = new byte[ScheduleKey.UsualBytes];
+        private readonly TimeSteps _wholeSpan =
+            new(query.Steps.FromMs, query.Steps.ToMs - query.Steps.FromMs, 1);
 
         public void Add(in TaskFrame task)
         {
             // Before the schedule is computed, ask whether the task could get a row even in the best case.
             if (!_first.Wants((IsFrequent: false, task.NextDueMs, task.Id)))
                 return;
-            if (ScheduleKey.Of(task, _terms, state.Tasks.Calendars) is not { } key)
+
+            // The key points into a buffer that the next task overwrites, so a key that is kept needs its own.
+            if (ScheduleKey.Of(task, _keyBuffer, state.Tasks.Calendars) is not { } key)
                 return;
             if (_totals.Count == MaxSchedules)
                 _totals.Clear();
             if (!_totals.TryGetValue(key, out var total))
             {
                 var keptKey = key.WithOwnBuffer();
-                total = StepsOf(key, task.NextDueMs, _whole).FirstOrDefault();
+                total = StepsOf(key, task.NextDueMs, _wholeSpan).FirstOrDefault();
                 _totals[keptKey] = total;
             }
 
@@ -160,8 +164,12 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
         }
 
         private bool IsFrequent(long runs) =>
-            runs > MaxRareRunsADay * Math.Ceiling(TimeSpan.FromMilliseconds(_whole.StepMs).TotalDays);
+            runs > MaxRareRunsADay * Math.Ceiling(TimeSpan.FromMilliseconds(_wholeSpan.StepMs).TotalDays);
 
+        /// <summary>
+        /// Returns the first run and the number of runs for each step that has any. CountTo moves the schedule to the
+        /// end of the step, so each pass of the loop is one step.
+        /// </summary>
         private List<UpcomingStep> StepsOf(ScheduleKey key, long nextMs, TimeSteps span)
         {
             var schedule = new SharedSchedule(key, nextMs, state.NowMs);
@@ -202,6 +210,7 @@ internal sealed class ListUpcomingOperation(StateAccess state, ApiSettings setti
             let steps = family.Group.Steps.Values
             let runs = steps.Sum(static step => step.Runs)
             orderby runs descending, steps.Min().FirstMs, family.Name.Text
+            // A family with only one run also shows the id and the name of that task.
             select (runs == 1 ? family.Group.First! : new UpcomingRow { Steps = [] }) with
             {
                 Family = family.Name.Text,

@@ -11,7 +11,10 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// An element of task_ids in changeTasks. A person can give a bare id. A dry run returns "id:fingerprint", so that the
 /// real call can refuse a task that was edited since. The dry run of a repair appends its <see cref="ShownRuns"/>.
 /// </summary>
-/// <remarks>The fingerprint changes with an edit, a pause and a resume, but not with a run. Null matches any.</remarks>
+/// <remarks>
+/// The fingerprint is a hash of the task's definition and pause, with the due time of a one-time task. So an edit, a
+/// pause and a resume change it, but a run does not count as a change. It is null for a bare id, which matches always.
+/// </remarks>
 internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
 {
     // The lowest bits of a fingerprint stand for the due time of a one-time task, and are 0 if there is none. An update
@@ -28,6 +31,8 @@ internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
         var pauseMs = task.Pause?.TimeMs ?? 0;
         var content = StoredCalendar.HashOf(task.Definition.Bytes) ^ pausedBit ^ (pauseMs << 1);
         var isWaitingOnce = task.NextDueMs != 0 && task.Definition.Type == TaskType.OneShot;
+
+        // The 1 keeps the bits of a due time from being 0.
         var time = isWaitingOnce ? 1 + (task.NextDueMs % TimeMask) : 0;
         return new(task.Id, (content << TimeBits) | time);
     }
@@ -53,7 +58,10 @@ internal readonly record struct ListedTask(TaskId Id, long? Fingerprint)
                 : null;
     }
 
-    /// <summary>Whether nobody has edited the task. A one-time task that has fired has no time to compare.</summary>
+    /// <summary>
+    /// Whether nobody has edited the task. A one-time task that has fired since has lost its due time, so it also
+    /// matches the listed fingerprint without the bits of that time.
+    /// </summary>
     public bool Describes(TaskRecord task)
     {
         if (Fingerprint is not { } listed)

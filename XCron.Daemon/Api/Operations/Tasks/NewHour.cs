@@ -39,29 +39,30 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         if (record is not { IsInOrder: true, IsFollower: false, NextDueMs: not 0 } || update.NextDueMs == 0)
             return null;
         var after = UpdateTaskHandler.Preview(record, update, state.Version);
-        var old = record.Definition.Terms;
-        var terms = after.Definition.Terms;
-        if (!after.Definition.IsInOrder || terms.Timezone != old.Timezone)
+        var oldTerms = record.Definition.Terms;
+        var newTerms = after.Definition.Terms;
+        if (!after.Definition.IsInOrder || newTerms.Timezone != oldTerms.Timezone)
             return null;
-        if (ScheduleParser.Parse(old.Format, old.Timezone, nowMs) is not ScheduleParse.Parsed before)
+        if (ScheduleParser.Parse(oldTerms.Format, oldTerms.Timezone, nowMs) is not ScheduleParse.Parsed oldParsed)
             return null;
-        if (ScheduleParser.Parse(terms.Format, terms.Timezone, nowMs) is not ScheduleParse.Parsed parsed)
+        if (ScheduleParser.Parse(newTerms.Format, newTerms.Timezone, nowMs) is not ScheduleParse.Parsed newParsed)
             return null;
-        if (!HaveSameDays(before, parsed))
+        if (!HaveSameDays(oldParsed, newParsed))
             return null;
 
-        var isNewHour = before.Schedule.NextAfter(nowMs) != parsed.Schedule.NextAfter(nowMs);
-        if (isNewHour && RefuseDismissed(parsed.Zone) is { } refusal)
+        var isNewHour = oldParsed.Schedule.NextAfter(nowMs) != newParsed.Schedule.NextAfter(nowMs);
+        if (isNewHour && RefuseDismissed(newParsed.Zone) is { } refusal)
             return refusal;
         update.KeepsDay = isNewHour && state.Version.Has(Rule.KeptDays);
 
         // The three cases: the calendar changes, the task has no calendar, or it keeps its calendar.
         if (after.Definition.Calendar != record.Definition.Calendar)
-            return KeepToday(update, after, parsed.Zone);
-        if (record.Plan is null)
-            return MoveToSameDay(update, after, parsed.Zone);
-        if (terms.Format != old.Format && terms.StartAtMs == old.StartAtMs)
-            Replan(update, after, parsed.Zone);
+            return KeepToday(update, after, newParsed.Zone);
+        var hasCalendar = record.Plan is not null;
+        if (!hasCalendar)
+            return MoveToSameDay(update, after, newParsed.Zone);
+        if (newTerms.Format != oldTerms.Format && newTerms.StartAtMs == oldTerms.StartAtMs)
+            Replan(update, after, newParsed.Zone);
         return null;
     }
 
@@ -93,30 +94,33 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     private ApiError? KeepToday(UpdateTask update, TaskRecord after, Zone zone)
     {
         var today = zone.DateOf(nowMs);
-        var beforeMs = zone.StartOf(today) - 1;
-        var endMs = zone.EndOf(today);
-        var planned = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
+        var endOfYesterdayMs = zone.StartOf(today) - 1;
+        var endOfTodayMs = zone.EndOf(today);
+        var oldTask = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
         if (new ScheduleCache().FindDueTimes(after, calendars) is not { } due
-            || new ScheduleCache().FindDueTimes(planned, state.Calendars) is not { } oldDue)
+            || new ScheduleCache().FindDueTimes(oldTask, state.Calendars) is not { } oldDue)
             return null;
-        var todayMs = due.NextAfter(beforeMs);
-        if (zone.DateOf(todayMs) != today || zone.DateOf(oldDue.NextAfter(beforeMs)) != today)
+        var newTodayMs = due.NextAfter(endOfYesterdayMs);
+        if (zone.DateOf(newTodayMs) != today || zone.DateOf(oldDue.NextAfter(endOfYesterdayMs)) != today)
             return null;
 
-        if (planned.NextDueMs > endMs && update.NextDueMs == todayMs)
+        if (oldTask.NextDueMs > endOfTodayMs && update.NextDueMs == newTodayMs)
         {
-            // Today has had its run at the old hour.
-            (update.NextDueMs, update.NextDelayMs) = due.NextRunAfter(endMs);
-            update.Plan = CalendarPlanner.Of(after, calendars)?.Use(update.Plan, todayMs);
+            // Today has had its run at the old hour, so the new hour must not give it a second one.
+            (update.NextDueMs, update.NextDelayMs) = due.NextRunAfter(endOfTodayMs);
+            update.Plan = CalendarPlanner.Of(after, calendars)?.Use(update.Plan, newTodayMs);
         }
-        else if (todayMs <= nowMs && nowMs < planned.NextDueMs && planned.NextDueMs <= endMs)
+        else if (newTodayMs <= nowMs && nowMs < oldTask.NextDueMs && oldTask.NextDueMs <= endOfTodayMs)
         {
-            // Today's run is still to come at the old hour.
-            update.NextDueMs = planned.NextDueMs;
-            update.NextDelayMs = planned.NextDelayMs;
+            // The new hour has passed, but today's run is still to come at the old hour. So it stays there.
+            update.NextDueMs = oldTask.NextDueMs;
+            update.NextDelayMs = oldTask.NextDelayMs;
             update.KeepsDay = state.Version.Has(Rule.KeptDays);
-            if (update.Plan is { } plan && plan.StartMs >= todayMs)
-                update.Plan = new CalendarPlan(plan) { CalendarHash = 0, StartMs = todayMs - 1 };
+
+            // The new plan must begin before today's new hour, or today would not be part of it. The hash 0 makes the
+            // owner plan again.
+            if (update.Plan is { } plan && plan.StartMs >= newTodayMs)
+                update.Plan = new CalendarPlan(plan) { CalendarHash = 0, StartMs = newTodayMs - 1 };
         }
 
         return update.NextDueMs == 0 ? HasNoDayLeft : null;
@@ -164,13 +168,14 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
     }
 
     /// <summary>
-    /// Continues the calendar's plan at the new hour. The plan notes which due times are used. These notes are widened
-    /// to whole days, so that a used day stays used at any hour.
+    /// Continues the calendar's plan at the new hour. The plan notes which due times are used, as times and as marks,
+    /// which count seconds. These notes are widened to whole days: if Monday 06:00 is used, so is all of Monday, and
+    /// Monday 18:00 gets no run.
     /// </summary>
     private void Replan(UpdateTask update, TaskRecord after, Zone zone)
     {
-        var planned = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
-        var plan = PlanRules.Outdate(planned.Plan)!;
+        var oldTask = CalendarPlanner.AsReplanned(record, state.Calendars, nowMs);
+        var plan = PlanRules.Outdate(oldTask.Plan)!;
         update.Plan = plan;
         plan.FirstMark -= plan.FirstMark % SecondsPerDay;
         if (plan.StartMs != 0)
@@ -180,7 +185,7 @@ internal sealed class NewHour(ITaskReader state, CalendarTable calendars, TaskRe
         if (plan.UsedMs != 0)
             plan.UsedMs = zone.EndOf(zone.DateOf(plan.UsedMs));
 
-        after = after with { NextDueMs = planned.NextDueMs, NextDelayMs = planned.NextDelayMs, Plan = plan };
+        after = after with { NextDueMs = oldTask.NextDueMs, NextDelayMs = oldTask.NextDelayMs, Plan = plan };
         if (CalendarPlanner.Of(after, calendars)?.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0 } claim)
         {
             update.NextDueMs = claim.NextDueMs;

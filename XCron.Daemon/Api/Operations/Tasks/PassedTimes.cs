@@ -17,7 +17,7 @@ namespace XCron.Daemon.Api.Operations.Tasks;
 /// </remarks>
 internal static class PassedTimes
 {
-    /// <summary>As many as misfire = fire_all makes up for.</summary>
+    /// <summary>The most passed times that stay due. misfire = fire_all makes up for as many.</summary>
     private const int MaxKept = 1000;
 
     /// <param name="update">Has the first due time of the new schedule, and the current time.</param>
@@ -35,6 +35,9 @@ internal static class PassedTimes
 
         var newTimes = NewTimesOf(update, in task, record, newCalendars);
         var maxRuns = task.Number(TaskFields.MaxRuns);
+
+        // A task has room for one queued time, which an update to other times empties (DropsQueued). A passed time can
+        // be put there, if max_runs leaves a run for it and one for the next due time.
         var mayQueue = update.DropsQueued && (maxRuns == 0 || record.CountedRuns + 1 < maxRuns);
         if (mayQueue && record.QueuedDueMs != 0 && Has(newTimes, record.QueuedDueMs))
             update.QueuedDueMs = record.QueuedDueMs;
@@ -44,8 +47,9 @@ internal static class PassedTimes
         var oldTimes = new ScheduleCache().FindDueTimes(record, calendars);
         var firstMs = record.NextDueMs;
 
-        // Walk back from the latest passed time. While both schedules agree, the times stay due, and follow the misfire
-        // setting. lastMs is the latest time that is not kept yet, or 0 if all are kept.
+        // Walk back from the latest passed time, and move the next due time back with it. That goes on while the new
+        // schedule has the time, and no further time after it that the old one lacks. These times stay due, and follow
+        // the misfire setting. lastMs is the latest time that is not kept yet, or 0 if all are kept.
         var lastMs = oldTimes?.Latest(firstMs, update.NowMs) ?? firstMs;
         for (var kept = 0; kept < MaxKept && lastMs != 0 && Has(newTimes, lastMs); kept++)
         {
@@ -56,8 +60,8 @@ internal static class PassedTimes
             lastMs = Before(lastMs);
         }
 
-        // The new schedule can have the latest passed time, and further past times after it. As the next due time, it
-        // would make these due too. So it is kept as the queued time.
+        // For example, 06:00 has passed, and at noon the task becomes hourly. With 06:00 as the next due time, 07:00 to
+        // noon would be due too, although they never were. So 06:00 is kept as the queued time.
         var hasKeptNone = update.NextDueMs > update.NowMs;
         if (hasKeptNone && mayQueue && update.QueuedDueMs == 0 && Has(newTimes, lastMs))
         {
@@ -65,6 +69,7 @@ internal static class PassedTimes
             lastMs = Before(lastMs);
         }
 
+        // All times from firstMs to lastMs are left over, and are skipped.
         var count = lastMs == 0 ? 0 : 1 + (oldTimes?.Count(firstMs, lastMs) ?? 0);
         update.Skipped = count == 0 ? null : new SkippedTimes { FirstMs = firstMs, LastMs = lastMs, Count = count };
         update.Owed = DebtPlanner.NamePassed(record, oldTimes, update.NowMs, lastMs);

@@ -26,6 +26,7 @@ internal static class PauseUntil
     /// <summary>Warns if a watched task will owe several times when its pause ends. Otherwise returns null.</summary>
     public static Wording[]? WarningsOf(TaskRecord? task, long untilMs, StateAccess state)
     {
+        // A task without a ledger owes nothing, and a task with only_latest owes at most one time.
         if (untilMs == 0 || task is not { Ledger.Terms.OnlyLatest: false })
             return null;
         if (WaitingTimes.Of(task, state.Tasks.Calendars, untilMs) is not { Count: > 1 } times)

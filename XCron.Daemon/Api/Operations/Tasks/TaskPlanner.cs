@@ -44,9 +44,13 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
     /// <param name="delaysFromMs">The time from which a start_at or end_at such as "+1h" counts.</param>
     public ApiError? Normalize(ref TaskDraft task, long delaysFromMs)
     {
+        // With a given due time and a clock at 0, the validator neither looks for a first run nor finds that anything
+        // has passed.
         task.DueMs = delaysFromMs;
         var error = validator.Complete(ref task, nowMs: 0, delaysFromMs);
         task.DueMs = 0;
+
+        // The validator may have filled in the zone. It counts as given, as it does when an update keeps it.
         if (task.IsSet(TaskFields.Timezone))
             task.MarkGiven(TaskFields.Timezone);
         return error;
@@ -74,11 +78,13 @@ internal sealed class TaskPlanner(StateAccess state, ApiSettings settings, TaskV
         var after = record;
         if (update is not null)
         {
+            // If the task runs before the batch is applied, the log sees that from UsedMs, and uses no due time twice.
             update.UsedMs = update.ReplacesDue ? new RecordAccount(record).LastDueMs : 0;
             steps.Add(new TaskCommand { Update = update });
             after = UpdateTaskHandler.Preview(record, update, state.Tasks.Version);
         }
 
+        // If the task moves to another set, the old paused came from another file, so its absence resumes nothing.
         var asksForPause = task.IsSet(TaskFields.Paused);
         var takesPauseBack =
             !asksForPause && before.IsSet(TaskFields.Paused) && task.IsSame(TaskFields.Set, in before);

@@ -23,7 +23,7 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
         TaskId[] followers = [.. record.Followers.Where(state.Shows)];
         var account = state.AccountOf(record);
         var name = definition.Name;
-        var only = showsLogs ? account : null;
+        var accountForLogs = showsLogs ? account : null;
         var isUnlinked = state.Tasks.Unlinked.Contains(record);
         var recent = account.NewestRows(EncodedDefinition.DefaultKeptRuns);
         return new TaskResponse
@@ -47,15 +47,16 @@ internal sealed class TaskPresenter(StateAccess state, IClusterView clusterView,
             PauseNote = ResponseValue.OrNull(record.Pause?.Note ?? ""),
             PausedUntil = Moment.OrNull(record.Pause?.UntilMs ?? 0),
             Backfill = BackfillOf(record, audience),
-            LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, only) : null,
-            OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, only) : null,
+            LastRun = record.LastRun is { } last ? _runs.Of(record.Id, name, last, accountForLogs) : null,
+            OpenFailure = record.OpenFailure is { } failure ? _runs.Of(record.Id, name, failure, accountForLogs) : null,
             NextRepair = _repairs.NextRepairOf(account, audience.Language, settings.DefaultZone),
             WaitsFor = _repairs.WaitOf(record, record.Runs.FindNotBegun()?.ScheduledMs ?? record.NextDueMs),
             Watched = record.IsWatched,
             Outstanding = account.OutstandingCount,
             DismissedUntil = account.DismissedUntilMs > state.NowMs ? new Moment(account.DismissedUntilMs) : null,
+            // Only long jobs are shown here. Of several, it is the one whose worker must report first.
             CurrentRun = record.Runs.FindFirstToExpire(outageEndMs: 0) is { } job
-                ? _runs.Of(record.Id, name, job, only)
+                ? _runs.Of(record.Id, name, job, accountForLogs)
                 : null,
             Predecessor = record.IsFollower && !isUnlinked && state.Shows(record.Predecessor)
                 ? record.Predecessor.ToString()

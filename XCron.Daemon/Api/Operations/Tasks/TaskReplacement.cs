@@ -80,6 +80,8 @@ internal sealed class TaskReplacement(
             audit?.AddUpdate(before, planned.Definition.Memory);
         if (outcome is not ProposeOutcome.Applied { Result: var result })
             return WriteOutcome.Of(outcome)!;
+
+        // The log refuses an atomic batch as a whole. The next attempt plans again, and finds the reason.
         if (result.Code != ResultCode.Ok)
             return null;
 
@@ -140,6 +142,8 @@ internal sealed class TaskReplacement(
     {
         planned = null;
         var before = TaskDraft.Decode(record.DefinitionBytes);
+
+        // A periodic task stays in its set of apply, unless the request names one.
         if (!task.IsOneShot && !task.Has(TaskFields.Set))
             task.Set(TaskFields.Set, before.Bytes(TaskFields.Set).ToArray());
         if (IsRepeated(task, record))
@@ -175,8 +179,9 @@ internal sealed class TaskReplacement(
         if (_planner.Normalize(ref task, record.CreateTimeMs) is not null)
             return false;
 
-        // A task that has yet to run gets the present default_retry_for. But a change of that setting must not make a
-        // task run again.
+        // A request without retry gets default_retry_for, which may have changed since the create. For a task that has
+        // yet to run, that difference is an update. For a task that has run, it would mean a new task and a second run,
+        // so there it is ignored.
         var comparesRetry = record.NextDueMs != 0 || RetryOptions.AreGiven(in task);
         return SameDefinition.Is(task.Encode(), record.Definition, hasRetry: comparesRetry);
     }

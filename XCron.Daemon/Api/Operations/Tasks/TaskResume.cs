@@ -39,7 +39,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         if (resume.RunsNowMs != 0 || IsQueuePaused(record, state))
             return resume;
 
-        // A run that a restore has held back goes first, unless the next due time ends its retries.
+        // No due time starts at once, but an open run that the pause has held may get its next attempt now.
         OpenRun[] runs = [.. record.Runs];
         var held = Array.FindLast(runs, run => run.IsHeld && ClaimRules.IsSentNow(record, run, state.NowMs));
         return held is null ? resume : resume with { RunsNowMs = held.ScheduledMs };
@@ -81,7 +81,9 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         var isPeriodicWithoutDue = terms.Type == TaskType.Periodic && record is { NextDueMs: 0, QueuedDueMs: 0 };
         var hasUsedAllRuns = terms.MaxRuns != 0 && record.CountedRuns >= terms.MaxRuns;
 
-        // The state finds the next due time of @delay itself, or finishes the task.
+        // A periodic task can lack a next due time for three reasons. Its runs come from elsewhere (@delay, @after or
+        // @manual), it has used max_runs, or, further below, it was imported so. In the first two cases, the command
+        // sets no time: the state finds the next due time of @delay itself, or finishes the task.
         if (isPeriodicWithoutDue && (record.HasFuture || hasUsedAllRuns))
         {
             resume.ReplacesDue = true;
@@ -95,7 +97,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
         if (calendar is not null && !calendar.HasPlanned(record))
             return new(resume);
 
-        // A task in order misses nothing.
+        // A task with in_order skips no time, so its next due time stays where it is.
         if (record is { Ordering.SendsEveryTime: true, HasFuture: true })
             return new(resume);
 
@@ -109,6 +111,7 @@ internal sealed record TaskResume(ResumeTask Command, long Missed = 0, long Runs
             return new(resume);
         }
 
+        // The usual case: find the times that the pause has cost, and move the next due time behind them.
         var planner = new DuePlanner(settings.MisfireThreshold, settings.ExpireAtMs);
         var (missed, runsNowMs) = FindMissed(record, terms, schedule, planner, nowMs);
         if (record.QueuedDueMs != 0

@@ -103,7 +103,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
     {
         ApiError? error = null;
         if (change.Backlog is { } backlog)
-            error = CheckBegun(ref task, record) ?? backlog.Refuse(in task, in before);
+            error = CheckKeptSchedule(ref task, record) ?? backlog.Refuse(in task, in before);
         if (change.KeepsDue)
             error ??= CheckRuns(in task, record, hasSameTimes: true);
         else if (change.MovesRuns)
@@ -112,7 +112,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         // The same interval in other words or in another zone moves no run, but its zone must be checked.
         var hasNewFormat = !task.IsSame(TaskFields.Format, in before);
         if (!change.MovesRuns && !task.IsOneShot && (hasNewFormat || !task.IsSame(TaskFields.Timezone, in before)))
-            error ??= CheckBegun(ref task, record);
+            error ??= CheckKeptSchedule(ref task, record);
         if (hasNewFormat)
             error ??= TaskValidator.CheckNewFormat(in task);
         return error;
@@ -136,7 +136,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         else if (change.MovesRuns)
             SetDue(update, in task, record, change.HasSameTimes);
 
-        // 2. The times of the old schedule that are due and have not started.
+        // 2. The times of the old schedule that are due and have not started. An older cluster cannot record them as
+        // skipped, and there the command has no NowMs. A task with done_within needs a newer cluster anyway.
         if (!task.IsOneShot && (tasks.Version.Has(Rule.RowsOfMissedTimes) || task.IsSet(TaskFields.DoneWithin)))
         {
             update.NowMs = nowMs;
@@ -165,6 +166,7 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         if (untilMs <= nowMs || update.NowMs == 0)
             return null;
 
+        // Preview drops the real links of the task. They are put back, because the times are named for its followers.
         var after = UpdateTaskHandler.Preview(record, update, tasks.Version) with { Links = record.Links };
         var due = after.NextDueMs == 0 ? null : new ScheduleCache().FindDueTimes(after, validator.Calendars);
         return due is null ? new() : DebtPlanner.NameComing(after, due, Math.Max(nowMs, after.NextDueMs - 1), untilMs);
@@ -172,7 +174,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
 
     /// <summary>
     /// Completes a definition over which the request was read. The task's old URL counts as given, and so does its old
-    /// zone, unless the new format has its own.
+    /// zone, unless the new format has its own. Has says that the request gives a field, and IsSet that the field has a
+    /// value, which may be the old one.
     /// </summary>
     private static ApiError? Merge(ref TaskDraft task, in TaskDraft before)
     {
@@ -235,8 +238,11 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         return false;
     }
 
-    /// <summary>Checks a schedule without the clock, because times can still wait after its end.</summary>
-    private ApiError? CheckBegun(ref TaskDraft task, TaskRecord record)
+    /// <summary>
+    /// Checks the schedule of a task that keeps its due times. With a given due time and a clock at 0, the validator
+    /// does not refuse an end_at that has passed. That matters because times can still wait after the end.
+    /// </summary>
+    private ApiError? CheckKeptSchedule(ref TaskDraft task, TaskRecord record)
     {
         task.DueMs = record.NextDueMs != 0 ? record.NextDueMs : record.CreateTimeMs;
         var error = validator.CompleteSchedule(ref task, nowMs: 0);
@@ -251,7 +257,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         if (!hasSameTimes)
             return validator.CompleteSchedule(ref task, nowMs) ?? CheckRuns(in task, record, hasSameTimes);
 
-        // A one-shot's time was judged when it was given; only jitter moves it now.
+        // A one-time task keeps its time, which was checked when it was given and may have passed. Only its jitter
+        // is new.
         task.FirstDueMs = record.NextDueMs;
         task.MostDelayMs = task.Number(TaskFields.Jitter);
         return null;
@@ -293,7 +300,8 @@ internal sealed class TaskUpdate(TaskValidator validator, ITaskReader tasks)
         update.DropsQueued = !hasSameTimes;
         update.NextDueMs = isKept ? record.NextDueMs : task.FirstDueMs;
 
-        // Jitter must not move a kept time past the first due time after now.
+        // If Monday is kept although it has passed, and Tuesday is the first due time after now, jitter must not move
+        // Monday's run to Tuesday's time or later.
         var maxDelayMs = update.NextDueMs < task.FirstDueMs
             ? Math.Min(task.MostDelayMs, task.FirstDueMs - update.NextDueMs - 1)
             : task.MostDelayMs;

@@ -46,7 +46,8 @@ internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, Prefi
     /// <summary>
     /// Whether this node must catch up before it checks the command. The task with the command's id may just have been
     /// created or renamed through another node. Updates, resumes and repairs need no wait, because they have just read
-    /// their task. The runs of runFailed (Waits is true) must not wait, because they must keep their order.
+    /// their task. A Run with Waits is such a repair. Many of these are proposed at once, and a wait here could change
+    /// their order.
     /// </summary>
     private static bool NamesUnreadTask(TaskCommand command) => command
         is { Delete.TaskId: not 0 } or { Pause.TaskId: not 0 } or { Run: { TaskId: not 0, Waits: false } }
