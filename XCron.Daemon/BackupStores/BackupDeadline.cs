@@ -1,6 +1,9 @@
 namespace XCron.Daemon.BackupStores;
 
-/// <summary>Ends a backup that stalls or takes too long, because changed tasks are kept twice until it ends.</summary>
+/// <summary>
+/// Ends a backup that stalls or takes too long. While a backup runs, a task that changes is in memory twice: as the
+/// backup must show it, and as it is now.
+/// </summary>
 internal sealed class BackupDeadline : IDisposable
 {
     public static readonly TimeSpan MaxSilence = TimeSpan.FromSeconds(60);

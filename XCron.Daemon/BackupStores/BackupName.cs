@@ -5,7 +5,7 @@ using XCron.Raft;
 namespace XCron.Daemon.BackupStores;
 
 /// <summary>The name of an automatic backup: xcron-CLUSTER-NODE-NUMBER-TIME.jsonl.gz.</summary>
-/// <param name="Prefix">What all names of one node in one cluster begin with.</param>
+/// <param name="Prefix">xcron-CLUSTER-NODE-, which all names of one node in one cluster begin with.</param>
 /// <param name="Number">Counts the node's backups. It gives their order, because clocks can be wrong.</param>
 /// <param name="Time">The moment of the backup. The name has whole seconds.</param>
 internal sealed partial record BackupName(string Prefix, long Number, DateTimeOffset Time)

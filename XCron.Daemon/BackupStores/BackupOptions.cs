@@ -44,8 +44,8 @@ internal sealed partial class BackupOptions
         && url is { Scheme: "http" or "https", UserInfo: "", Query: "", Fragment: "" };
 
     /// <summary>What a bucket needs and does not have, as texts that follow "needs".</summary>
-    /// <param name="endpoint">What the reader calls <see cref="S3Endpoint"/>.</param>
-    /// <param name="chain">What the reader calls <see cref="S3CredentialChain"/>.</param>
+    /// <param name="endpoint">The name by which the user sets <see cref="S3Endpoint"/>, for the text.</param>
+    /// <param name="chain">The same for <see cref="S3CredentialChain"/>.</param>
     public IEnumerable<string> FindMissing(string endpoint, string chain)
     {
         if (!S3CredentialChain && (Aws.KeyId.Length == 0 || Aws.Secret.Length == 0))

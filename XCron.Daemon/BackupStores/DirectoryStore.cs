@@ -27,7 +27,7 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
 
     public static IReadOnlyList<StoredFile> List(string directory, string prefix) =>
     [
-        // Another node may delete a file during the listing. Exists keeps what it has read for Length.
+        // Another node may delete a file during the listing. Exists caches the length, so Length cannot throw later.
         .. from file in new DirectoryInfo(directory).EnumerateFiles($"{prefix}*")
            where file.Exists
            select new StoredFile(file.Name, file.Length),
@@ -63,7 +63,8 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
 
     private void RequireSpace(int bytes)
     {
-        // Some network file systems report no size. Two disks of exactly the same size count as one, which is safe.
+        // The log needs a reserve only if it is on this disk, which is recognized by its size. Two disks of exactly the
+        // same size count as one, which is safe. Some network file systems report the size 0, and are not checked.
         var (total, free) = DiskSpace.Of(directory);
         var reserve = Math.Min(total / 10, MaxReserveBytes)
             + (total == DiskSpace.Of(logDirectory).TotalBytes ? logReserveBytes() : 0);
@@ -71,7 +72,10 @@ internal sealed partial class DirectoryStore(string directory, string logDirecto
             throw new IOException($"the disk is too full; a backup must leave {reserve / MiB} MiB free");
     }
 
-    /// <summary>The new name must be durable before older backups are deleted. .NET cannot open a directory.</summary>
+    /// <summary>
+    /// Flushes the directory, because the new name must be durable before older backups are deleted. .NET cannot open a
+    /// directory, so libc does that.
+    /// </summary>
     private void SyncNames()
     {
         if (OperatingSystem.IsWindows())

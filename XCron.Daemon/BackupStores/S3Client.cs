@@ -68,7 +68,10 @@ internal static class S3Client
                 Timeout = Timeout.InfiniteTimeSpan,
             };
 
-        /// <summary>Linux would take megabytes at once, and a slow upload would then seem to stand still.</summary>
+        /// <summary>
+        /// Limits the unsent bytes of the socket. Linux would buffer megabytes at once. While a slow line sends them,
+        /// the deadline would see no progress, and would end the backup.
+        /// </summary>
         private static async ValueTask<Stream> ConnectAsync(
             SocketsHttpConnectionContext context, CancellationToken cancellationToken)
         {

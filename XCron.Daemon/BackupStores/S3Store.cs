@@ -24,7 +24,7 @@ internal sealed class S3Store : IBackupStore
         _client = S3Client.Open(options);
     }
 
-    /// <summary>The least that S3 accepts. It takes 10,000 parts.</summary>
+    /// <summary>The smallest part that S3 accepts. An upload can have up to 10,000 parts.</summary>
     public int PartBytes => 5 * 1024 * 1024;
 
     public static S3Store Open(BackupOptions options) => new(options);
@@ -153,7 +153,7 @@ internal sealed class S3Store : IBackupStore
             await CallAsync("upload", store._client.CompleteMultipartUploadAsync(request, cancellationToken));
             _isComplete = true;
 
-            // A listing needs no right to read backups.
+            // Check the stored size. This uses a listing, so that the credentials need no right to read backups.
             var stored = (await store.FindAsync(key, cancellationToken)).Find(one => one.Key == key);
             if (stored?.Size == _bytes)
                 return;

@@ -66,6 +66,10 @@ internal sealed class ApiClient(
             client.Dispose();
     }
 
+    /// <summary>
+    /// Tries one node after another, and returns the first result. If none works, the error says, in this order of
+    /// preference: that the outcome is unknown, what a node has refused, or that no node was reached.
+    /// </summary>
     private async Task<TResult> TryNodesAsync<TResult>(
         ApiRequest request, Func<HttpResponseMessage, CancellationToken, Task<TResult>> read)
     {
@@ -81,6 +85,8 @@ internal sealed class ApiClient(
             var index = await Choice.ChooseAsync(untried, interrupt);
             untried.Remove(index);
             var node = settings.Nodes[index];
+
+            // The nodes have named different clusters, so no further node gets the call.
             if (Choice.Conflict is [_, ..] clusters)
             {
                 failures.AddRange([.. clusters, "Name only the nodes of one cluster."]);
@@ -111,7 +117,8 @@ internal sealed class ApiClient(
             }
             catch (ApiException error) when (error.Code == ApiCode.NoKey && settings.ApiKey is { IsToken: true })
             {
-                // This node may lack the issuer's keys, which the others have.
+                // A node checks a token with the public keys of its issuer. This node may lack them, while others have
+                // them.
                 refusal ??= error;
                 failures.Add($"{node}: {error.Message}");
             }

@@ -56,7 +56,8 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
             : variable(UrlVariable) is { Length: > 0 } list ? ReadNodes(UrlVariable, list)
             : null;
 
-        // In a container, a command has the same environment as the node.
+        // Without a URL, the command calls the node on this machine. In a container, it has that node's variables, so
+        // it knows the port, and accepts exactly the node's own certificate.
         var certificate = named is null && variable("XCRON_TLS__HTTP_CERT")?.Trim() is [_, ..] file ? file : null;
         var nodes = named ?? [LocalNode(certificate is null ? "http" : "https", variable("XCRON_HTTP_PORT"))];
         if (!nodes.Any(static node => node.StartsWith("https:", StringComparison.Ordinal)))
@@ -112,7 +113,8 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
                 + "http://[fd00::1]:8000");
         }
 
-        // The colons of an IPv6 address are not that of a port.
+        // A bare host gets the port 8000. Uri reports the default port for a written ":80" too, so the text is
+        // searched, after the brackets of an IPv6 address.
         if (!hasScheme && url.IsDefaultPort && !text.Split(']')[^1].Contains(":80", StringComparison.Ordinal))
             url = new UriBuilder(url) { Port = DefaultPort }.Uri;
         return url.AbsoluteUri.TrimEnd('/');

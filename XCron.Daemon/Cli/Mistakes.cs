@@ -54,6 +54,8 @@ internal static partial class Mistakes
         // The parser takes a misspelt option for an argument. "delete --dryrun x" must not delete x.
         var command = parsed.CommandResult.Command;
         var values = parsed.CommandResult.Children.OfType<ArgumentResult>().SelectMany(result => result.Tokens);
+
+        // Words after "--" are meant as arguments, whatever they look like.
         var literal = parsed.Tokens.SkipWhile(token => token.Type != TokenType.DoubleDash).Select(token => token.Value);
         var words = values.Select(token => token.Value).Concat(parsed.UnmatchedTokens).Except(literal);
         var option = words.FirstOrDefault(word => word is ['-', '-' or (>= 'A' and <= 'z'), ..])?.Split('=')[0];

@@ -21,9 +21,11 @@ internal sealed class NodeChoice(IReadOnlyList<string> nodes, HttpClient[] clien
     private readonly string?[] _clusters = new string?[nodes.Count];
 
     // The node that was chosen last. Null before the first choice.
-    private int? _used;
+    private int? _lastChosen;
 
-    /// <summary>The cluster of each node that has named one. Empty if it is always the same.</summary>
+    /// <summary>
+    /// Empty unless the nodes have named different clusters. Then it has a line for each node, with its cluster.
+    /// </summary>
     public string[] Conflict => _clusters.OfType<string>().Distinct().Count() > 1
         ? [.. from one in nodes.Zip(_clusters) where one.Second is not null select $"{one.First}: cluster {one.Second}"]
         : [];
@@ -33,23 +35,30 @@ internal sealed class NodeChoice(IReadOnlyList<string> nodes, HttpClient[] clien
     /// <returns>The first of them that has responded, or else the first.</returns>
     public async Task<int> ChooseAsync(List<int> untried, CancellationToken cancellationToken)
     {
-        if (nodes.Count == 1 || untried[0] == _used)
+        if (nodes.Count == 1 || untried[0] == _lastChosen)
             return untried[0];
 
         using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var responds = new bool[nodes.Count];
         var questions = new List<Task>();
-        if (_used is null)
+
+        // For the first choice, the preferred node is asked alone. If it responds in time, no other node is asked.
+        if (_lastChosen is null)
             await AskWithHeadStartAsync([untried[0]]);
+
+        // Otherwise, and in a failover, all nodes are asked at once, except the one that was just asked and the one
+        // that was chosen last.
         if (!responds[untried[0]])
-            await AskWithHeadStartAsync(untried.Skip(questions.Count).Where(index => index != _used));
+            await AskWithHeadStartAsync(untried.Skip(questions.Count).Where(index => index != _lastChosen));
+
+        // If none has responded within the head start, wait for the first that does, or until all have failed.
         while (questions.FindAll(static one => !one.IsCompleted) is [_, ..] open && !responds.Contains(true))
             await Task.WhenAny(open);
 
         await over.CancelAsync();
         await Task.WhenAll(questions);
-        _used = untried.FirstOrDefault(index => responds[index], untried[0]);
-        return _used.Value;
+        _lastChosen = untried.FirstOrDefault(index => responds[index], untried[0]);
+        return _lastChosen.Value;
 
         async Task AskWithHeadStartAsync(IEnumerable<int> asked)
         {

@@ -54,7 +54,8 @@ internal static class NodeConnection
         if (settings.User.Length > 0)
             client.DefaultRequestHeaders.TryAddWithoutValidation(ApiLimits.UserHeader, settings.User);
 
-        // Without a tunnel, .NET would wait for the proxy to ask, and then have to send the body a second time.
+        // Plain http goes through the proxy without a tunnel. .NET would send the request without the proxy's password,
+        // and repeat it when the proxy asks. A body cannot be sent twice, so the password is sent at once.
         if (credential is not null && settings.Proxy!.Scheme != "socks5" && new Uri(node).Scheme == "http")
         {
             var pair = Encoding.UTF8.GetBytes($"{credential.UserName}:{credential.Password}");

@@ -26,6 +26,7 @@ internal static class Words
 
         public bool IsInOrder => task.Options.GetValueOrDefault("in_order")?.Parse().ValueKind == JsonValueKind.True;
 
+        /// <summary>Whether it has retry.for, which limits its retries by time and not by number.</summary>
         public bool RetriesForTime => task.Options["retry"].Parse().TryGetProperty("for", out _);
 
         /// <summary>Its state for people.</summary>

@@ -77,9 +77,13 @@ internal sealed record ApiError(int Code, Wording Text, string? StatedReason = n
     /// <summary>The text in English.</summary>
     public string Message => Text.English;
 
+    /// <summary>The stated reason, or else the default of the code, which is the first in its list.</summary>
     public string Reason => StatedReason ?? ApiReason.ByCode[Code][0];
 
-    /// <summary>Rejected for a reason that an accepted create did not have, and it may repeat one.</summary>
+    /// <summary>
+    /// Whether the same request may have been accepted earlier. For example, a create for 08:00 is repeated at 08:01,
+    /// when its time has passed. The caller then looks for the task by its name before it reports the error.
+    /// </summary>
     public bool MayBeRepeatedCreate { get; init; }
 
     public static ApiError BadRequest(Wording message) => new(ApiCode.BadRequest, message);

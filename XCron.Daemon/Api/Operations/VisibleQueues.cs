@@ -37,7 +37,7 @@ internal static class VisibleQueues
             var task = new TaskFrame(scan.Frame);
             if (!named.TryGetValue(Encoding.UTF8.GetString(task.Definition.Queue), out var queue))
                 continue;
-            queue.Count(null, task.ToRecord(queue));
+            queue.Count(before: null, after: task.ToRecord(queue));
             if (TaskStates.Of(task, state.Time) == TaskStates.Waiting)
                 queue.Waiting++;
         }

@@ -31,6 +31,8 @@ internal sealed class PauseEnd(StateAccess state, ApiSettings settings, Func<boo
     public async Task TurnAsync()
     {
         var nowMs = state.NowMs;
+
+        // For the journal. Commands with the same TimeMs and Call count as one call.
         var author =
             new Author { TimeMs = nowMs, By = "xcron", Note = "end of the pause", Call = nowMs, IsBulk = true };
         if (!hasTurn())

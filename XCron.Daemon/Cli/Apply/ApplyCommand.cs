@@ -43,6 +43,8 @@ internal static class ApplyCommand
     {
         var (path, file) = await ReadAsync(cli);
         var isDryRun = cli.IsDryRun || cli.Get(Check);
+
+        // The fields of the file are JSON texts. Every value but false, "false" and null asks for a dry run.
         if (!isDryRun && file["dry_run"] is not (null or "false" or "\"false\"" or "null"))
         {
             cli.Terminal.Warn($"{path} has dry_run, so nothing is changed");
@@ -61,6 +63,9 @@ internal static class ApplyCommand
         }
 
         var question = $"Apply {Words.Count(plan.Data.Changes.Count, "change")}?";
+
+        // The field Plan is a fingerprint: a hash of the request and of what the dry run has read. If it is sent back,
+        // the node applies the file only if the hash is still the same. A node of 0.3 sends none.
         if (plan.Data.Plan is null && cli.Asks)
             await ConfirmWithoutPlanAsync(cli, question, path, file, plan.Data);
         else
@@ -123,6 +128,7 @@ internal static class ApplyCommand
         }
         catch (ApiException error) when (error.Envelope.DataAs<ApplyResponse>()?.Errors is { Count: > 0 } errors)
         {
+            // An error without an index is about a task that prune would delete, so the file has no item for it.
             found = errors.Select(wrong => wrong.Index is null
                 ? file.Locate(null, null, "prune", wrong.Message) with { Item = $"{wrong.Kind} {wrong.Name}" }
                 : file.Locate(wrong.Kind, wrong.Index, wrong.Field, wrong.Message));
@@ -138,7 +144,8 @@ internal static class ApplyCommand
             cli.Terminal.Warn($"there may be more errors, because no node has checked the file: {error.Message}");
         }
 
-        // Where a variable is missing, the node has seen a value that nobody wrote.
+        // If a variable is missing, the request has its name in place of its value, and the node may complain about
+        // that too. So the node's errors are dropped for the lines and items that already have one.
         var known = file.Errors.Select(static error => (error.Line, error.Item)).ToHashSet();
         throw Refusal(cli, path, [.. file.Errors, .. found.Where(error => !known.Contains((error.Line, error.Item)))]);
     }

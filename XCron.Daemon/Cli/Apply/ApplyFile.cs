@@ -19,7 +19,7 @@ internal sealed partial class ApplyFile
     private readonly OrderedDictionary<string, string> _fields = [];
     private readonly HashSet<string> _emptyVariables = [];
 
-    // What is being written, for messages.
+    // The item that is being converted to JSON, such as "task pay/settle". Messages name it.
     private string? _item;
 
     /// <param name="name">The file's name. Its extension tells the format, and otherwise the text does.</param>
@@ -78,7 +78,9 @@ internal sealed partial class ApplyFile
     public byte[] ToRequest() => Encoding.UTF8.GetBytes(
         $"{{{string.Join(',', _fields.Select(static field => $"{FileValue.Quote(field.Key)}:{field.Value}"))}}}");
 
-    /// <summary>Places what a node says about an item, at the line of the field or of the nearest table.</summary>
+    /// <summary>
+    /// Turns a node's error into a problem at the line of its field, or of the nearest table around it.
+    /// </summary>
     /// <param name="kind">Such as "task". Null for a field of the request itself.</param>
     /// <param name="index">The item's index among those of its kind.</param>
     /// <param name="field">A path such as "callback.url", or null.</param>
@@ -94,6 +96,7 @@ internal sealed partial class ApplyFile
             value = inner;
         }
 
+        // A node names another item by its index. So "tasks[3]" becomes, for example, "the task in line 40".
         message = ItemByIndex().Replace(message, other =>
             ItemsOf(other.Groups["kind"].Value).ElementAtOrDefault(IndexOf(other)) is { } meant
                 ? $"the {other.Groups["kind"]} in line {meant.Line}"
@@ -108,6 +111,7 @@ internal sealed partial class ApplyFile
         return index < 0 || (index > 0 && items[index - 1].Line == items[index].Line) ? null : items[index].Name;
     }
 
+    /// <summary>Whether a calendar lists dates, but has neither through nor holiday_cn to say where they end.</summary>
     private static bool LacksEnd(FileValue.Table calendar) =>
         calendar["through"] is not FileValue.Text && calendar["holiday_cn"] is null
         && (calendar["off"] is FileValue.Array { Items: not [] }
@@ -120,6 +124,9 @@ internal sealed partial class ApplyFile
 
     private List<FileValue> ItemsOf(string kind) => (_root[$"{kind}s"] as FileValue.Array)?.Items ?? [];
 
+    /// <summary>
+    /// Such as "task pay/settle", or "task #3" without a name. A variable that is not set stays as it is written.
+    /// </summary>
     private string Name(string kind, int index) => (ItemsOf(kind)[index] as FileValue.Table)?["name"] switch
     {
         FileValue.Text { Value.Length: > 0 } name =>
@@ -127,6 +134,10 @@ internal sealed partial class ApplyFile
         _ => $"{kind} #{index + 1}",
     };
 
+    /// <summary>
+    /// Converts a top-level field. The lists of tasks, queues and calendars are converted item by item, so that each
+    /// message can name its item.
+    /// </summary>
     private string JsonOf(string field, FileValue value)
     {
         var json = new StringBuilder();
@@ -213,6 +224,10 @@ internal sealed partial class ApplyFile
         return "{}";
     }
 
+    /// <summary>
+    /// The value of a variable. The name is null for a ${ that begins no ${NAME}. After an error, the result is only a
+    /// placeholder.
+    /// </summary>
     private string ValueOf(string? name, FileValue.Text text, string path)
     {
         var value = name is null ? null : _environment(name);

@@ -30,6 +30,9 @@ internal sealed class ListedTasks(Invocation cli)
     public async Task<TaskResponse[]> ChooseAsync(TaskResponse[] tasks)
     {
         HashSet<string?> ids = [.. tasks.Select(static task => task.TaskId)];
+
+        // A follower is stranded if its predecessor cannot be in any such file: it has ended, is a one-time task, or is
+        // missing.
         List<TaskResponse> ended = [], stranded = [];
         foreach (var task in tasks)
         {
@@ -39,6 +42,7 @@ internal sealed class ListedTasks(Invocation cli)
                 stranded.Add(task);
         }
 
+        // The followers of a task that is left out are stranded too, down to the end of the chain.
         var followers = tasks.ToLookup(static task => task.Predecessor);
         HashSet<string> leftOut = [.. ended.Concat(stranded).Select(static task => task.TaskId)];
         for (var waiting = new Queue<string>(leftOut); waiting.TryDequeue(out var id);)
@@ -83,7 +87,10 @@ internal sealed class ListedTasks(Invocation cli)
         ? time.Parse().Deserialize(ResponseJson.TypeOf<Moment>()).UnixMs
         : null;
 
-    /// <summary>The state does not tell: a paused task has no next run, and does not finish either.</summary>
+    /// <summary>
+    /// Whether the schedule would have no due time if the task were created now. The state of the task does not tell: a
+    /// paused task has no next run, but is not finished either.
+    /// </summary>
     private async Task<bool> HasEndedAsync(TaskResponse task)
     {
         var nowMs = cli.Times.Now.UnixMs;
@@ -92,9 +99,10 @@ internal sealed class ListedTasks(Invocation cli)
         if (endMs <= nowMs)
             return true;
 
-        // Without start_at, the first interval of a new task begins now, and can reach beyond end_at.
-        var isSure = task.NextRunTime?.UnixMs > nowMs && (endMs is null || startMs is not null);
-        if (isSure || task.IsManual || IsFollower(task) || IsAmbiguous(task))
+        // A coming run proves that the schedule goes on, except with end_at and without start_at. For example, "@every
+        // 1d" is due in one hour and ends in two. Created anew, it would first be due tomorrow, after its end.
+        var surelyRunsAgain = task.NextRunTime?.UnixMs > nowMs && (endMs is null || startMs is not null);
+        if (surelyRunsAgain || task.IsManual || IsFollower(task) || IsAmbiguous(task))
             return false;
         return await FirstTimeAsync(task, startMs > nowMs ? startMs - 1 : null) is not { } first
             || first.UnixMs > endMs;

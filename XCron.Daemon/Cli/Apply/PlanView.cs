@@ -54,6 +54,8 @@ internal sealed class PlanView(Invocation cli)
             _ => Styled.Yellow($"~ {change.Action} "),
         };
         Line(verb, $"{change.Kind} ", Styled.Bold(change.Name));
+
+        // The type is never shown. The name and the set are shown only in an update, where they can change.
         foreach (var field in change.Fields.Union(change.After?.Keys ?? []).Union(change.Before?.Keys ?? []))
         {
             var before = change.Before?.GetValueOrDefault(field)?.Parse();
@@ -73,7 +75,7 @@ internal sealed class PlanView(Invocation cli)
         else if (change is { Action: "update", NextRunBefore: not null })
             Line(Styled.Dim($"{Indent}  no next run is planned"));
 
-        // A node of 0.3 does not say.
+        // Only the update of a calendar has an effect on runs, and a node of 0.3 does not send it.
         foreach (var line in change.Effect is { } effect ? CalendarEffectView.Lines(effect, cli.Times) : [])
             Line([Indent, .. line]);
     }
@@ -135,7 +137,10 @@ internal sealed class PlanView(Invocation cli)
             Line(Indent, Styled.Green($"+ {path} = {Readable(path, after.Value)}"));
     }
 
-    /// <summary>A node escapes emoji in a title, but passes a body on as it was written.</summary>
+    /// <summary>
+    /// A value as people read it. Strings are quoted anew, because a node escapes characters such as emoji in them. A
+    /// body is not, because a node passes it on as it was written.
+    /// </summary>
     private string Readable(string path, JsonElement value) => path switch
     {
         "start_at" or "end_at" => TomlText.Time(value, cli.Times),

@@ -13,7 +13,9 @@ internal static partial class ShellSyntax
         const string AsTyped = "which is sent as typed";
         foreach (var use in Variable().Matches(text).DistinctBy(static use => use.Value))
         {
-            // OData has $filter, GraphQL has $id, and a password can have a $ anywhere.
+            // Not every $word is a variable: OData has $filter, GraphQL has $id, and a password can have a $ anywhere.
+            // It clearly is one if the environment has it, or if it is in capitals and does not stand inside a word.
+            // After "Bearer " it can be a variable or the secret itself, so that warning does not quote it.
             var name = use.Groups["name"].Value;
             if (environment(name) is not null || (!use.Groups["inWord"].Success && !name.Any(char.IsLower)))
                 yield return $"has {use.Value}, {AsTyped}; for a variable of the environment, write ${{{name}}}";

@@ -34,6 +34,7 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
     /// <param name="filters">The filters of listTasks.</param>
     public async Task WriteAsync(List<(string Name, string? Value)> filters)
     {
+        // In the API, type 1 is periodic, and type 2 is one-time.
         if (filters.Contains(("type", "2")))
             throw CommandException.Usage("apply takes only periodic tasks; leave out --type once");
         var listed = await ListAsync(filters, type: "1", int.MaxValue);
@@ -168,7 +169,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         if (names.Count == 0)
             return;
 
-        // A team cannot change calendars, so its copy would only differ after the next holiday.
+        // A key with a prefix belongs to a team, which cannot change calendars. A copy in its file would differ from
+        // the cluster as soon as somebody adds a holiday.
         if ((await cli.Api.SendAsync<WhoAmIResponse>(ApiRequest.Get("whoami"))).Data.Prefix is not null)
         {
             _items.Append("\n# All teams share the calendars, so this file does not define them: ")
@@ -238,7 +240,8 @@ internal sealed class TaskFileWriter(Invocation cli, bool withSecrets)
         if (!isHidden && (withSecrets || value.Length == 0 || PublicHeaders.Contains(header)))
             return TomlText.Text(value);
 
-        // Nobody knows whether two hidden values are the same.
+        // The node hides the values that the API key may not read. Two hidden values may differ, so each task gets its
+        // own variable. The line break keeps the task's name apart from any real value.
         var key = (header.ToUpperInvariant(), isHidden ? $"\n{task}" : value);
         if (!_variables.TryGetValue(key, out var variable))
         {

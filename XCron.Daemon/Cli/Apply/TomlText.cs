@@ -40,6 +40,8 @@ internal static class TomlText
     public static string Body(JsonElement body)
     {
         var json = body.GetRawText();
+
+        // The test reads the table back as the only field of a small file.
         if (TableOf(body) is { } table && new ApplyFile("", $"a = {table}", static _ => null)["a"] == Compact(body))
             return table;
         return json.Contains('\'', StringComparison.Ordinal) || PlainText.Of(json) != json

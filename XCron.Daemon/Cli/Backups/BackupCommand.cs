@@ -129,7 +129,8 @@ internal static class BackupCommand
     }
 
     /// <summary>
-    /// After a disaster, the nightly backup of the new, empty cluster must not replace the one to restore.
+    /// Asks before a backup without tasks replaces one with tasks. After a disaster, the nightly backup of the new,
+    /// empty cluster would otherwise overwrite the file that is needed for the restore.
     /// </summary>
     private static async Task<bool> MayReplaceAsync(Invocation cli, string path, BackupFile.Summary backup)
     {

@@ -45,7 +45,7 @@ internal sealed class BackupLocation
     }
 
     /// <summary>Opens a file, a file in a bucket, or the newest backup of a cluster in a directory or bucket.</summary>
-    /// <returns>The full name of what was opened, and its content.</returns>
+    /// <returns>The full name of what was opened, and its content. The content is null for "-", the input.</returns>
     public static async Task<(string Path, FileStream? File)> OpenAsync(Invocation cli, string path)
     {
         var slash = path.LastIndexOf('/') + 1;
@@ -119,7 +119,10 @@ internal sealed class BackupLocation
             : options;
     }
 
-    /// <summary>After a total loss, the latest backups are those of the new cluster. So it never guesses.</summary>
+    /// <summary>
+    /// Refuses to choose between clusters. After a total loss, the latest backups are those of the new, empty cluster,
+    /// and not the ones that the user wants.
+    /// </summary>
     private async Task<BackupName> FindNewestAsync() => await ListAsync() switch
     {
         [] => throw new CommandException(ExitCode.Failed, $"{_path} has no automatic backups; name a file"),

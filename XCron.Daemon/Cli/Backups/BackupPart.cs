@@ -22,10 +22,10 @@ internal sealed class BackupPart
     /// <summary>The tasks that were not asked for, but are linked to a task that was.</summary>
     public List<string> Relatives { get; } = [];
 
-    /// <summary>The lines of the tasks that were asked for one by one.</summary>
+    /// <summary>The line numbers of the tasks that were asked for by name or id.</summary>
     public HashSet<long> Named { get; } = [];
 
-    /// <summary>The lines of all tasks that were asked for, also by the prefix.</summary>
+    /// <summary>The line numbers of all tasks that were asked for, also by the prefix.</summary>
     public HashSet<long> Asked { get; } = [];
 
     /// <param name="prefix">Takes the names that begin with this. Null for none.</param>
@@ -71,6 +71,8 @@ internal sealed class BackupPart
                 : $"it has no task whose name begins with \"{prefix}\"");
         }
 
+        // Add the relatives in both directions, and then theirs. A task is "earlier" than those that run after it or
+        // need it.
         var byName = chained.ToLookup(static task => task.Name);
         var byEarlier = chained.SelectMany(EarlierOf, static (task, name) => (task, name))
             .ToLookup(static link => link.name, static link => link.task);
@@ -100,6 +102,7 @@ internal sealed class BackupPart
         var dropped = new Dictionary<string, long>(StringComparer.Ordinal);
         await foreach (var (line, key) in ReadAsync(file, cancellationToken))
         {
+            // Write line breaks until this line has the same number as in the file.
             for (; number < line.Number; number++)
                 piece.WriteByte((byte)'\n');
             if (Has(line, key))
@@ -110,6 +113,7 @@ internal sealed class BackupPart
             }
             else
             {
+                // The last line counts each kind under its plural, such as "tasks".
                 dropped[$"{key}s"] = dropped.GetValueOrDefault($"{key}s") + 1;
             }
 

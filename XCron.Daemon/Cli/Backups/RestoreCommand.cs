@@ -61,7 +61,7 @@ internal static class RestoreCommand
             Say(cli, $"The newest backup is {path}");
         if (file is not { CanSeek: true })
             throw CommandException.Usage($"{path}: must be a file, because it is read once to check and once to write");
-        var version = VersionOf(file);
+        var checkedFile = SizeAndTimeOf(file);
         var origin = await DescribeAsync(cli, path, file);
         var source = new Source(path, file, await FindPartAsync(cli, path, file), cli.Get(Paused));
 
@@ -73,7 +73,8 @@ internal static class RestoreCommand
         Say(cli, origin);
         WarnOfSkipped(cli, path, found.Errors);
 
-        // Paused tasks send nothing, but the reader must know what their resume will send.
+        // With --paused, the dry run reports no late runs, because paused tasks send nothing. A second dry run without
+        // it finds what the resume will send.
         var shown = source.IsPaused && found.Created > 0
             ? (await ImportAsync(cli, source with { IsPaused = false }, isDryRun: true)).Data
             : found;
@@ -86,7 +87,7 @@ internal static class RestoreCommand
                     + $"Restore into {cli.Api.Node}?",
                 $"the cluster or {path}",
                 async () => IsWithin((await ImportAsync(cli, source, isDryRun: true)).Data, found)
-                    && VersionOf(file) == version);
+                    && SizeAndTimeOf(file) == checkedFile);
             result = await ImportAsync(cli, source, isDryRun: false);
             WarnOfSkipped(cli, path, result.Data.Errors.ExceptBy(found.Errors.Select(NumberOf), NumberOf));
             Say(cli, result.Data.Failed == 0
@@ -212,7 +213,7 @@ internal static class RestoreCommand
     }
 
     /// <summary>Changes if the open file is written again in place.</summary>
-    private static (long Bytes, DateTime Written) VersionOf(FileStream file) =>
+    private static (long Bytes, DateTime Written) SizeAndTimeOf(FileStream file) =>
         (RandomAccess.GetLength(file.SafeFileHandle), File.GetLastWriteTimeUtc(file.SafeFileHandle));
 
     /// <summary>Whether it creates no more than was shown. A task that was deleted since must not come back.</summary>
@@ -282,6 +283,8 @@ internal static class RestoreCommand
         }
         catch (ApiException error) when (error.Envelope.DataAs<ImportResponse>() is { } refused)
         {
+            // The node reports rejected lines as an error. With --skip-conflicts, that counts as a result, if all of
+            // them are conflicts and the tasks that the user has asked for are not lost by it.
             var maySkip = HasOnlyConflicts(error, refused) && !LacksAsked(part, refused);
             if (!cli.Get(SkipConflicts) || !maySkip)
                 throw Refusal(cli, path, error, refused, maySkip);
@@ -300,7 +303,10 @@ internal static class RestoreCommand
             ? reason == ApiReason.LinesRejected
             : error.Message.StartsWith($"{refused.Failed} of ", StringComparison.Ordinal);
 
-    /// <summary>A node lists only the first errors. Those that it leaves out could be of any kind.</summary>
+    /// <summary>
+    /// Whether all rejected lines are conflicts that will not go away by waiting. A node lists only the first errors,
+    /// and the others could be of any kind. So this is false if the list is cut.
+    /// </summary>
     private static bool HasOnlyConflicts(ApiException error, ImportResponse refused) => RefusesOnlyLines(error, refused)
         && refused.Failed == refused.Errors.Count(static line => line is
         {

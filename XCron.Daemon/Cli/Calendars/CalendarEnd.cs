@@ -34,7 +34,8 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
             return through;
         }
 
-        // All dates of a calendar without an end count, and must go on counting.
+        // These dates can move the end. Only weekdays count after the end, so a calendar that gets its first end must
+        // also reach the dates that it already has.
         DateOnly[] later =
             [.. Loaded.Concat(keptEnd is null ? keptDates : []).Where(date => _stated is null || date > _stated)];
         var end = later.Length > 0 ? Extend(later) : _stated;
@@ -64,6 +65,10 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
         return last.Month >= FirstMonthOfYearEnd ? new(last.Year, 12, 31) : last;
     }
 
+    /// <summary>
+    /// Warns if --through is later than the dates go, and holidays may be missing in between. That is assumed if it is
+    /// in a later year, or if a table of all days ends earlier.
+    /// </summary>
     private void WarnIfNotReached(DateOnly through)
     {
         var last = files.Select(static file => file.Through ?? file.Listed?.Last)
@@ -71,7 +76,7 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
         if (last is not { } reached || reached >= through)
             return;
 
-        // The file of one year often has the next New Year's Day too.
+        // The file of 2026 often has 1 January 2027 too. That does not mean that the holidays of 2027 are there.
         var endsAtNewYear = reached.Month == 1 && Loaded.Concat(keptDates).Any(date => date.Year < reached.Year);
         if (through.Year > reached.Year || endsAtNewYear || files.Any(file => file.Covered?.Last == reached))
         {
@@ -89,6 +94,8 @@ internal sealed class CalendarEnd(DaysFile[] files, DateOnly[] keptDates, DateOn
     {
         foreach (var first in files.Select(static file => file.Covered?.First).OfType<DateOnly>())
         {
+            // The day up to which something else covers the calendar: the latest end before the table. Without one, a
+            // table that begins in January is expected to cover its whole year.
             var before = files.Select(static file => file.Through).Append(keptEnd).Where(end => end < first).Max()
                 ?? (first is { Month: 1, Year: > 1 } ? first.AddDays(-first.Day) : null);
             if (before is not { } end || keptEnd >= first || !Loaded.Contains(first))

@@ -20,7 +20,9 @@ internal static class CalendarQuestion
     public static async Task<ApiReply<CalendarResponse>> SaveAsync(
         Invocation cli, CalendarResponse? stored, JsonObject request, ApiReply<CalendarResponse> dryRun)
     {
-        // setCalendar replaces whatever is there. apply can make sure that this is what its dry run has seen.
+        // setCalendar replaces whatever is there, even a change made while the question was open. So a change that
+        // needs a yes is sent as an apply, with the plan of a dry run. The node then refuses it if the calendar has
+        // changed.
         request.Remove("dry_run");
         var apply = new JsonObject { ["set"] = AnySet, ["calendars"] = new JsonArray(request.DeepClone()) };
         var plan = stored is not null && cli.Asks ? await ApplyAsync(cli, apply, isDryRun: true) : null;
@@ -37,6 +39,7 @@ internal static class CalendarQuestion
             return dryRun;
         }
 
+        // There is no plan for a new calendar, with --yes, or from a node of 0.3. So compare just before the write.
         if (TextOf(await FindAsync(cli, dryRun.Data.Name)) != TextOf(stored))
             throw new CommandException(ExitCode.Failed, "the calendar has changed meanwhile; try again");
         return await cli.Api.SendAsync<CalendarResponse>(ApiRequest.Post("setCalendar", request, isRepeatable: true));

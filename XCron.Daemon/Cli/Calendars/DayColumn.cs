@@ -15,7 +15,10 @@ internal enum ColumnRole
     IsOpen,
     IsClosed,
 
-    /// <summary>Unlike for <see cref="IsClosed"/>, "no" can stand beside an ordinary weekend.</summary>
+    /// <summary>
+    /// Says whether the day is a holiday. Unlike in <see cref="IsClosed"/>, "no" need not mean a working day: an
+    /// ordinary Sunday is no holiday either.
+    /// </summary>
     IsHoliday,
     Region,
     Ignored,
@@ -36,7 +39,8 @@ internal sealed partial record DayColumn(int Index, string Name, ColumnRole Role
         if (columns[0].Name.Length == 0)
             columns[0] = columns[0] with { Role = ColumnRole.Ignored };
 
-        // Beside a date, "day" is the day of the week, and "holiday" is a name or a flag.
+        // A column "day" or "holiday" has the dates only if no other column does. Beside a column of dates, "day" is
+        // the day of the week, and "holiday" is a name or a flag.
         if (!columns.Any(static column => column.IsDate)
             && Array.Find(columns, static column => OtherDate().IsMatch(column.Name)) is { } date)
             columns[date.Index] = date with { Role = ColumnRole.Date };

@@ -2,7 +2,9 @@ using System.Text.RegularExpressions;
 
 namespace XCron.Daemon.Cli.Calendars;
 
-/// <summary>What a publisher calls a day. If it has several labels, a later kind wins over an earlier one.</summary>
+/// <summary>
+/// What a publisher calls a day. If a day has several labels, the kind that is later in this list wins.
+/// </summary>
 internal enum DayKind
 {
     Unknown,

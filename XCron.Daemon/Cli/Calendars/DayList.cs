@@ -15,7 +15,8 @@ internal static partial class DayList
     /// <param name="file">Gets the days and the problems.</param>
     public static void Read(string[] lines, DaysFile file)
     {
-        // Among lines that begin with their date, one such as "Version 2026-09-01" is no holiday.
+        // In some files, each line is like "New Year 2026-01-01". But if any line begins with its date, one such as
+        // "Version 2026-09-01" is no holiday.
         var namesComeFirst = !lines.Any(BeginsWithDate);
         foreach (var (index, line) in lines.Index())
         {
@@ -47,6 +48,9 @@ internal static partial class DayList
         WrittenDates.Find(line, out var found) is null && found is [var only] && !file.Wants(only.Days)
         && DayWords.MarkOf(line[only.End..], only.Days) is DayMark.PartOfDay or DayMark.Unclear;
 
+    /// <summary>
+    /// Whether the line has two single dates that could be the ends of one holiday, as in "2026-10-01, 2026-10-07".
+    /// </summary>
     private static bool MayBeRange(List<Entry> entries) =>
         entries is [{ Days.Count: 1 } first, { Days.Count: 1 } last] && !HasWords(first.Words)
         && new DaySpan(first.Days.First, last.Days.First).Count is > 2 and <= MaxHolidayDays;
@@ -87,7 +91,8 @@ internal static partial class DayList
         if (AboutTheFile().IsMatch(lead) || (mark == DayMark.None && !namesComeFirst))
             return $"{shown} stands before the date; put the date first, or begin a remark with #";
 
-        // In "off 2026-10-01 on 2026-10-10", each mark belongs to the date after it.
+        // Marks before and after the dates must agree. In "off 2026-10-01 on 2026-10-10", the "on" would be read for
+        // the date before it, but is meant for the one after it.
         var isUnclear = mark == DayMark.None
             ? entries[^1].Mark == DayMark.None && entries.Exists(static entry => entry.Mark == DayMark.Working)
             : entries.Exists(entry => entry.Mark != DayMark.None && entry.Mark != mark);
@@ -98,7 +103,10 @@ internal static partial class DayList
         return null;
     }
 
-    /// <summary>Words belong to the date before them, but their author may have meant several dates.</summary>
+    /// <summary>
+    /// Words belong to the date before them, but their author may have meant several dates. For example,
+    /// "2026-10-01,2026-10-07,National Day" may be a row of start, end and name. Returns the error, or null.
+    /// </summary>
     private static string? RefuseSharedWords(string lead, List<Entry> entries)
     {
         if (MayBeRange(entries) && entries is [var first, var last] && first.Words.AsSpan().ContainsAny(",;|\t")

@@ -11,7 +11,10 @@ internal sealed class DayTable
     /// <summary>More days in a row than any holiday has, so the table shows the usual week.</summary>
     private const int MinDaysForPattern = 14;
 
-    /// <summary>A table that is nothing but a longer run of days off has lost its flags.</summary>
+    /// <summary>
+    /// A table with only days off, and more than this many in a row, is a list of all days that lacks its column of
+    /// flags.
+    /// </summary>
     private const int MaxDaysOffInRow = 27;
 
     private readonly DaysFile _file;
@@ -57,7 +60,10 @@ internal sealed class DayTable
         return false;
     }
 
-    /// <summary>1 can mean open or holiday. A table that has every day shows which, by its weekends.</summary>
+    /// <summary>
+    /// Reads a table without a header that has a date and one flag for every day. The flag 1 can mean open or closed.
+    /// The weekends show which: if they mostly have 0 and the weekdays 1, it means open. Returns false for other lines.
+    /// </summary>
     public static bool TryReadWithoutHeader(string[] lines, DaysFile file)
     {
         var separator = TableRow.SeparatorOf(Array.Find(lines, WrittenDates.HasDate) ?? "");
@@ -133,6 +139,7 @@ internal sealed class DayTable
                 _columns[column.Index] = column with { Role = ColumnRole.Words };
         }
 
+        // Flags say what each day is, if the table has any. Otherwise the words in its row do.
         var flags = Array.FindAll(_columns, static column => column.IsFlag);
         var onlyHolidays = Array.FindAll(flags, NamesOnlyHolidays);
         foreach (var (row, days) in _rows)
@@ -142,6 +149,7 @@ internal sealed class DayTable
                 _file.Refuse(row.Line, error);
         }
 
+        // A table with flags or trading dates also lists ordinary days. Any other lists only exceptions.
         _file.HasUsualDays = flags.Length > 0 || date.Role == ColumnRole.TradingDate;
         if (!_file.HasUsualDays && IsOneLongRunOfDaysOff())
             _file.Refuse(headerLine, "has a row for every day, but no column such as is_open or is_holiday");
@@ -159,6 +167,9 @@ internal sealed class DayTable
     private DaySpan SpanOfRows() =>
         new(_rows.Min(static row => row.Days.First), _rows.Max(static row => row.Days.Last));
 
+    /// <summary>
+    /// The table covers its span if that is long enough, and if at least half of its days have a row.
+    /// </summary>
     private void NoteCoveredDays()
     {
         if (_rows.Count == 0)
@@ -204,12 +215,15 @@ internal sealed class DayTable
         return null;
     }
 
-    /// <summary>Whether the column says "no" for ordinary weekends too, which are still no working days.</summary>
+    /// <summary>
+    /// Whether "no" in this column means only "no holiday", and not "working day". That shows when most weekends have
+    /// "no", like the ordinary weekdays.
+    /// </summary>
     private bool NamesOnlyHolidays(DayColumn column)
     {
-        var others = _rows.FindAll(row => column.IsOff(row.Row[column.Index], row.Days) is false);
-        return column.Role == ColumnRole.IsHoliday && others.Exists(static row => !row.Days.IsWeekend)
-            && others.Count(static row => row.Days.IsWeekend) * 2 > _rows.Count(static row => row.Days.IsWeekend);
+        var rowsWithNo = _rows.FindAll(row => column.IsOff(row.Row[column.Index], row.Days) is false);
+        return column.Role == ColumnRole.IsHoliday && rowsWithNo.Exists(static row => !row.Days.IsWeekend)
+            && rowsWithNo.Count(static row => row.Days.IsWeekend) * 2 > _rows.Count(static row => row.Days.IsWeekend);
     }
 
     private string? AddByFlags(TableRow row, DaySpan days, DayColumn[] flags, DayColumn[] onlyHolidays)
@@ -218,13 +232,13 @@ internal sealed class DayTable
         bool? isOff = null;
         foreach (var flag in flags)
         {
-            if (flag.IsOff(row[flag.Index], days) is not { } says)
+            if (flag.IsOff(row[flag.Index], days) is not { } saysOff)
                 return $"{flag.Name} is {Shown.Text(row[flag.Index])}; must be 1 or 0, true or false, yes or no";
-            if (!says && onlyHolidays.Contains(flag))
+            if (!saysOff && onlyHolidays.Contains(flag))
                 continue;
-            if (isOff == !says)
+            if (isOff == !saysOff)
                 return $"{string.Join(" and ", flags.Select(static one => one.Name))} disagree; keep only one of them";
-            isOff = says;
+            isOff = saysOff;
         }
 
         var marks = With(ColumnRole.Words).Select(column => DayWords.MarkOf(row[column.Index], days));
@@ -270,6 +284,7 @@ internal sealed class DayTable
     /// <summary>Some trading calendars list only the open days. This adds the days between them as days off.</summary>
     private void CloseGaps()
     {
+        // In Days, true is a day off. A table that has one does not list only open days.
         if (_file.Days.Count == 0 || _file.Days.ContainsValue(true))
             return;
         var all = new DaySpan(_file.Days.Keys.Min(), _file.Days.Keys.Max());

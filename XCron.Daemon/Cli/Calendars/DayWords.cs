@@ -48,6 +48,7 @@ internal static partial class DayWords
         if (PartOfDay().IsMatch(text))
             return DayMark.PartOfDay;
 
+        // Each match is removed before the next search, so that "non-working day" does not also count as "working day".
         text = NothingMoved().Replace(text, " ");
         var isOff = Off().IsMatch(text);
         text = Off().Replace(text, " ");
@@ -84,7 +85,10 @@ internal static partial class DayWords
             : null;
     }
 
-    /// <summary>"7 days" and "10.1" say nothing new only if they agree with the date.</summary>
+    /// <summary>
+    /// Whether a number in the name of a holiday only repeats its dates: "7 days" beside a range of seven days, or
+    /// "10.1" beside 1 October. Any other number may be meant as more days.
+    /// </summary>
     private static bool Fits(Match number, DaySpan days)
     {
         return Is("count", days.Count) && Is("month", days.First.Month) && Is("day", days.First.Day);

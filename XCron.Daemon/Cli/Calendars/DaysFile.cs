@@ -21,15 +21,21 @@ internal sealed class DaysFile
 {
     private const int MaxErrors = 50;
 
-    /// <summary>If most of so many days are off, the file may list something else.</summary>
+    /// <summary>A file that spans at least this many days gets a warning if most of them are off.</summary>
     private const int MinDaysForWarning = 60;
 
-    /// <summary>So many weekdays in a row can be a closure, or trading days.</summary>
+    /// <summary>
+    /// A list of trading days looks like a list of days off. This many unmarked weekdays in a row can still be a
+    /// closure, and get a warning.
+    /// </summary>
     private const int MinWeekdaysForWarning = 11;
 
+    /// <summary>From this many on, the file is refused.</summary>
     private const int MinWeekdaysForRefusal = 20;
 
-    /// <summary>No closure has so many weekdays, whatever else the file has.</summary>
+    /// <summary>
+    /// A run of this many unmarked weekdays is refused even if the rest of the file looks like holidays.
+    /// </summary>
     private const int WeekdaysOfQuarter = 60;
 
     private readonly DateOnly? _firstWanted;
@@ -130,6 +136,7 @@ internal sealed class DaysFile
 
     public void Warn(int line, string message) => Warnings.Add(new(line, message));
 
+    /// <summary>Reads a yearly file of holiday-cn as the API would. Returns the error, or null.</summary>
     private static string? RefusalOf(string year, CalendarJson read) =>
         read.Read(Encoding.UTF8.GetBytes($$"""{"name": "file", "holiday_cn": [{{year}}]}"""))?.Message;
 
@@ -156,7 +163,7 @@ internal sealed class DaysFile
     /// Whether sorted dates look like working days: they are most days from the first to the last, but one day of the
     /// week has at most a twentieth of them.
     /// </summary>
-    private static bool SkipWeekends(DateOnly[] dates) =>
+    private static bool LookLikeWorkingDays(DateOnly[] dates) =>
         dates.Length * 2 > new DaySpan(dates[0], dates[^1]).Count
         && Enum.GetValues<DayOfWeek>().Any(day => dates.Count(date => date.DayOfWeek == day) * 20 <= dates.Length);
 
@@ -195,7 +202,7 @@ internal sealed class DaysFile
         var quarters = Enumerable.Range(0, Math.Max(0, dates.Length - WeekdaysOfQuarter + 1))
             .Select(start => dates[start..(start + WeekdaysOfQuarter)]);
         return quarters.Prepend(dates)
-            .FirstOrDefault(static part => part.Length >= MinWeekdaysForWarning && SkipWeekends(part));
+            .FirstOrDefault(static part => part.Length >= MinWeekdaysForWarning && LookLikeWorkingDays(part));
     }
 
     private void CheckWhole()

@@ -52,6 +52,8 @@ internal sealed partial class IcsComponent(int line, string name)
             return;
         for (var index = 3; index < file.Length; index++)
         {
+            // 0x80 to 0xBF continue a character, and a fold is a line break with a space or a tab. Such a byte right
+            // after a fold changes places with it.
             var next = file[index];
             if (next is < 0x80 or > 0xBF || file[..index] is not [.., (byte)'\n', (byte)' ' or (byte)'\t'])
                 continue;

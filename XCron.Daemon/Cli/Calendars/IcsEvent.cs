@@ -104,7 +104,10 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         return Error is null ? rule!.Dates(first, last ?? limit) : [];
     }
 
-    /// <summary>UNTIL is in UTC even if DTSTART has a zone. In the east, a day begins on the date before.</summary>
+    /// <summary>
+    /// The last date of a rule. UNTIL is in UTC even if DTSTART has a zone, so it is converted: 20260930T160000Z is the
+    /// beginning of 1 October in Shanghai.
+    /// </summary>
     private DateOnly ReadUntil(IcsProperty rule, string until)
     {
         var begin = source["DTSTART"]!;
@@ -130,8 +133,9 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         if (value.EndsWith('Z') && zone is not null && time != time.Date)
             time = Local(time, zone);
 
-        // A whole day is rounded to the nearest midnight. Around noon it is not, because the event's own zone could be
-        // that of New Zealand or that of Hawaii.
+        // A whole day that was exported in another zone does not begin at midnight, so it is rounded to the nearest
+        // one. Around noon it is not: that can be midnight of the next day in New Zealand, or of the same day in
+        // Hawaii.
         return _isAllDay && time.Hour is < 10 or > 12 ? time.AddHours(12).Date : time;
     }
 

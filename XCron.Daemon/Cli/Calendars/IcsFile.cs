@@ -16,6 +16,8 @@ internal sealed partial class IcsFile
 
     private readonly DaysFile _file;
     private readonly (IcsComponent Source, IcsEvent Dates)[] _events;
+
+    // An event can be in the file in several versions. The one with the highest SEQUENCE counts.
     private readonly Dictionary<(string? Uid, string? Date), int> _latestSequences;
 
     // By UID: the dates of a repeated event that other events replace.
@@ -23,7 +25,8 @@ internal sealed partial class IcsFile
     private readonly List<(string Remark, IcsComponent Event)> _remarks = [];
     private readonly SortedSet<int> _yearsOfSingleEvents = [];
 
-    // Apple's calendar for China also has festivals and solar terms, and marks the days that are free.
+    // Whether the file marks its days off. Events without a mark are then no days off. For example, Apple's calendar
+    // for China also has festivals and solar terms.
     private readonly bool _marksDaysOff;
 
     private IcsFile(IcsComponent calendar, DaysFile file)
@@ -161,7 +164,8 @@ internal sealed partial class IcsFile
                 _file.Refuse(error.Line, error.Message);
         }
 
-        // No rule gives Easter, so a feed lists it for some years, while Christmas repeats for ever.
+        // A feed lists Easter year by year, because no rule gives its date, while Christmas repeats for ever. So the
+        // years after the last single event have only some of their holidays.
         if (_yearsOfSingleEvents is { Count: > 1, Max: var year }
             && _file.Days.Keys.Any(date => date.Year > year && date.Month > 1 && _file.Wants(new(date))))
             _file.Warn(0, $"has only repeated events after {year}; if holidays are missing, end it with --through");
@@ -181,12 +185,20 @@ internal sealed partial class IcsFile
             _file.Warn(other.Line, "DTEND is read as the day after the event, but other events end at their DTSTART");
     }
 
+    /// <summary>
+    /// Whether the event may have days within --from and --through. If it repeats or is faulty, its first days do not
+    /// tell.
+    /// </summary>
     private bool Wants(IcsEvent dates) =>
         _file.Wants(dates.ReadFirst().Days) || dates.Repeats || dates.Error is not null;
 
-    /// <summary>Returns what is wrong with the meaning of the event, or null.</summary>
+    /// <summary>
+    /// Adds the days of an event, or notes why it is left out. Returns what is wrong with its meaning, or null. A
+    /// mistake in its dates is in <see cref="IcsEvent.Error"/>.
+    /// </summary>
     private FileProblem? Add(IcsComponent source, IcsEvent dates)
     {
+        // key.Date is the RECURRENCE-ID. Only an event that replaces one date of a repeated event has it.
         var key = KeyOf(source);
         if (source["STATUS"]?.Is("CANCELLED") is true)
             return LeaveOut(source, "they are cancelled");
@@ -235,7 +247,8 @@ internal sealed partial class IcsFile
             || title.Contains("(observance)", StringComparison.OrdinalIgnoreCase)
             || GoogleObservance().IsMatch(source["DESCRIPTION"]?.Text ?? "");
 
-        // "Day off for St Andrew's Day" is a feed's name for a substitute day, and not the user's mark.
+        // A title that says "off" wins over all reasons below, so that users can correct an event. But "Day off for St
+        // Andrew's Day" is only a feed's name for a substitute day.
         if (mark == DayMark.Off && !title.StartsWith("Day off for ", StringComparison.OrdinalIgnoreCase))
             return null;
         if (isObservance)

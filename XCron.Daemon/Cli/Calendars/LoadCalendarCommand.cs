@@ -75,7 +75,8 @@ internal static class LoadCalendarCommand
     }
 
     /// <summary>
-    /// In the order in which they count: a year can change the December before it, and lists come last.
+    /// Returns the files in the order in which they are merged, where a later file wins. The years of holiday-cn are
+    /// sorted, because the file of 2027 can change days of December 2026. Lists and tables come last.
     /// </summary>
     private static async Task<DaysFile[]> ReadFilesAsync(Invocation cli)
     {

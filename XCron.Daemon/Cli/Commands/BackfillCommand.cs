@@ -70,6 +70,8 @@ internal static class BackfillCommand
             cli.ShowTimesIn(known);
         var reply = await SendAsync(cli, body, isDryRun: true);
         var plan = reply.Data;
+
+        // Existing without a backfill means that all runs of the range are done already.
         if (plan is { Existing: true, Backfill: null })
         {
             cli.Report("There is nothing to send.", reply.Json);
@@ -124,6 +126,7 @@ internal static class BackfillCommand
     /// </summary>
     private static string EdgeOf(Invocation cli, Option<string> option, string zone)
     {
+        // The end of a range is excluded in the API, so --to gets one more day or millisecond.
         var after = option == To ? 1 : 0;
         if (TimeArgument.DateOf(cli.Get(option)) is { Year: < 9999 } date)
             return $"{date.AddDays(after):O} 00:00 {zone}";
@@ -152,6 +155,7 @@ internal static class BackfillCommand
     private static async Task<BackfillProgress?> FollowAsync(
         Invocation cli, TaskResponse task, BackfillProgress? progress)
     {
+        // A backfill with another start time is a new one. The progress is then null, as when the task is gone.
         for (var began = progress?.StartTime; progress?.State == BackfillWords.Running;)
         {
             cli.Terminal.ShowProgress((double)progress.Done / progress.Total, Describe(cli, progress));

@@ -14,7 +14,10 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
     /// <summary>As in one response.</summary>
     private const int MaxNamed = 20;
 
-    /// <summary>The filter state of a repair, if it also selects runs. A confirmed plan keeps it.</summary>
+    /// <summary>
+    /// The value of --state, if it selects runs as well as tasks, as "retrying" does. It is sent beside task_ids, which
+    /// select only the tasks.
+    /// </summary>
     public string? RunState { get; init; }
 
     private string Past => action switch { "retry" => "retried", "dismiss" => "dismissed", _ => $"{action}d" };
@@ -110,7 +113,8 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
 
         return total;
 
-        // A task can have runs of the plan beside others that the plan has already counted as left out.
+        // The total begins with the runs that the dry run has left out. The real call can report the same runs again,
+        // so only reasons that the dry run did not have are added.
         bool IsNew(LeftOutRuns left) => plan.LeftOut!.All(known => known.Reason != left.Reason);
     }
 
@@ -137,5 +141,6 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
     public static JsonObject Only(string[] elements) =>
         new() { ["task_ids"] = new JsonArray([.. elements.Select(element => (JsonNode)element)]) };
 
+    /// <summary>An element begins with the id of its task, up to a colon.</summary>
     private static string IdOf(string element) => element.Split(':')[0];
 }

@@ -31,6 +31,8 @@ internal static class CancelCommand
             await cli.ConfirmAsync("The run is cancelled, but its worker may still be at work. Free its slot?");
         var reply = await cli.Api.SendAsync<ChangeResponse>(ApiRequest.Post("cancelRun", body, isRepeatable: false));
         cli.Report($"Cancelled {what}.", reply.Json);
+
+        // Only a long job has an AcceptTime.
         if (reply.Data.Running && run is { AcceptTime: not null, IsOpen: true })
             cli.Terminal.Note("Its worker learns of it with its next report.");
         return ExitCode.Ok;

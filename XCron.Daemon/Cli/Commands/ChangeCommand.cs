@@ -91,6 +91,8 @@ internal sealed class ChangeCommand(string verb)
     {
         var calls = new BulkCalls(cli, verb, until);
         var filters = TaskFilters.Body(cli);
+
+        // Only the tasks that the user has seen may be changed. So before a question, the node lists their ids.
         var listed = cli.Asks && !cli.IsDryRun ? await calls.ListAsync(filters) : null;
 
         // A node of 0.3 lists no ids, so the command compares the tasks by itself.
@@ -212,10 +214,11 @@ internal sealed class ChangeCommand(string verb)
     private async Task<MatchedTask?> ChangeOneAsync(
         Invocation cli, TaskResponse task, MatchedTask match, Moment? until = null)
     {
-        // A further pause takes over from a restore, replaces an end, and stops a backfill.
-        var staysPaused = task is { Paused: true, PausedBy: not TaskWords.PausedByRestore, PausedUntil: null }
+        // Pausing a paused task still changes something in three cases: it replaces the pause of a restore, it replaces
+        // the end of a pause, or it stops a running backfill.
+        var isPauseRedundant = task is { Paused: true, PausedBy: not TaskWords.PausedByRestore, PausedUntil: null }
             && task.Backfill?.State != BackfillWords.Running;
-        if ((verb == "pause" && staysPaused) || (verb == "resume" && !task.Paused))
+        if ((verb == "pause" && isPauseRedundant) || (verb == "resume" && !task.Paused))
         {
             if (until is not null)
                 throw new CommandException(ExitCode.Failed, "it is already paused without an end, and that stays so");

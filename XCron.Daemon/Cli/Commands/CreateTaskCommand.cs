@@ -100,7 +100,8 @@ internal static class CreateTaskCommand
             return;
         }
 
-        // An interval counts from when the task was created, so its preview would show other times.
+        // The preview is shown only if it begins with the real next run. An interval counts from when the task was
+        // created, so its preview can have other times.
         var preview = task is { Type: 1, NextRunTime: not null } ? await PreviewAsync(cli) : null;
         if (preview is not null && preview.Times.FirstOrDefault() == task.NextRunTime)
         {

@@ -67,6 +67,7 @@ internal static class DismissCommand
         if (isTimeGiven && await OlderServer.IsInUseAsync(cli.Api, task))
             time = await OlderServer.ExactTimeAsync(cli.Api, task, time);
 
+        // The field followers of dismissRun: what becomes of this time in the later steps.
         var followers = steps.Count > 1 ? "dismiss" : cli.Get(Continue) ? "run" : null;
         var dismissal = new Dismissal(cli, steps, time, isUntil: until is not null, followers);
         if (cli.IsDryRun)
@@ -94,7 +95,10 @@ internal static class DismissCommand
         return steps;
     }
 
-    /// <summary>A dismissal cannot be undone, so it never goes to a task that the person has not named.</summary>
+    /// <summary>
+    /// The time that blocks the task, or null. Throws if that time belongs to a task that the person has not named,
+    /// because a dismissal cannot be undone.
+    /// </summary>
     private static Moment? FindBlockingTime(Invocation cli, TaskResponse task, List<TaskResponse> steps)
     {
         if (Holdup.Of(task) is not { } holdup)
@@ -104,6 +108,7 @@ internal static class DismissCommand
         return holdup.Root.ScheduledTime;
     }
 
+    /// <summary>The time that is meant without --at and --until. Throws if there is none, or more than one.</summary>
     private static async Task<Moment> FindOnlyAsync(Invocation cli, TaskResponse task)
     {
         if (task.RetriesForTime && await RetryCommand.FindRetryingAsync(cli, task) is { } retrying)
@@ -112,6 +117,8 @@ internal static class DismissCommand
         var status = task.Outstanding > 0 ? "outstanding" : "failed";
         var runs = await cli.Api.RunsOfAsync(task.TaskId, status: status).Select(static run => run.Data)
             .Where(static run => run.Cause is not null || run.NeedsRepair).ToListAsync(cli.Interrupt);
+
+        // A row with Missed stands for skipped times, which can be several.
         return runs switch
         {
             [{ Missed: 0 } only] => only.ScheduledTime,

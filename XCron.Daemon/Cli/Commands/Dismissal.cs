@@ -7,7 +7,7 @@ namespace XCron.Daemon.Cli.Commands;
 /// <param name="steps">The task that the call names, and then the later steps that it dismisses too.</param>
 /// <param name="time">The time, or the last one.</param>
 /// <param name="isUntil">Whether the earlier times are dismissed too.</param>
-/// <param name="followers">The field of dismissRun, or null.</param>
+/// <param name="followers">What the later steps do with the time: "dismiss", "run", or null to leave them.</param>
 internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment time, bool isUntil, string? followers)
 {
     private const int MaxNamed = 10;
@@ -33,13 +33,19 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
     public async Task<int> DismissAsync(bool skips)
     {
         var task = steps[0];
+
+        // The losses are the times that will never run. They are read first, because the dismissal settles them.
         var losses = await ListAllAsync();
         var reply = await SendAsync(skips, losses);
         var response = reply.Data;
+
+        // A step has changed if the node has dismissed a time of it. Without a list of steps, the response has only the
+        // total. A watched step also changes if the dismissal covers future times, which are not counted.
         var changed = steps.FindAll(step => (step.Watched && ReachesIntoFuture)
             || (response.Steps?.Any(one => one.TaskId == step.TaskId && one.Dismissed > 0) ?? response.Dismissed > 0));
 
-        // A time that was dismissed before gives no warning.
+        // If nothing has changed, the warnings tell why. A time that was dismissed before gives none, and counts as a
+        // success. A wrong time gives one.
         var isDone = changed.Count > 0 || response.Warnings?.Any() != true;
         var left =
             task.Watched && steps.Count == 1 ? $"Still outstanding: {Words.Number(response.Outstanding)}." : null;
@@ -51,7 +57,8 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
         losses.ForEach(loss => SayLoss("will", loss.Step, loss.Times));
         if (losses.Count > 0 && task.Followers is not null && followers is null)
         {
-            // Without in_order, only a needed step owes the time, and the node warns of that.
+            // The followers were left alone, so advise --chain if they still owe the time. With in_order they do.
+            // Without it, only a step that another task needs does, and then the node has sent a warning.
             var advice = task.IsInOrder || response.Warnings?.Any() == true
                 ? $"To dismiss them too: xcron dismiss {task.Label} {Option} --chain"
                 : null;
@@ -147,7 +154,8 @@ internal sealed class Dismissal(Invocation cli, List<TaskResponse> steps, Moment
             return [];
         }
 
-        // A time in whole seconds also means the one within that second.
+        // The until of listRuns is excluded. A time in whole seconds covers that second, so 01:00:00 also finds a run
+        // at 01:00:00.250.
         IAsyncEnumerable<Moment> Read(string status) => cli.Api.ListRuns(
             [
                 ("task_id", task.TaskId),

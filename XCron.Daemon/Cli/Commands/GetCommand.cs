@@ -34,6 +34,8 @@ internal static class GetCommand
         catch (NotFoundException gone) when (gone.Rows.Length > 0 && !cli.IsJson)
         {
             HistoryCommand.Show(cli, gone.Rows);
+
+            // The argument was the id of a run, and the history has shown that run.
             if (gone.Rows[0].RunId == cli.Get(Task))
                 return ExitCode.Ok;
             throw;
@@ -154,7 +156,10 @@ internal static class GetCommand
             .. AttemptsOf([.. run.EarlierAttempts ?? []]),
         ]);
 
-    /// <summary>Attempts in a row with the same error and worker are one line.</summary>
+    /// <summary>
+    /// The attempts are newest first. Those in a row with the same error and worker are one line, such as "attempts
+    /// 2-4".
+    /// </summary>
     private static IEnumerable<(Styled, Styled)> AttemptsOf(RunResponse[] attempts)
     {
         var newest = 0;

@@ -22,6 +22,7 @@ internal sealed record Health
     /// <summary>The oldest outstanding times.</summary>
     public RunListResponse? Outstanding { get; init; }
 
+    /// <summary>The queues can be read only with a leader, and every key may read them.</summary>
     public bool HasLeader => Queues is not null;
 
     public static async Task<Health> ReadAsync(ApiClient api)

@@ -127,6 +127,7 @@ internal static class HistoryCommand
             return ExitCode.Ok;
         }
 
+        // The column with the task is needed if no task was named, or if its name was guessed.
         var showsTask = text is null || text != cli.Get(Task);
         if (isTable)
             dates.ShowInZone();
@@ -146,8 +147,8 @@ internal static class HistoryCommand
     }
 
     /// <summary>
-    /// The filter for the argument. If no task had that name, "1001" means order/1001/cancel, but never order/10012.
-    /// Output for programs has only what was asked for.
+    /// The filter for the argument. If no task had that name and mayGuess is set, it looks for names with that word:
+    /// "1001" finds order/1001/cancel, but never order/10012. JSON and CSV never guess.
     /// </summary>
     private static async Task<(string Key, string? Value)> FindKeyAsync(Invocation cli, bool mayGuess)
     {

@@ -13,7 +13,9 @@ internal sealed record Holdup(TaskTime Root)
 
     private string? Label => Root.Name ?? Root.TaskId;
 
-    /// <summary>Null unless the task is in order and behind.</summary>
+    /// <summary>
+    /// Null unless the task has in_order and is blocked. Only then does its next_repair have a cause.
+    /// </summary>
     public static Holdup? Of(TaskResponse? task) =>
         task?.NextRepair is { Cause: not null } root ? new(root) : null;
 
@@ -39,6 +41,7 @@ internal sealed record Holdup(TaskTime Root)
         }
 
         // All steps of a chain count the same waiting times, so a step whose predecessor is blocked too is left out.
+        // Tasks that wait for the same run, or for the same missing task, give one holdup: that with the most waiting.
         return
         [
             .. from task in tasks.Values
@@ -85,6 +88,7 @@ internal sealed record Holdup(TaskTime Root)
                 + $"succeeded ({Root.Cause}), and blocks {Words.Count(Root.Waiting, "later run")}.";
         }
 
+        // Do not advise "xcron get" for the task that the person is already looking at.
         var isShown =
             Root.TaskId == shownId && Root.Next?.Command?.StartsWith("xcron get ", StringComparison.Ordinal) == true;
         return Words.OnOneLine(Root.Message, isShown ? null : Root.Next?.Command)

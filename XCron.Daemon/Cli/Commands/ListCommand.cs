@@ -48,6 +48,8 @@ internal static class ListCommand
         }
 
         var limit = cli.Get(Limit) ?? (cli.Terminal.Width is null || cli.IsJson ? int.MaxValue : TerminalRows);
+
+        // The overview is for a terminal. It lists only the periodic tasks (type 1), and then the families.
         var isOverview = limit == TerminalRows && cli.Get(Limit) is null && cli.Get(Order) is null
             && !filters.Exists(static filter => filter.Name is "family" or "match" or "q" or "type");
         var families = isOverview ? await FamilyTable.ReadAsync(cli.Api, [.. filters]) : null;

@@ -55,12 +55,16 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
         await cli.ConfirmAsync($"{(Retries ? "Retry" : "Dismiss")} {what}?");
         if (older is not null)
             return Report(await older.RepairAsync());
+
+        // With --yes, the dry run has listed no ids, so the filters are sent again.
         if (plan.TaskIds is null)
             return Report(await calls.SendAsync(filters, isDryRun: false));
         return Report(await calls.ChangeAsync(plan));
     }
 
-    /// <summary>Whether the person must do something else to reach these runs, and has not decided against it.
+    /// <summary>
+    /// Whether runs that were left out make the command fail. They do not if they were left on purpose: they are
+    /// dismissed, or wait for a pause or a backoff, or are those of periodic tasks, which need --until.
     /// </summary>
     private static bool IsLeftUndone(LeftOutRuns left) =>
         left.Reason is not (LeftOutRuns.Dismissed or LeftOutRuns.Periodic or LeftOutRuns.Paused or LeftOutRuns.Backoff);

@@ -11,6 +11,7 @@ internal static class OlderServer
     {
         try
         {
+            // The request only tests whether the node takes the status. Its time keeps the response small.
             if (task.NextRepair is null)
                 await api.RunsOfAsync(task.TaskId, task.CreateTime, "unsettled").AnyAsync();
             return false;

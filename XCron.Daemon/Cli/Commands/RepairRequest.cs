@@ -17,6 +17,7 @@ internal sealed record RepairRequest(string TaskId, Moment Time)
     /// <summary>The last attempt of the run. A run that was cancelled before it began has none.</summary>
     public int? Attempt { get; init; }
 
+    /// <summary>Whether the node must refuse a time that has succeeded or was dismissed meanwhile.</summary>
     public bool UnlessSettled { get; init; }
 
     /// <summary>Retries all that a task has not done, from a time on, as far as it has room.</summary>
@@ -52,6 +53,7 @@ internal sealed record RepairRequest(string TaskId, Moment Time)
     /// <summary>Retries the run. Without one, it makes up for the time.</summary>
     public Task<ApiReply<ChangeResponse>> SendAsync(ApiClient api)
     {
+        // A request that names the last attempt is safe to repeat: it starts nothing once the run has a later one.
         var sent = RunId is null ? this with { Attempt = NoAttempt } : this;
         return api.SendAsync<ChangeResponse>(ApiRequest.Post("retryRun", sent.ToBody(), sent.Attempt > 0));
     }

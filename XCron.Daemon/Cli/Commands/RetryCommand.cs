@@ -76,6 +76,9 @@ internal static class RetryCommand
 
         if (cli.Get(All))
             return await new TaskRepair(cli, task).RunAsync();
+
+        // The run to retry is, in this order: the one that the user has named; with in_order or retry.for, one that
+        // waits for its next attempt; the one that the node names in next_repair.
         if ((named?.Data.ScheduledTime ?? at) is { } time)
             return await RepairAsync(cli, task, new(task.TaskId, time) { RunId = named?.Data.RunId });
         if (task is { NextRepair: null } and ({ IsInOrder: true } or { RetriesForTime: true })
@@ -137,13 +140,14 @@ internal static class RetryCommand
                 : await RunCommand.ReportAsync(cli, task, what, reply, plan.Settled ? null : Advice);
         }
 
+        // The dry run has said what the time needs: a retry of its run, or a make-up, which has no run id yet.
         var runId = plan.Repair == RepairWords.Retry ? plan.RunId : null;
         var run = runId is null ? null : (await cli.Api.FindRunAsync(plan.TaskId, runId, time))?.Data;
         what += Words.WithBody(run);
         request = new(plan.TaskId, time) { RunId = runId, Attempt = run?.Attempt, UnlessSettled = !plan.Settled };
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {(runId is null ? "send" : "retry")} {what}.", request.ToBody());
-        // A script cannot answer. It may still repair what is owed, and gets only the warning.
+        // After a warning, ask. A script cannot answer, so it would fail here. It is let through if the time is owed.
         if (plan.Warnings?.Any() == true && (!plan.Owed || cli.Terminal.CanAsk))
             await cli.ConfirmAsync(task, $"Send {what} anyway?");
         return await RunCommand.ReportAsync(cli, task, what, await request.SendAsync(cli.Api), Advice);

@@ -80,55 +80,65 @@ internal static class RunCommand
         return await ReportAsync(cli, task, what, reply, advice: null);
     }
 
+    /// <summary>
+    /// Starts one of three runs: with --again, the repetition of an earlier run; else with --at, the run of that time;
+    /// else a run for now. First it asks about whatever could do work twice.
+    /// </summary>
+    /// <param name="named">The run whose id was the argument, or null.</param>
+    /// <param name="at">The value of --at, or null.</param>
     private static async Task<int> StartAsync(
         Invocation cli, TaskResponse task, ApiReply<TaskRunResponse>? named, Moment? at)
     {
         var plan = await LookUpAsync(cli, task, at);
 
-        // The day of a due time can have had its run at another hour.
+        // The node may answer with another time of the same day: --at says Monday 02:00, but Monday had its run at
+        // 01:00, before the schedule was changed. That time is then used, and needs no check against today's schedule.
         var plannedSecond = plan?.ScheduledTime?.UnixMs / 1000;
         var isOtherHour = plannedSecond is not null && plannedSecond != at?.UnixMs / 1000;
         if (task.IsPeriodic)
             at = plan?.ScheduledTime ?? at;
-        var former = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at, plan) : null;
-        var what = (former?.ScheduledTime ?? at) is { } time ? $"{task.Label} for {cli.Times.Exact(time)}" : task.Label;
-        what += Words.WithBody(former);
-        if (former is null && at is not null && !isOtherHour)
+        var toRepeat = cli.Get(Again) ? named?.Data ?? await FindFormerAsync(cli, task, at, plan) : null;
+        var what = (toRepeat?.ScheduledTime ?? at) is { } time
+            ? $"{task.Label} for {cli.Times.Exact(time)}"
+            : task.Label;
+        what += Words.WithBody(toRepeat);
+        if (toRepeat is null && at is not null && !isOtherHour)
             await CheckDueTimeAsync(cli, task, at.Value);
         var body = new JsonObject { ["task_id"] = task.TaskId };
-        if (former is not null)
-            body["again"] = former.RunId;
+        if (toRepeat is not null)
+            body["again"] = toRepeat.RunId;
         else if (at is not null)
             body["scheduled_time"] = at.ToApi();
         if (cli.IsDryRun && Holdup.Of(task) is { } holdup)
             cli.Terminal.Warn($"the node refuses a run for now or a later time. {holdup.Describe(cli.Times)}");
         if (cli.IsDryRun)
-            return cli.ReportDryRun($"Would {(former is null ? "run" : "repeat")} {what}.", body);
+            return cli.ReportDryRun($"Would {(toRepeat is null ? "run" : "repeat")} {what}.", body);
 
-        if (former is null && at is null && Holdup.Of(task) is null)
+        if (toRepeat is null && at is null && Holdup.Of(task) is null)
             await CheckFailureAsync(cli, task, "Start a run for now anyway?");
-        if (plan is { Dismissed: true } || former is { Dismissed: true })
+        if (plan is { Dismissed: true } || toRepeat is { Dismissed: true })
             await cli.ConfirmAsync(task, $"{what} was dismissed. Send it anyway?");
-        else if (former is { Work: "failed" or "unknown" })
+        else if (toRepeat is { Work: "failed" or "unknown" })
             cli.Terminal.Warn("with a new run id, the service may do the work twice. xcron retry keeps the id");
-        if (former is { Status: "ok" })
+        if (toRepeat is { Status: "ok" })
             await cli.ConfirmAsync(task, $"The run of {what} has succeeded. Repeat it anyway?");
 
-        // Typed twice, "--again" must not silently go on to a failure of last month.
-        var isLatest = former?.RunId == task.LastRun?.RunId && task.State is not ("running" or "waiting");
-        if (former is not null && named is null && at is null && !isLatest)
+        // --again alone takes the latest failure that has not been repeated. Typed a second time, it would go on to an
+        // older one, perhaps of last month. So it asks unless the failure is the last run of the task.
+        var isLatest = toRepeat?.RunId == task.LastRun?.RunId && task.State is not ("running" or "waiting");
+        if (toRepeat is not null && named is null && at is null && !isLatest)
         {
-            // A late report of its worker can turn the failure into a success.
+            // Check the run again after the yes, because a late report of its worker can turn it into a success.
             await cli.ConfirmAsync(
                 $"There are later runs. Repeat the failed run of {what}?",
                 $"{task.Label} or its run",
                 async () => await cli.Api.IsUnchangedAsync(task)
-                    && await cli.Api.FindRunAsync(task.TaskId, former.RunId!)
+                    && await cli.Api.FindRunAsync(task.TaskId, toRepeat.RunId!)
                         is null or { Data: { IsOpen: false, Status: not "ok", Dismissed: false } });
         }
 
         var reply = await cli.Api.SendAsync<ChangeResponse>(
-            ApiRequest.Post("runTask", body, isRepeatable: former is not null || at is not null));
+            ApiRequest.Post("runTask", body, isRepeatable: toRepeat is not null || at is not null));
         var advice = cli.Get(Again) ? null : "Use xcron retry to keep its run id, or add --again for a new one.";
         return await ReportAsync(cli, task, what, reply, advice);
     }
@@ -151,6 +161,8 @@ internal static class RunCommand
         var hasFailed = existing is { IsOpen: false, Status: not "ok" };
         if (hasFailed && existing is { Repair: not RepairWords.None } && advice is not null)
             cli.Terminal.Note(advice);
+
+        // Say what blocks the task, unless this command has just started the blocking run.
         if (!hasFailed && (reply.Data.Existing || task.NextRepair?.ScheduledTime != reply.Data.ScheduledTime)
             && await Holdup.ReadAsync(cli.Api, task) is { } holdup)
             cli.Terminal.Note(holdup.Describe(cli.Times, task.TaskId));
@@ -168,7 +180,8 @@ internal static class RunCommand
         }
         catch (ApiException error) when (!error.IsTemporary)
         {
-            // A follower has no cron expression to check. A script cannot answer, and gets only the warning.
+            // CheckDueTimeAsync cannot check a follower, which has no cron expression. So a follower is warned here if
+            // the node does not know the time. A script cannot answer, and gets only the warning.
             if (error.Envelope.Reason != ApiReason.NoSuchTime || task.Predecessor is null)
                 return null;
             cli.Terminal.Warn($"the chain of {task.Label} was not due at {cli.Times.WithOffset(at!.Value)}");
@@ -185,6 +198,8 @@ internal static class RunCommand
     private static async Task CheckFailureAsync(Invocation cli, TaskResponse task, string question)
     {
         var failed = task.OpenFailure ?? (task.LastRun is { Status: "failed" } last ? last : null);
+
+        // Without next_repair, the failure needs no retry any more. But a node before 0.5 never sends that field.
         if (failed is null or { Dismissed: true }
             || (task.NextRepair is null && !await OlderServer.IsInUseAsync(cli.Api, task)))
             return;

@@ -27,6 +27,8 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
             if (!run.Data.IsOpen)
                 return Finish(run);
             Show(run.Data);
+
+            // Stop waiting if the run is blocked, or is itself the blocking one, and only a person can change that.
             if (_holdup is { Root.NeedsPerson: true } && (run.Data.WaitsFor is not null || _holdup.Is(run.Data)))
                 throw _holdup.Refuse(cli, $"the run {runId} stays open, but does not go on by itself");
             await Task.Delay(pause, cli.Time, cli.Interrupt);
@@ -67,7 +69,8 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
             cli.Terminal.Note(Styled.Yellow(Words.Join(" ", heading, run.Error, run.At)));
         _shownError = run.Error;
 
-        // A log gets a line for each message and for each tenth of the work.
+        // Where no progress bar can be drawn, as in the log of a script, print a line for each new message and for each
+        // tenth of the work.
         var report = ((int)(run.Progress * 10 ?? 0), run.Message);
         if (!cli.Terminal.ShowsProgress && report != _shownReport)
             cli.Terminal.Note((run with { Error = null }).Detail);

@@ -81,7 +81,7 @@ internal static class RunsCommand
         var until = dates.GetEnd(Until);
         var task = cli.Get(Task) is { } text ? (await cli.Api.FindTaskAsync(text)).Data : null;
 
-        // Future runs have no end.
+        // The list of due runs never ends without --until, so it gets a limit even in a pipe.
         var isForPeople = cli.Terminal.Width is not null && !cli.IsJson;
         var limit = cli.Get(Limit)
             ?? (isForPeople || (cli.Get(Status) == "due" && until is null) ? TerminalRows : int.MaxValue);
@@ -107,20 +107,23 @@ internal static class RunsCommand
         }
 
         dates.ShowInZone();
-        var behind = new List<TaskRunResponse>();
-        string? logged = null;
+
+        // While the table is filled, note the runs of periodic tasks (type 1) that may be blocked or block others, and
+        // the first run that has a log. Both get a note below the table.
+        var maybeBlocked = new List<TaskRunResponse>();
+        string? runIdWithLog = null;
         var table = await TableOfAsync(cli, runs, showsTask: task is null, run =>
         {
-            logged ??= run is { Log: not null } or { Status: "failed", LogUrl: not null } ? run.RunId : null;
+            runIdWithLog ??= run is { Log: not null } or { Status: "failed", LogUrl: not null } ? run.RunId : null;
             if (task is null && run.Type == 1
                 && (run.WaitsFor is not null || run.NeedsRepair || run is { IsOpen: true, Error: not null }))
-                behind.Add(run);
+                maybeBlocked.Add(run);
         });
         table.WriteTo(cli.Terminal);
-        foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, behind))
+        foreach (var holdup in Holdup.Of(task) is { } own ? [own] : await Holdup.FindAsync(cli.Api, maybeBlocked))
             cli.Terminal.Note(Styled.Yellow(holdup.Describe(cli.Times, task?.TaskId)));
-        if (logged is not null && isForPeople)
-            cli.Terminal.Note(Styled.Dim($"For the log of a run: xcron get {logged}"));
+        if (runIdWithLog is not null && isForPeople)
+            cli.Terminal.Note(Styled.Dim($"For the log of a run: xcron get {runIdWithLog}"));
         if (table.IsEmpty)
             cli.Terminal.Note("No run matches.");
         if (runs.HasMore && cli.Get(Limit) is null)

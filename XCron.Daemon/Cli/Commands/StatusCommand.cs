@@ -41,6 +41,9 @@ internal static class StatusCommand
     private static async Task ShowAsync(Invocation cli, Health health, List<Finding> problems, List<Finding> notices)
     {
         var terminal = cli.Terminal;
+
+        // The positions of the problems that are no consequence of another. Each is followed by its consequences, so
+        // the list is cut before a cause.
         var causes =
             problems.Index().Where(static one => one.Item.CausedBy is null).Select(static one => one.Index).ToArray();
         terminal.Line(problems.Count == 0
@@ -70,7 +73,8 @@ internal static class StatusCommand
         if (found.CausedBy is not null)
             return [(" ", Styled.Dim($"so: {lines[0]}"))];
 
-        // A message of 0.5 is one sentence that has its time.
+        // A node of 0.5 sends one sentence with a full stop, which already says since when. Later ones begin with a
+        // title.
         var hasTime = found.Kind == FindingKinds.Outage || lines[0].EndsWith('.');
         var since = found.Since is { } began && !hasTime ? $", since {cli.Times.Short(began)}" : "";
         string?[] rest =

@@ -54,7 +54,9 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
     public Moment? GetEnd(Option<string> option, bool isIncluded = false) =>
         DayOf(option) is { } day ? new Moment(zone!.EndOf(day) + (isIncluded ? 0 : 1)) : cli.GetEnd(option, isIncluded);
 
-    /// <summary>For --at. A date means the run of that day, or its beginning if the day has several.</summary>
+    /// <summary>
+    /// For --at. A date means the run of that day. If the schedule has several runs on that day, it means 00:00.
+    /// </summary>
     public async Task<Moment?> GetRunAsync(Option<string> option, TaskResponse task)
     {
         if (DayOf(option) is not { } day)
@@ -67,7 +69,8 @@ internal sealed class TaskDates(Invocation cli, TaskResponse? first, Zone? zone,
         if (hasDueTime && (await RunCommand.NextDueAsync(cli, first!, due!.Value.UnixMs))?.UnixMs <= endMs)
             return start;
 
-        // The task can have had another hour on that day. A run for "now" has milliseconds, and is not meant.
+        // The schedule may have had another hour on that day, so a listed run wins over the computed time. Runs that
+        // were started for "now" are not meant, and are recognized by the milliseconds in their time.
         (string, string?)[] query =
             [("task_id", task.TaskId), ("since", UnixTime.Format(start.UnixMs)), ("until", UnixTime.Format(endMs))];
         var rows = await cli.Api.ListRuns(query, MaxRuns).ReadAsync().Select(static row => row.Data)

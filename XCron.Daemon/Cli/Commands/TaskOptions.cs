@@ -104,6 +104,8 @@ internal static partial class TaskOptions
     /// <summary>The JSON of the request. The body stays as it was written.</summary>
     public static string ToRequest(JsonObject fields, OwnBody? body)
     {
+        // The texts are joined by hand, because a JSON writer could change the bytes of the body. [..^1] removes a
+        // closing brace, so that one more field can follow.
         var others = fields.DeepClone().AsObject();
         var callback = others["callback"]?.ToJsonString() ?? "null";
         others.Remove("callback");
@@ -132,6 +134,8 @@ internal static partial class TaskOptions
             return (1, schedule);
         if (InWords().IsMatch(schedule))
             throw RefuseWords(name, schedule);
+
+        // What is left is a cron expression of numbers only, such as "0 1 1 1 1", or a faulty time.
         var fields = schedule.Split(' ', StringSplitOptions.RemoveEmptyEntries).Length;
         return (fields > 3 && !schedule.Contains(':') ? 1 : 2, schedule);
     }

@@ -20,6 +20,9 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
     {
         var listed = await ListAsync();
         var rows = listed.ConvertAll(static row => row.Data);
+
+        // Wanted are the runs that need a repair, unless their work may be done, and the blocking run if it waits for a
+        // retry.
         var wanted = rows.FindAll(row => row is { NeedsRepair: true, InDoubt: false }
             || (Holdup.Of(task) is { Root.Cause: "retrying" } root && root.Is(row)));
         var inDoubt = rows.Count(static row => row.InDoubt);
@@ -29,6 +32,8 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
         var plan = wanted.Count == 0
             ? null
             : await RepairRequest.SendAllAsync(cli.Api, task.TaskId, wanted[0].ScheduledTime, isDryRun: true);
+
+        // The node's counts are for all runs from the first wanted time on, so they are capped at the wanted ones.
         var planned = Math.Min(wanted.Count, (plan?.Started ?? 0) + (plan?.Remaining ?? 0));
         var leftOut = Math.Min(wanted.Count - planned, plan?.LeftOut ?? 0);
         var what = $"{Words.Count(wanted.Count - leftOut, "run")} of {task.Label}";
@@ -107,7 +112,8 @@ internal sealed class TaskRepair(Invocation cli, TaskResponse task)
     }
 
     /// <summary>
-    /// The node opens what fits. This calls it again for the rest, up to the last run that was shown.
+    /// A task has room for only so many open runs. The node starts those that fit, and returns the first time that did
+    /// not. This waits, and goes on from that time, up to the last run that was shown.
     /// </summary>
     private async Task StartAllAsync(List<TaskRunResponse> rows)
     {

@@ -51,6 +51,8 @@ internal static class UpdateCommand
         var body = await TaskOptions.ReadBodyAsync(cli);
         if (cli.Get(Schedule) is { } schedule)
             fields["format"] = TaskOptions.ReadSchedule(cli, Schedule.Name, schedule).Format;
+
+        // The field callback is always there, even if it is empty. The command needs either fields or --rewind.
         var hasFields = fields.Count > 1 || fields["callback"]!.AsObject().Count > 0 || body is not null
             || cli.Get(Unset) is [_, ..];
         if (hasFields == cli.Get(Rewind))
@@ -80,6 +82,9 @@ internal static class UpdateCommand
     {
         var fields = given.DeepClone().AsObject();
         fields.Insert(0, "task_id", task.TaskId);
+
+        // A one-time task (type 2) that has a zone keeps it. So a new local time is read in that zone, not in this
+        // machine's.
         if (cli.Get(TaskOptions.Timezone) is null && task.Type == 2 && task.Text("timezone") is { } zone
             && cli.Get(Unset)?.Contains("timezone") != true && cli.GetLocalTime(Schedule, zone) is not null)
         {
@@ -106,7 +111,8 @@ internal static class UpdateCommand
             callback["headers"] = headers;
         }
 
-        // The value null removes a field.
+        // The value null removes a field. With "--unset headers --header A:1", the given headers already replace all
+        // old ones.
         foreach (var path in unsetFields.Where(path => path != Headers || callback["headers"] is null).Distinct())
         {
             var (parent, name) = path.Split('.', 2) is [var outer, var inner]
@@ -154,7 +160,9 @@ internal static class UpdateCommand
             $"{task.Label} is planned from now.", (await SendAsync(cli, body.ToJsonString(), isDryRun: false)).Json);
     }
 
-    /// <summary>A delay that is sent twice could start a one-time task twice, so only a dry run is repeated.</summary>
+    /// <summary>
+    /// Only a dry run may be repeated. An update to "+5s" that is sent again could start a one-time task a second time.
+    /// </summary>
     private static Task<ApiReply<ChangeResponse>> SendAsync(Invocation cli, string request, bool isDryRun) =>
         cli.Api.SendAsync<ChangeResponse>(
             ApiRequest.Post(

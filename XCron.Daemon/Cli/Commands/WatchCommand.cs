@@ -36,6 +36,8 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
     {
         var task = cli.Get(OnlyTask) is { } text ? (await cli.Api.FindTaskAsync(text)).Data : null;
         var query = TaskFilters.Query(cli);
+
+        // The node filters only by a prefix of the name. Show drops the other tasks that begin with it.
         if (task?.Text("name") is { } name && cli.Get(TaskFilters.Prefix) is null)
             query.Add(("name_prefix", name));
 
@@ -129,6 +131,8 @@ internal sealed class WatchCommand(Invocation cli, TaskResponse? task)
         var down = cluster.Members.Where(member => !member.Up).Select(member => $"{member.Host} is down").ToList();
         var nodes = Words.Join(", ", [cluster.Leader is null ? "no leader" : $"leader {cluster.Leader}", .. down]);
         var isWell = cluster.Leader is not null && down.Count == 0;
+
+        // Print each change. The first event is printed only if something is wrong.
         if (nodes != _nodes && (_nodes is not null || !isWell))
             Print(isWell ? Styled.Green("cluster") : Styled.Red("cluster"), nodes);
         _nodes = nodes;

@@ -25,7 +25,8 @@ internal sealed partial class LegacyEncoding(string? name)
                 $"{place}: has another encoding than {name ?? "UTF-8"}; name it with --encoding, such as {Examples}");
         }
 
-        // A wrong encoding often gives valid text, in which the mark of a working day is the name of a holiday.
+        // A wrong encoding often gives valid text. The Chinese mark of a working day is then garbled, and would be
+        // taken for the name of a holiday. So the file is refused if such marks appear only in another encoding.
         return !WorkingMark().IsMatch(text)
             && Array.Find(Chinese, other => WorkingMark().IsMatch(TextOf(bytes, Find(other)!) ?? "")) is { } better
                 ? throw CommandException.Usage(

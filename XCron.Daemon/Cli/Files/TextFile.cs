@@ -55,6 +55,8 @@ internal static class TextFile
         var heldBytes = 0L;
         var error = BodyDecoding.Decode(ref bytes, "", MaxBytes, ref heldBytes);
         ClientMemory.Release(heldBytes);
+
+        // These bytes begin a zip file, such as .xlsx.
         if (bytes is [(byte)'P', (byte)'K', 3, 4, ..])
             throw CommandException.Usage($"{path}: is not text; save a spreadsheet as CSV in UTF-8");
         if (error is not null || bytes.Contains((byte)0))

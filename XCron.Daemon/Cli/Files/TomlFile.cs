@@ -13,6 +13,8 @@ internal sealed partial class TomlFile
 {
     private readonly string _text;
     private readonly List<FileProblem> _errors = [];
+
+    // The tables that a [header] or a [[header]] has begun, unlike those of dotted keys and inline tables.
     private readonly HashSet<FileValue.Table> _withHeader = [];
 
     private TomlFile(string text) => _text = text;

@@ -19,6 +19,7 @@ internal static class Cells
         var rest = text.TrimEnd();
         while (LengthOfFirst(Math.Max(cells, 2), rest) is > 0 and var length && length < rest.Length)
         {
+            // Break at the last space, unless that would leave the line less than a third full.
             var space = rest.LastIndexOf(' ', length);
             var end = space > length / 3 ? space : length;
             yield return rest[..end].TrimEnd();

@@ -23,7 +23,10 @@ internal sealed class LocalTimes(TimeProvider time, string? tz, Action<string> w
         IsOfTask = true;
     }
 
-    /// <summary>Commands read a time without an offset in the local zone. So these times must show theirs.</summary>
+    /// <summary>
+    /// Whether times are shown in a task's zone. They then show their offset, because a time that is copied into a
+    /// command without one would be read in this machine's zone.
+    /// </summary>
     public bool IsOfTask { get; }
 
     /// <summary>Why local times cannot be read, or null.</summary>

@@ -52,6 +52,7 @@ internal sealed class Table(params Column[] columns)
             widths[index] = widest == 0 ? 0 : Math.Max(widest, column.Heading.Length);
         }
 
+        // To fit, first drop optional columns, then cut columns down to their MinCells, and at last down to two cells.
         int[] least = [.. widths.Select((width, index) => Math.Min(width, columns[index].MinCells))];
         for (var index = columns.Length - 1; index >= 0 && Total(least) > available; index--)
         {

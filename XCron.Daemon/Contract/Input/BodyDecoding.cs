@@ -59,7 +59,9 @@ internal static class BodyDecoding
             return Damaged;
         }
 
-        // GZipStream does not notice a body that is cut off. A whole body ends with the unpacked size of its last part.
+        // GZipStream does not notice a body that is cut off. A whole body ends with four bytes that give the unpacked
+        // size of its last part. In a cut one, these are arbitrary bytes, and almost always larger than what was
+        // unpacked.
         if (body.Length < sizeof(uint) || BinaryPrimitives.ReadUInt32LittleEndian(body.AsSpan(^4)) > unpacked.Length)
             return Damaged;
         body = unpacked.ToArray();

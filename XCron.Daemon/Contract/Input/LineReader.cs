@@ -89,7 +89,10 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
         _isAtEnd = read == 0;
     }
 
-    /// <summary>A line is in memory three times: as text, as a task, and as a command.</summary>
+    /// <summary>
+    /// Reserves three times the size, within the limit, because a line is in memory as text, as a task, and as a
+    /// command.
+    /// </summary>
     private void Grow(int size)
     {
         var bytes = Math.Max(size, Math.Min(3L * size, ClientMemory.MaxBytes));
@@ -150,7 +153,10 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
             return false;
         }
 
-        /// <summary>An object that begins a line is a new value, because nested objects are indented.</summary>
+        /// <summary>
+        /// A value ends at a line break outside its brackets, or inside a string, where JSON allows none. It also ends
+        /// before a brace that begins a line, because nested objects are indented, and between "}{" at the top level.
+        /// </summary>
         private bool EndsBefore(byte next)
         {
             if (next == '\n')
@@ -165,6 +171,8 @@ internal sealed class LineReader(Stream text, int maxLineBytes) : IDisposable
             _isInString = next == '"';
             _depth += (char)next switch { '{' or '[' => 1, '}' or ']' => -1, _ => 0 };
             LineBreaks += next == '\n' ? 1 : 0;
+
+            // Blanks between values are not remembered, so that "} {" counts as "}{".
             if (_depth > 0 || next is not ((byte)' ' or (byte)'\t' or (byte)'\r'))
                 _previous = next;
         }

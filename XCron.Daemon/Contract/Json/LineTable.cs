@@ -141,7 +141,9 @@ internal sealed class LineTable<T>(string prefix)
 
     public LineTable<T> WrittenIf(Func<T, bool> has) => Change(last => last with { Has = has });
 
-    /// <summary>Tells the writer what later lines depend on.</summary>
+    /// <summary>
+    /// Adds an action that runs after the field is written. The header uses it to tell the writer the version.
+    /// </summary>
     public LineTable<T> WhenWritten(Action<LineWriter, T> note) =>
         Change(last => last with { Write = last.Write + note });
 

@@ -156,7 +156,7 @@ internal ref struct StrictJson
         if (!Scalar(out var text))
             return false;
 
-        // Every create has a type, and the parser of decimals is slow.
+        // A single digit skips the slow parser of decimals. Every create has one, as its type.
         if (text.Span is not [>= (byte)'0' and <= (byte)'9' and var digit])
             return Utf8Parser.TryParse(text.Span, out value, out var read) && read == text.Length;
         value = digit - '0';

@@ -15,7 +15,7 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
 
     public bool HasAllOpen => all.HasAllOpen;
 
-    /// <summary>The caller finds each task through its guard.</summary>
+    /// <summary>Not filtered, because these are only ids. The caller looks each up, and finds no hidden task.</summary>
     public TaskId[] FindAheadOfClock() => all.FindAheadOfClock();
 
     public UndoneFamily[] FindUndone(UndoneQuery query) => all.FindUndone(query with { Team = guard.Prefix });
@@ -31,6 +31,7 @@ internal sealed class GuardedRuns(IRecentRuns all, GuardedTasks tasks, PrefixGua
 
     public List<TaskRun> ReadOpen() => all.ReadOpen().FindAll(IsVisible);
 
+    /// <summary>For a hidden task, this asks for the id 0, which no task has.</summary>
     public ILookup<long, FinishedRun> ReadAttempts(TaskId task) =>
         all.ReadAttempts(tasks.Find(task) is null ? default : task);
 

@@ -62,6 +62,9 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     /// <summary>For the limit of memory, which all keys share.</summary>
     public long TaskBytes => all.TaskBytes;
 
+    /// <summary>
+    /// The incidents of the key's own tasks, and of the findings about the cluster the part that a team may see.
+    /// </summary>
     public IEnumerable<Incident> OpenIncidents => all.OpenIncidents
         .Select(incident => incident.IsOfTask() && Find(new((long)incident.Subject)) is not null
             ? incident
@@ -83,7 +86,8 @@ internal sealed class GuardedTasks(ITaskReader all, PrefixGuard guard) : ITaskRe
     public TaskRecord? FindByName(string name) => Visible(all.FindByName(name));
 
     /// <summary>
-    /// The result 0 means that the shard has no more tasks, so this reads on until it finds a visible task.
+    /// If all copied tasks are hidden, this copies the next ones, because the result 0 would tell the caller that the
+    /// shard has no more tasks. A negative result (the buffer is too small) is passed on.
     /// </summary>
     public int CopyFrames(ShardId shard, TaskId after, Span<byte> frames, long dueByMs)
     {

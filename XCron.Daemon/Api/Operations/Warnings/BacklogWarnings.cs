@@ -26,8 +26,8 @@ internal static class BacklogWarnings
 
         if (!task.Ordering.SendsEveryTime && !task.IsFollower)
             yield break;
-        var open = task.Runs.Where(static run => !run.IsUnderWay).Select(static run => run.ScheduledMs);
-        List<long> times = [.. open.Union(WaitingTimes.Of(task, calendars, state.NowMs)).Order()];
+        var openTimes = task.Runs.Where(static run => !run.IsUnderWay).Select(static run => run.ScheduledMs);
+        List<long> times = [.. openTimes.Union(WaitingTimes.Of(task, calendars, state.NowMs)).Order()];
         if (times.Count == 0)
             yield break;
         var named = WaitingTimes.Name(times, task, state.Tasks);
@@ -73,11 +73,11 @@ internal static class BacklogWarnings
         StateAccess state, TaskRecord before, TaskRecord after, CalendarTable calendars)
     {
         var nowMs = state.NowMs;
-        var old = WaitingTimes.Of(before, state.Tasks.Calendars, nowMs);
-        var next = WaitingTimes.Of(after, calendars, nowMs);
-        if (NameMissing(old, missingIn: next) is { } ended)
+        var timesBefore = WaitingTimes.Of(before, state.Tasks.Calendars, nowMs);
+        var timesAfter = WaitingTimes.Of(after, calendars, nowMs);
+        if (NameMissing(timesBefore, missingIn: timesAfter) is { } ended)
             yield return ChangeWarnings.EndsUnsent(ended, DebtWarnings.NameOf(after));
-        if (NameMissing(next, missingIn: old) is { } added)
+        if (NameMissing(timesAfter, missingIn: timesBefore) is { } added)
             yield return ChangeWarnings.AlsoSends(DebtWarnings.NameOf(after), added);
 
         static bool IsTruncated(List<long> times) => times.Count == WaitingTimes.MaxListed;

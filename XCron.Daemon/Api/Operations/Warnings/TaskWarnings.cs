@@ -19,6 +19,7 @@ internal static class TaskWarnings
         LongBackoff,
     ];
 
+    /// <summary>Reuses the last decoded string, because many tasks in a row have the same schedule.</summary>
     private static readonly LastText Formats = new();
 
     /// <summary>A warning about an encoded definition, in whole sentences and without secrets, or null.</summary>

@@ -38,6 +38,8 @@ internal static class WaitingTimes
         {
             if (!task.Skips(timeMs))
                 times.Add(timeMs);
+
+            // The times up to dismissedMs are dismissed, so jump over all of them at once.
             timeMs = due?.NextAfter(Math.Max(timeMs, dismissedMs)) ?? 0;
         }
 

@@ -146,6 +146,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     /// <summary>Refuses what a one-time task cannot have, and drops a zone that only repeats the offset.</summary>
     public static ApiError? CheckOneShot(ref TaskDraft task)
     {
+        // Only a local time needs a zone. With "08:00+08:00", the zone Asia/Shanghai adds nothing and is dropped.
         if (task.Has(TaskFields.Timezone) && !OneShotTime.IsLocal(task.Bytes(TaskFields.Format)))
         {
             if (!OneShotTime.HasOffsetOf(task.Bytes(TaskFields.Format), task.Text(TaskFields.Timezone)))
@@ -176,9 +177,10 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
     }
 
     /// <summary>
-    /// A node of 0.3 stores times that 0.2 cannot read, even while the cluster version is 0.2. If a client repeats such
-    /// a create, <c>VersionGuard</c> would refuse it. So this refuses it earlier, with an error that makes the caller
-    /// look for the existing task.
+    /// Lets a client repeat a create during an upgrade. A node of 0.3 may have stored the task with a time that 0.2
+    /// cannot read, while the cluster version was still 0.2. <c>VersionGuard</c> would refuse the repeated create,
+    /// although its task exists. So this refuses it first, with MayBeRepeatedCreate, which makes the caller look for
+    /// the existing task.
     /// </summary>
     private ApiError? CheckRepeatedBeforeUpgrade(in TaskDraft task)
     {
@@ -193,7 +195,7 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
 
     private ApiError? CompleteOneShot(ref TaskDraft task, long nowMs)
     {
-        // The command does not show if_past, so VersionGuard cannot refuse it.
+        // if_past is not written into the command, so VersionGuard cannot see it. The version is checked here.
         var runsIfPast = task.IsSet(TaskFields.IfPast);
         if (runsIfPast)
         {
@@ -205,6 +207,8 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         var error = OneShotTime.Read(
             task.Bytes(TaskFields.Format), task.Bytes(TaskFields.Timezone), nowMs, out var dueMs,
             runsIfPast ? settings.CompletedRetention : null);
+
+        // Only an imported task has a DueMs, which it keeps.
         task.FirstDueMs = task.DueMs != 0 ? task.DueMs : dueMs;
         task.MostDelayMs = task.Number(TaskFields.Jitter);
         return error ?? CheckOneShot(ref task);
@@ -232,14 +236,17 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
             return TwoZones(timezone, parsed.Timezone);
         if (TaskCalendar.Check(in task, parsed.Schedule, out var terms) is { } wrong)
             return wrong;
+
+        // A follower and a manual task have no due time of their own.
         if (parsed.Schedule is AfterSchedule)
             return FollowerOptions.Check(in task);
         if (parsed.Schedule is ManualSchedule)
             return null;
 
-        // If this node does not have the calendar yet, the log decides whether it exists, and the owner makes the plan.
-        var planner = terms is { } work && Calendars.Find(work.Name) is { } calendar
-            ? new CalendarPlanner(parsed, work, calendar)
+        // If this node does not have the calendar yet, there is no planner. The log then decides whether the calendar
+        // exists, and the owner of the task moves the due times to working days.
+        var planner = terms is { } given && Calendars.Find(given.Name) is { } calendar
+            ? new CalendarPlanner(parsed, given, calendar)
             : null;
         var hasCalendar = terms is not null;
         var fromMs = parsed.Schedule is IntervalSchedule ? Math.Max(nowMs, startMs) : nowMs;
@@ -258,7 +265,10 @@ internal sealed class TaskValidator(StateAccess state, ApiSettings settings, Cal
         return null;
     }
 
-    /// <summary>The time from which an interval counts. A task that already has a due time keeps its phase.</summary>
+    /// <summary>
+    /// The time from which an interval counts. A task that already has a due time keeps its rhythm: DueMs is that of an
+    /// imported task, and KeptDueMs that of an updated one.
+    /// </summary>
     private static long IntervalStartMs(in TaskDraft task, long startAtMs, long nowMs)
     {
         if (task.DueMs != 0)
