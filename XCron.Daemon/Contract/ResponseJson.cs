@@ -46,7 +46,10 @@ internal static class ResponseJson
         return options;
     }
 
-    /// <summary>The generated code names each property, so NativeAOT keeps its attributes.</summary>
+    /// <summary>
+    /// The attribute of a property, or null. This reflection works with NativeAOT too, because the generated serializer
+    /// names each property, and so its attributes are kept.
+    /// </summary>
     public static TAttribute? Find<TAttribute>(JsonPropertyInfo property)
         where TAttribute : Attribute =>
         property.AttributeProvider?.GetCustomAttributes(typeof(TAttribute), inherit: false) is [TAttribute found]

@@ -76,7 +76,10 @@ internal sealed class ApplyRequest
 
     public bool IsDryRun { get; private set; }
 
-    /// <summary>The fingerprint that the plan must have, or null for any.</summary>
+    /// <summary>
+    /// The hash that a dry run has returned, of the request and of all that it has read. Changes are made only if the
+    /// hash is still the same. Null to make them without this check.
+    /// </summary>
     public string? Plan { get; private set; }
 
     /// <summary>Returns the error of the request as a whole, or null.</summary>

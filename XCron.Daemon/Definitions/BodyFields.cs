@@ -44,6 +44,8 @@ internal sealed class BodyField(string name, int number) : TaskField(
     public static Wording? Warning(EncodedDefinition definition)
     {
         const uint HeadersTag = (TaskDefinition.HeadersFieldNumber << 3) | WireTag.Bytes;
+
+        // A shortcut: without this byte, the task has no headers. Otherwise, search them for Content-Type.
         if (!definition.Bytes.Contains((byte)HeadersTag))
             return null;
 

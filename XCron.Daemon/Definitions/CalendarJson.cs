@@ -154,6 +154,8 @@ internal sealed class CalendarJson
     {
         foreach (var (date, isOff) in _files.Days.Where(day => !_off.Contains(day.Key) && !_on.Contains(day.Key)))
             (isOff ? _off : _on).Add(date);
+
+        // The files can move the last known date to the end of their last published year, but never to an earlier one.
         if (_files.Through is { } published && (_through is null || _through <= published))
             _through = published;
 

@@ -45,8 +45,10 @@ internal static class OneShotTime
 
     /// <summary>Reads a format. Returns the error, or null.</summary>
     /// <param name="timezone">Empty for none.</param>
-    /// <param name="retention">With if_past: completed_retention. A task that was due within it is still known if it
-    /// has run, so a repeated create finds it.</param>
+    /// <param name="retention">
+    /// With if_past = run, how far the time may be in the past; otherwise null. It is completed_retention: a task that
+    /// ran earlier may have been removed, so a repeated create would not find it, and would run it a second time.
+    /// </param>
     public static ApiError? Read(
         ReadOnlySpan<byte> format, ReadOnlySpan<byte> timezone, long nowMs, out long dueMs, TimeSpan? retention = null)
     {

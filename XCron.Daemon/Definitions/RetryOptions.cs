@@ -28,6 +28,8 @@ internal static class RetryOptions
             return ApiError.BadRequest(TaskRefusals.RetryForPeriodic);
         }
 
+        // The request decides which of the two the task has. The fields of the other are cleared, such as the stored
+        // retry.for of a task whose update gives max_attempts.
         if (counting is not null)
             task.Set(TaskFields.RetryFor, 0);
         else if (defaultForMs != 0 && task.IsOneShot && TakesDefault(in task))

@@ -17,25 +17,31 @@ internal static class SameDefinition
     {
         if (repeated.Bytes.SequenceEqual(first.Bytes))
             return true;
-        var left = InLowerCase(repeated);
-        var right = InLowerCase(first);
-        if (left.StartAtMs - right.StartAtMs == laterMs)
-            left.StartAtMs = right.StartAtMs;
-        if (left.EndAtMs - right.EndAtMs == laterMs)
-            left.EndAtMs = right.EndAtMs;
-        if (left.Set.Length == 0)
-            left.Set = right.Set;
-        if (!hasRetry && left.Type == TaskType.OneShot && MayHaveDefaultRetry(right))
+        var requested = InLowerCase(repeated);
+        var stored = InLowerCase(first);
+
+        // Each difference that does not count is removed by copying the stored value.
+        if (requested.StartAtMs - stored.StartAtMs == laterMs)
+            requested.StartAtMs = stored.StartAtMs;
+        if (requested.EndAtMs - stored.EndAtMs == laterMs)
+            requested.EndAtMs = stored.EndAtMs;
+        if (requested.Set.Length == 0)
+            requested.Set = stored.Set;
+        if (!hasRetry && requested.Type == TaskType.OneShot && MayHaveDefaultRetry(stored))
         {
-            left.RetryForMs = right.RetryForMs;
-            left.MaxAttempts = right.MaxAttempts;
-            left.MinBackoffMs = right.MinBackoffMs;
-            left.MaxBackoffMs = right.MaxBackoffMs;
+            requested.RetryForMs = stored.RetryForMs;
+            requested.MaxAttempts = stored.MaxAttempts;
+            requested.MinBackoffMs = stored.MinBackoffMs;
+            requested.MaxBackoffMs = stored.MaxBackoffMs;
         }
 
-        return left.Equals(right);
+        return requested.Equals(stored);
     }
 
+    /// <summary>
+    /// Whether a create without retry can have stored these fields: either a retry.for from some value of
+    /// default_retry_for, or the usual count and waits if that setting was 0.
+    /// </summary>
     private static bool MayHaveDefaultRetry(TaskDefinition task) => task.RetryForMs != 0
         || (task.MaxAttempts == TaskFields.MaxAttempts.Default && task.MinBackoffMs == TaskFields.MinBackoff.Default
             && task.MaxBackoffMs == TaskFields.MaxBackoff.Default);

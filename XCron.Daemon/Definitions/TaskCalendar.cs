@@ -51,15 +51,20 @@ internal static class TaskCalendar
     /// the task has had, by their marks (see <see cref="IWorkSchedule"/>). For example, Monday's run is done, and an
     /// update sets a calendar that moves Monday's runs to Tuesday. If the expression stays, that run is not repeated.
     /// </summary>
+    /// <param name="task">The definition after the update.</param>
+    /// <param name="record">The task before the update.</param>
     public static void SetPlan(
         UpdateTask update, in TaskDraft task, TaskRecord record, bool isSameGrid, CalendarTable calendars, long nowMs)
     {
-        // With an earlier start_at, the old plan would make up for the times before the old one.
+        // The old plan stays if the due times do. But start_at must stay too: if it moved from Wednesday to Monday, the
+        // old plan would make up for Monday and Tuesday. Either plan is marked as outdated, so that the owner of the
+        // task plans it again.
         var before = TaskDraft.Decode(record.DefinitionBytes);
-        var isKept = isSameGrid && update.NextDueMs == record.NextDueMs && task.IsSame(TaskFields.StartAt, in before);
-        var plan = PlanRules.Outdate(isKept ? record.Plan ?? new CalendarPlan() : task.Plan)!;
+        var keepsPlan = isSameGrid && update.NextDueMs == record.NextDueMs
+            && task.IsSame(TaskFields.StartAt, in before);
+        var plan = PlanRules.Outdate(keepsPlan ? record.Plan ?? new CalendarPlan() : task.Plan)!;
         update.Plan = plan;
-        if (!isKept)
+        if (!keepsPlan)
             plan.StartMs = Math.Min(plan.StartMs, update.NextDueMs - 1);
         var after = record with
         {
@@ -72,18 +77,21 @@ internal static class TaskCalendar
         if (CalendarPlanner.Of(after, calendars) is not { } planner)
             return;
 
+        // Tell the plan which run the task has had last, so that it is not repeated. An old plan with a mark says that.
+        // Without a mark, a run of today may show only in the time that the task leaves out.
         var hasSameTimes = task.IsSame(TaskFields.Format, in before) && task.IsSame(TaskFields.Timezone, in before)
             && task.IsSame(TaskFields.WorkingDays, in before);
         var hasNoMark = record.Plan is null or { UsedMark: 0 };
-        var usedMs = hasSameTimes && hasNoMark ? PassedOverMs(record, calendars, nowMs) : 0;
-        var hasHadTodaysRun = usedMs != 0 && planner.Zone.DateOf(usedMs) == planner.Zone.DateOf(nowMs);
+        var passedOverMs = hasSameTimes && hasNoMark ? PassedOverMs(record, calendars, nowMs) : 0;
+        var hasHadTodaysRun =
+            passedOverMs != 0 && planner.Zone.DateOf(passedOverMs) == planner.Zone.DateOf(nowMs);
         if (hasHadTodaysRun)
         {
-            plan.UsedMs = usedMs;
-            plan.UsedMark = CalendarPlanner.Of(record, calendars)?.Schedule.MarkOf(usedMs)
-                ?? planner.MarkWithoutCalendar(usedMs);
+            plan.UsedMs = passedOverMs;
+            plan.UsedMark = CalendarPlanner.Of(record, calendars)?.Schedule.MarkOf(passedOverMs)
+                ?? planner.MarkWithoutCalendar(passedOverMs);
         }
-        else if (hasSameTimes && !isKept)
+        else if (hasSameTimes && !keepsPlan)
         {
             // The new plan takes over what the task has used. A task that had no calendar has no marks yet.
             plan.UsedMs = record.Plan?.UsedMs ?? new RecordAccount(record).PassedDueMs;
@@ -91,7 +99,8 @@ internal static class TaskCalendar
             plan.QueuedMark = record.Plan?.QueuedMark ?? 0;
         }
 
-        // An update can only set a due time. If the new plan needs more than that, or moves debts, the owner makes it.
+        // Plan the task at once if that only sets the next due time, which is all that an update can do. If it also
+        // skips times, drops the queued time or may move debts, the plan stays outdated for the owner.
         if (new RecordAccount(record).DebtCount == 0
             && planner.Replan(after, nowMs) is { NextDueMs: not 0, Missed: 0, DropsQueued: false } claim)
         {

@@ -108,7 +108,8 @@ internal struct TaskDraft
                 continue;
             }
 
-            // The entries of a repeated field follow each other, so each one extends the value.
+            // The value of a plain field is its content. That of a repeated field is all its entries with their tags.
+            // They follow each other, so the slice begins as far before this entry as the value so far is long.
             var length = reader.ReadBytes().Length;
             var end = definition.Length - reader.Rest.Length;
             task.Set(field, definition[(field.IsRepeated ? start - task.Bytes(field).Length : end - length)..end]);

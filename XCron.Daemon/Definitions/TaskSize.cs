@@ -35,7 +35,10 @@ internal static class TaskSize
         ((MostDefinitionBytes(maxRequestBytes) + (OpenRuns.MaxCount * maxRequestBytes)) * MaxEscaped)
         + BeyondDefinitionBytes;
 
-    /// <summary>Returns an error if open runs would keep more bodies than a restore can write, or null.</summary>
+    /// <summary>
+    /// Returns an error if the update makes the task too large for a restore, or null. Its open runs can keep the
+    /// former body beside the new one. A task that is already too large may change, but not grow.
+    /// </summary>
     public static ApiError? CheckUpdate(TaskRecord task, EncodedDefinition definition)
     {
         if (task.Runs.IsEmpty)

@@ -47,7 +47,8 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
     /// <returns>What is wrong and what to set, or null.</returns>
     private string? FindFault(IPAddress[] addresses)
     {
-        // Whatever the name stands for, the others can only reach an address that this machine has.
+        // The name is not resolved, but it can only lead to an address of this machine, so those are checked. This
+        // finds a node that listens on IPv4 while its machine can be reached only by IPv6.
         if (addresses.Length == 0 && bind.Equals(IPAddress.Any))
             addresses = [.. machine.Where(SelfAddress.IsOutward)];
         if (addresses is not [var address, ..] || addresses.Any(MayLeadToBind))
@@ -80,7 +81,10 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
         }
     }
 
-    /// <summary>An address that is not on this machine can be translated to one of the same family.</summary>
+    /// <summary>
+    /// Whether a connection to this address can arrive where the node listens. An address of another machine may be
+    /// forwarded here, as by NAT, but only within IPv4 or IPv6, and not to the loopback.
+    /// </summary>
     private bool MayLeadToBind(IPAddress address) => bind.Equals(IPAddress.IPv6Any) || bind.Equals(address)
         || (bind.AddressFamily == address.AddressFamily
             && (bind.Equals(IPAddress.Any) || !(IPAddress.IsLoopback(bind) || IsOwn(address))));

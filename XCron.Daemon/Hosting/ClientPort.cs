@@ -43,7 +43,8 @@ internal sealed class ClientPort(ConnectionLimit connections, TimeProvider time)
         var start = time.GetTimestamp();
         using (var listener = _listener!)
         {
-            // The system resets the connections that nobody has accepted yet, although they may have sent a request.
+            // Closing the port resets the connections that nobody has accepted yet, although they may have sent a
+            // request. So first keep new ones out, and then wait until the web server has accepted the rest.
             if (OperatingSystem.IsLinux() && TryIgnoreNewConnections(listener))
                 await Task.Delay(HandshakeTime, time, CancellationToken.None);
             while (MayWait() && listener.Poll(TimeSpan.Zero, SelectMode.SelectRead))
@@ -71,6 +72,8 @@ internal sealed class ClientPort(ConnectionLimit connections, TimeProvider time)
         const ushort LoadByte = 0x30, JumpIfSet = 0x45, KeepBytes = 0x06;
         const uint TcpFlags = 13, Syn = 0x02;
         const int Length = 4;
+
+        // A BPF program: load the flags of TCP. If SYN is set, keep no byte of the packet, and otherwise all.
         var steps = stackalloc FilterStep[Length]
         {
             new(LoadByte, 0, 0, TcpFlags),

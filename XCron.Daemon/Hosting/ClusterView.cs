@@ -57,6 +57,10 @@ internal sealed class ClusterView(
     /// <summary>The machine's clock, also while the cluster overrules it. People must see how wrong it is.</summary>
     private TimeProvider Clock => around.Clock;
 
+    /// <summary>
+    /// Whether this node is getting the state from the leader: it installs a snapshot, or it joins and has not yet read
+    /// the entry that makes it a member.
+    /// </summary>
     private bool IsLoading => raft.Status is { } status && status.Leader != NodeId.None
         && (status.InstallingSnapshot > LogIndex.Zero || status.Membership.Find(status.Self) is null);
 
@@ -67,11 +71,13 @@ internal sealed class ClusterView(
     /// <summary>Returns each member as the alerts see it. Empty before this node runs.</summary>
     public IReadOnlyList<MemberHealth> ReadHealth() => [.. (raft.Status?.Membership.Members ?? []).Select(HealthOf)];
 
+    /// <summary>The first and the latest failure of a period in which writes fail on a majority, or null.</summary>
     public (long FirstMs, long LastMs)? FindWritesFailingOnMost()
     {
         var voters = raft.Status?.Membership.Voters ?? [];
 
-        // The voters are sorted by how long their writes have failed. A majority has failed as long as the middle one.
+        // Sort the voters by how long their writes have failed, and take the middle one. With 90 s, 70 s and no
+        // failure, a majority has failed for 70 s.
         var spell = voters
             .Select(id => id == raft.Self ? Writes.Read() : poll.RecentAnswerOf(id)?.Reply.Condition?.FailingWrites)
             .OrderByDescending(static one => one?.LastMs - one?.FirstMs).ElementAtOrDefault(voters.Length / 2);
@@ -112,7 +118,7 @@ internal sealed class ClusterView(
         },
     };
 
-    public ClusterFigures Read() => raft.Status is { } status ? Show(status, poll.Answers) : Unknown();
+    public ClusterFigures Read() => raft.Status is { } status ? ClusterFiguresOf(status, poll.Answers) : Unknown();
 
     public async Task<ClusterFigures> AskAsync(CancellationToken cancellationToken)
     {
@@ -121,7 +127,7 @@ internal sealed class ClusterView(
 
         var results = await Task.WhenAll(status.Membership.Members.Where(member => member.Id != status.Self)
             .Select(member => poll.AskAsync(member, Patience, cancellationToken)));
-        return Show(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
+        return ClusterFiguresOf(status, results.Select(static result => result.Answer).OfType<PeerAnswer>());
     }
 
     private static BackupCondition ConditionOf(NodeBackups backups)
@@ -142,7 +148,10 @@ internal sealed class ClusterView(
 
     private static ulong IdOf(SeatClaim claim) => claim.Member.Id.Value;
 
-    /// <summary>A node that catches up hears old renewals, but it also reads the end of their session.</summary>
+    /// <summary>
+    /// Whether the member keeps renewing its session. Hearing a renewal is not enough, because a node that catches up
+    /// applies old ones. So the session must also still be open.
+    /// </summary>
     private bool Renews(NodeId id) => !liveness.IsSilent(id) && tasks.Ownership.Find(id) is not null;
 
     private MemberHealth HealthOf(Member member)
@@ -160,7 +169,8 @@ internal sealed class ClusterView(
         if (liveness.Find(member.Id) is not { Session.LastRenewal: var renewal } heard)
             return new(member.Id, member.Address, IsUp: false) { IsReached = isReached };
 
-        // After a cut, a node asks for a long hold. That must not hide its silence in the next cut.
+        // A member whose network was cut asks the others to wait longer for its next renewal. If it is cut off again,
+        // it would seem alive for all that time. So owner_timeout is the limit if nobody reaches it.
         var silentFor = Clock.GetElapsedTime(heard.Timestamp);
         var isUp = Renews(member.Id) && (isReached || silentFor.TotalMilliseconds <= renewal.OwnerTimeoutMs);
         return new(member.Id, member.Address, isUp, DateTimeOffset.FromUnixTimeMilliseconds(renewal.NowMs))
@@ -171,10 +181,11 @@ internal sealed class ClusterView(
 
     /// <summary>Whether it has answered this node, or another node that has answered.</summary>
     private static bool IsReached(NodeId id, IEnumerable<PeerAnswer> answers) =>
-        answers.Any(answer => answer.Id == id || LinkOf(answer, id) is "");
+        answers.Any(answer => answer.Id == id || ReportsWorkingLink(answer, id));
 
     /// <summary>
-    /// Offsets count from the time of the cluster, which is this node's unless the others overrule it.
+    /// How far this machine's clock is from the time of the cluster. The two are the same unless the other nodes
+    /// overrule this clock, so up to a second counts as no difference.
     /// </summary>
     private TimeSpan OwnOffset
     {
@@ -196,6 +207,7 @@ internal sealed class ClusterView(
         LeftOut = LeftOut(),
     };
 
+    /// <summary>This node and the reason, if it takes no part in the cluster. Otherwise null.</summary>
     private (string Host, string Why)? LeftOut()
     {
         var isJoining = IsLoading && raft.Status?.Membership.Find(raft.Self) is null;
@@ -203,22 +215,23 @@ internal sealed class ClusterView(
         return takesNoPart && raft.WhyNotReady is { } why ? (_options.Self, why) : null;
     }
 
-    private ClusterFigures Show(RaftStatus status, IEnumerable<PeerAnswer> others)
+    private ClusterFigures ClusterFiguresOf(RaftStatus status, IEnumerable<PeerAnswer> others)
     {
         var own = new PeerAnswer(status.Self, ReadOwnStatus(new()), OwnOffset, TimeSpan.Zero)
         {
             IsApiGuarded = settings.Current.IsApiGuarded,
         };
         var answers = others.Append(own).ToDictionary(static answer => answer.Id);
-        MemberFigures[] members = [.. status.Membership.Members.Select(member => Show(status, member, answers))];
+        MemberFigures[] members = [.. status.Membership.Members.Select(member => FiguresOf(status, member, answers))];
 
-        // The calls to a node that has just started have failed because it was down.
+        // A link is broken if calls fail although the called node is up. A node that has just started is left out: the
+        // others still report the failures from when it was down, until they have polled it again.
         var broken =
             from caller in members
             from called in members
             where called.IsUp && (answers.GetValueOrDefault(called.Id)?.Reply is not { } reply
                 || Math.Abs(reply.NowMs - reply.StartedMs) > poll.Delay.TotalMilliseconds)
-            let error = LinkOf(answers.GetValueOrDefault(caller.Id), called.Id)
+            let error = LinkErrorOf(answers.GetValueOrDefault(caller.Id), called.Id)
             where error is { Length: > 0 }
             select new BrokenLink { From = caller.Host, To = called.Host, Error = error };
         return new ClusterFigures
@@ -241,18 +254,21 @@ internal sealed class ClusterView(
         };
     }
 
+    /// <summary>The member's answer among these, or else a recent one, so that one lost call changes nothing.</summary>
     private PeerAnswer? LatestOf(NodeId id, Dictionary<NodeId, PeerAnswer> answers) =>
         answers.GetValueOrDefault(id) ?? poll.RecentAnswerOf(id);
 
     /// <summary>A node before 0.5 reports no links. If it answers, its calls are taken to work.</summary>
     private static bool IsKnownToWork(PeerAnswer? caller, NodeId called) =>
-        caller is { Reply.Condition: null } || LinkOf(caller, called) is "";
+        caller is { Reply.Condition: null } || ReportsWorkingLink(caller, called);
 
-    /// <summary>The error; empty if the link works, and null if that is unknown.</summary>
-    private static string? LinkOf(PeerAnswer? caller, NodeId called) =>
+    private static bool ReportsWorkingLink(PeerAnswer? caller, NodeId called) => LinkErrorOf(caller, called) is "";
+
+    /// <summary>Why the calls of one node to another fail. Empty if they work, and null if that is unknown.</summary>
+    private static string? LinkErrorOf(PeerAnswer? caller, NodeId called) =>
         caller?.Reply.Condition?.Links.GetValueOrDefault(called.Value);
 
-    private MemberFigures Show(RaftStatus status, Member member, Dictionary<NodeId, PeerAnswer> answers)
+    private MemberFigures FiguresOf(RaftStatus status, Member member, Dictionary<NodeId, PeerAnswer> answers)
     {
         var heard = liveness.Find(member.Id);
         var answer = answers.GetValueOrDefault(member.Id);
@@ -296,10 +312,12 @@ internal sealed class ClusterView(
                 Detail = ResponseValue.OrNull(history.Detail),
                 Until = Moment.OrNull(history.UntilMs),
             },
+            // The IP address of another process that claims to be this member, if any node has met one.
             ClaimedFrom = answers.Values.Select(any => any.Reply.Condition?.Claims.GetValueOrDefault(member.Id.Value))
                 .OfType<string>().Min(StringComparer.Ordinal),
 
-            // The answer can be older than the state.
+            // The lost clusters whose backups the member has found, except those that were restored or accepted
+            // since it has answered.
             Lost =
             [
                 .. from lost in condition?.Backups is { Lost: { } newest } found ? found.LostEarlier.Append(newest) : []

@@ -139,10 +139,12 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         int count;
         lock (_gate)
         {
+            // An idle connection makes room for the new one. The count can be above the limit, because refused
+            // connections are let in to get their error. Then a second one is closed, so that the count falls.
             if (_open.Count >= most)
                 idle = TakeLongestIdle();
             if (_open.Count >= most)
-                another = TakeLongestIdle(); // some were accepted only to be refused
+                another = TakeLongestIdle();
             connection.IsRefused = _open.Count >= most && idle is null;
             isLetIn = !connection.IsRefused || _open.Count < most + _maxRefused;
             if (isLetIn)
@@ -186,16 +188,20 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         // Written by the requests of this connection, and read by searches for an idle one. HTTP/2 can have several
         // requests at the same time.
         private int _requests;
-        private int _waiting;
+        private int _waitingRequests;
         private long _idleSince = time.GetTimestamp();
         private bool _hasServed;
 
         public bool IsRefused { get; set; }
 
-        /// <summary>How long the connection has been idle; null if it is busy.</summary>
-        public TimeSpan? IdleFor => Volatile.Read(ref _waiting) is var waiting && Volatile.Read(ref _requests) > waiting
-            ? null
-            : time.GetElapsedTime(Volatile.Read(ref _idleSince)) - (waiting > 0 ? BodyPatience : TimeSpan.Zero);
+        /// <summary>
+        /// How long the connection has been idle; null if it is busy. A request that only waits for its client does not
+        /// make it busy, but the idle time then begins <see cref="BodyPatience"/> later.
+        /// </summary>
+        public TimeSpan? IdleFor =>
+            Volatile.Read(ref _waitingRequests) is var waiting && Volatile.Read(ref _requests) > waiting
+                ? null
+                : time.GetElapsedTime(Volatile.Read(ref _idleSince)) - (waiting > 0 ? BodyPatience : TimeSpan.Zero);
 
         public bool HasRequest => Volatile.Read(ref _requests) > 0;
 
@@ -204,10 +210,10 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         public void BeginWait()
         {
             Volatile.Write(ref _idleSince, time.GetTimestamp());
-            Interlocked.Increment(ref _waiting);
+            Interlocked.Increment(ref _waitingRequests);
         }
 
-        public void EndWait() => Interlocked.Decrement(ref _waiting);
+        public void EndWait() => Interlocked.Decrement(ref _waitingRequests);
 
         public async Task AnswerAsync(HttpContext request, RequestDelegate next)
         {
@@ -233,7 +239,7 @@ internal sealed class ConnectionLimit(int port, string name, int most, TimeProvi
         /// </summary>
         public void Close()
         {
-            if (Volatile.Read(ref _hasServed) && Volatile.Read(ref _waiting) == 0
+            if (Volatile.Read(ref _hasServed) && Volatile.Read(ref _waitingRequests) == 0
                 && context.Features.Get<IConnectionLifetimeNotificationFeature>() is { } lifetime)
             {
                 lifetime.RequestClose();

@@ -131,14 +131,17 @@ internal static class Daemon
         logger.Listening(
             options.Get(Settings.Bind).ToString(), options.Get(Settings.HttpPort),
             options.Get(Settings.MonitorPort), options.Get(Settings.PeerPort), ConsoleUrlOf(options));
+
+        // An exit code of null means that the node starts again in this process. Damage that DamagedNode must handle is
+        // kept until the node has stopped, and is then thrown.
         int? exitCode = 0;
-        LogDamagedException? found = null;
+        LogDamagedException? damageToThrow = null;
         try
         {
             var warming = Warmup.RunAsync(host.Scheduler.ApiParts, HealthOf(options), stopping);
-            found = await StartAsync(host, stopping);
+            damageToThrow = await StartAsync(host, stopping);
             await warming;
-            if (found is null)
+            if (damageToThrow is null)
             {
                 logger.Ready();
                 await host.EndsAsync().WaitAsync(stopping);
@@ -151,7 +154,7 @@ internal static class Daemon
         }
         catch (LogDamagedException damage) when (damage.IsOutdated)
         {
-            found = damage;
+            damageToThrow = damage;
         }
         catch (LogDivergedException)
         {
@@ -193,9 +196,11 @@ internal static class Daemon
         var delay = exitCode == 0 ? options.Get(Settings.ShutdownDelay) : TimeSpan.Zero;
         if (!await TryStopAsync(() => StopAsync(host, app, delay, signals.AtOnce), logger))
             exitCode = Failed;
+
+        // A signal ends the process, also if the node was about to start again.
         if (signals.HasCome)
             exitCode ??= 0;
-        return found is null || signals.HasCome ? exitCode : throw found;
+        return damageToThrow is null || signals.HasCome ? exitCode : throw damageToThrow;
     }
 
     /// <summary>Returns whether everything stopped without an error.</summary>
@@ -253,7 +258,7 @@ internal static class Daemon
         /// <summary>
         /// A single stop request can arrive as two signals: one to the process and one to its process group.
         /// </summary>
-        private static readonly TimeSpan SameWish = TimeSpan.FromMilliseconds(250);
+        private static readonly TimeSpan SameRequestWithin = TimeSpan.FromMilliseconds(250);
 
         /// <summary>Windows ends a process 5 s after its console was closed. The rest is for the stop itself.</summary>
         private static readonly TimeSpan DrainOnClose = TimeSpan.FromSeconds(3);
@@ -299,7 +304,7 @@ internal static class Daemon
         private void Count(PosixSignalContext signal)
         {
             var first = Interlocked.CompareExchange(ref _first, TimeProvider.System.GetTimestamp(), 0);
-            if (first != 0 && TimeProvider.System.GetElapsedTime(first) > SameWish)
+            if (first != 0 && TimeProvider.System.GetElapsedTime(first) > SameRequestWithin)
                 _atOnce.Cancel();
         }
     }

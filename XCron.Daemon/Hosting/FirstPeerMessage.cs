@@ -42,6 +42,8 @@ internal static class FirstPeerMessage
                 var read = await request.BodyReader.ReadAsync(limit.Token);
                 var wanted = LengthOf(read.Buffer);
                 var arrived = read.Buffer.Length;
+
+                // Consume nothing. While bytes are missing, mark all as examined, so that the next read waits.
                 request.BodyReader.AdvanceTo(read.Buffer.Start, arrived < wanted ? read.Buffer.End : read.Buffer.Start);
                 if (wanted > MaxBytes || arrived >= wanted || read.IsCompleted)
                     return wanted <= Math.Min(MaxBytes, arrived);

@@ -40,7 +40,9 @@ internal static class MemoryShares
     /// <summary>How many further connections for queues fit into a sixteenth, each with the buffers of TLS.</summary>
     public static long QueueConnections => Available / 16 / (64 * KiB);
 
-    /// <summary>How many due runs fit into a sixteenth and what the tasks leave of their share.</summary>
+    /// <summary>
+    /// How many due runs fit into a sixteenth of the memory plus the unused part of <see cref="Tasks"/>.
+    /// </summary>
     public static long DueRuns(long taskBytes) => ((Available / 16) + Math.Max(0, Tasks - taskBytes)) / DueRunBytes;
 
     /// <summary>For each of the 70,000 URLs and responses in the lists of recent runs: an eighth together.</summary>

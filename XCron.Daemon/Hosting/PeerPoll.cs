@@ -24,7 +24,7 @@ internal sealed class PeerPoll(
     /// <summary>How long it takes until all nodes know of a change of a link.</summary>
     public TimeSpan Delay => MaxFailures * interval;
 
-    /// <summary>Those of the last turn.</summary>
+    /// <summary>The answers of the members that have answered in the last turn.</summary>
     public IEnumerable<PeerAnswer> Answers => _peers.Where(static peer => peer.Failures == 0).Select(one => one.Last!);
 
     /// <summary>Whether this node needs no key although another member does.</summary>
@@ -35,7 +35,10 @@ internal sealed class PeerPoll(
     public PeerAnswer? RecentAnswerOf(NodeId id) =>
         Array.Find(_peers, peer => peer.Id == id && peer.Failures < MaxFailures)?.Last;
 
-    /// <summary>See <see cref="NodeCondition.Links"/>.</summary>
+    /// <summary>
+    /// By member: the error of a broken link, or an empty text if the last call has worked. A link with fewer failures
+    /// than <see cref="MaxFailures"/> is left out as unknown.
+    /// </summary>
     public Dictionary<ulong, string> Links => _peers.Where(static peer => peer.Failures is 0 or MaxFailures)
         .ToDictionary(static peer => peer.Id.Value, static peer => peer.Error);
 
@@ -43,11 +46,13 @@ internal sealed class PeerPoll(
     public string? StrangerAt(NodeId id) => Array.Find(_peers, peer => peer.Id == id)?.Stranger;
 
     /// <summary>
-    /// The settings in which this node is not part of a majority. Null while no other member answers. A member that is
-    /// down still counts for what it agreed with, so that its restart does not put the blame on another node.
+    /// The settings in which more other members differ from this node than agree with it. Null while no other member
+    /// answers. A member that is down still counts where it agreed. For example, A and B agree, and C differs. While B
+    /// restarts, A must not become the odd one.
     /// </summary>
     public string[]? FindOddSettings()
     {
+        // Only answers that were compared with the current settings of this node count.
         var compared = Array.FindAll(
             _peers, peer => peer.Last is { Reply.Condition: not null } last && last.Asked.Equals(settings.Digests));
         if (Array.TrueForAll(compared, static peer => peer.Failures == MaxFailures))

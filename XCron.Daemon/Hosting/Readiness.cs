@@ -44,7 +44,10 @@ internal sealed class Readiness(
     public bool FollowsLog =>
         _stage is null && IsUpToDate && node.Status is { Disk: not (DiskHealth.Full or DiskHealth.Stalled) };
 
-    /// <summary>Also names a hanging disk that is no reason to turn clients away, as on a single node.</summary>
+    /// <summary>
+    /// Like <see cref="ReasonNotReady"/>, but always names a hanging disk. Such a disk is no reason to turn clients
+    /// away while the node is up to date, which a single node always is.
+    /// </summary>
     public string? Trouble() => node.Status?.Disk == DiskHealth.Stalled ? DiskHangs : ReasonNotReady();
 
     public string? ReasonNotLive()
@@ -110,7 +113,10 @@ internal sealed class Readiness(
         }
     }
 
-    /// <summary>A node that is drained or misses a service is ready, so that a rolling restart goes on.</summary>
+    /// <summary>
+    /// Why a node without shards is not ready. Null if it is drained, or has yielded its shards because it cannot reach
+    /// a service: it is then still their home. Both are ready, so that a rolling restart goes on.
+    /// </summary>
     private string? WhyWithoutShards(Ownership owners) =>
         owners.Find(self.Node) is { IsDrained: true } || owners.Homes.Contains(self) ? null
         : "this node owns no shards: it has just started, is slow, or cannot send callbacks";

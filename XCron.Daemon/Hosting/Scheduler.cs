@@ -99,8 +99,8 @@ internal sealed class Scheduler : IAsyncDisposable
         };
         _firingOptions.Sender.ConnectsSlowly = _handover.SuspectServiceOf;
 
-        // These two compare the clocks as they are, also while a jump is not accepted yet. So a node with a wrong clock
-        // gives its tasks to others before it believes that clock.
+        // The lease and the liveness get the machine's raw clock, which shows a jump before SteadyTime accepts it. So a
+        // node with a wrong clock gives its tasks to others before it believes that clock.
         _lease = new Lease(_replica, _raft, _state, Session, options.Get(Settings.OwnerTimeout), around.Clock)
         {
             RequestTimeout = options.Get(Settings.RequestTimeout),
@@ -361,7 +361,10 @@ internal sealed class Scheduler : IAsyncDisposable
         await _version.Settled;
     }
 
-    /// <summary>The code must not be 1040: to the client of a create, that code means that the task exists.</summary>
+    /// <summary>
+    /// The refusal of a node that first ran alone and does not know yet whether it keeps its own cluster, or null. The
+    /// code must not be 1040: to the client of a create, that code means that the task exists.
+    /// </summary>
     private ApiError? RefuseUndecided() => _raft.WhyUndecided is { } why
         ? new ApiError(ApiCode.NoLeader, $"{why}. Nothing was written", ApiReason.NotWritten)
         : null;
@@ -370,6 +373,10 @@ internal sealed class Scheduler : IAsyncDisposable
     private int StayingVoters => _state.Ownership.Live.Count(live => live.Session.Node != Session.Node
         && !live.IsDraining && _raft.Membership.Voters.Contains(live.Session.Node));
 
+    /// <summary>
+    /// Whether another node still has attempts or results, and may need this one to record them: because it is stopping
+    /// too, or because the voters that stay are no majority.
+    /// </summary>
     private bool IsAnyoneFinishing => _state.Ownership.Live.Any(live => live.Session != Session
         && live.LastRenewal.Busy && (live.IsDraining || StayingVoters <= _raft.Membership.Voters.Length / 2));
 

@@ -71,15 +71,16 @@ internal sealed class SchedulerHost : IAsyncDisposable
     public ClusterNode Cluster { get; }
 
     /// <summary>
-    /// After the stop: whether the directory is to be set aside. The state is read once more, because the API has
-    /// worked until the end. It has every change that was acknowledged.
+    /// After the stop: whether this node gives up its own empty cluster, so that its directory is set aside. The API
+    /// has worked until the end, so this checks again that no data and no member has been added.
     /// </summary>
     public bool MayLeave => Cluster.Leaving.IsCompleted && Scheduler.State.IsEmpty
         && _raft.Membership.Members.Length == 1;
 
     /// <summary>
-    /// A single node always counts as up to date. Its session is in the state only after the replay of its log, and its
-    /// cluster may be one that it has formed after the loss of its disk.
+    /// Whether the counters in the state may be exported. Being up to date is not enough, because a single node always
+    /// is. It must also have replayed its log, which its own session in the state shows. And its cluster must not be a
+    /// second one, which it may have formed after the loss of its disk.
     /// </summary>
     private bool IsStateCurrent => Scheduler.Readiness.IsUpToDate
         && Scheduler.State.Ownership.Find(Scheduler.Session.Node)?.Session == Scheduler.Session

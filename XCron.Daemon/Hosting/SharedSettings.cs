@@ -31,7 +31,10 @@ internal sealed class SharedSettings(XCronOptions started)
 
     public void Reload(XCronOptions options) => _options = options;
 
-    /// <summary>Follows reloads, and files of secrets, which need none. Call this from one thread at a time.</summary>
+    /// <summary>
+    /// Computes the digests again after a reload. With a client_secret_file it always does, because that file can
+    /// change without a reload. Call this from one thread at a time.
+    /// </summary>
     public void Refresh()
     {
         var options = _options;
@@ -42,7 +45,9 @@ internal sealed class SharedSettings(XCronOptions started)
         }
     }
 
-    /// <summary>A setting that only one of the two versions knows is no difference.</summary>
+    /// <summary>
+    /// The names of the settings that differ. One that only one of the two nodes has a digest for is no difference.
+    /// </summary>
     /// <remarks>While a shared secret is replaced, the other node can have another key for its digests.</remarks>
     public IEnumerable<string> DifferentFrom(SettingDigests others)
     {
@@ -82,7 +87,8 @@ internal sealed class SharedSettings(XCronOptions started)
         void Add(string name, IEnumerable<string> items) =>
             digests[name] = ByteString.CopyFromUtf8(string.Join('\n', items.Distinct().Order(StringComparer.Ordinal)));
 
-        // A node without OpenSSL cannot hash, so it compares only whether others have what it lacks.
+        // A secret is sent as a keyed hash, and an empty one as it is. A node without OpenSSL cannot hash, so it leaves
+        // out the secrets that it has. It then notices only those that it lacks and others have.
         void AddSecret(string name, IEnumerable<string> items)
         {
             Add(name, items);

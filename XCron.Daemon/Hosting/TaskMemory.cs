@@ -49,7 +49,10 @@ internal sealed class TaskMemory(ITaskReader tasks, TaskMemory.Limit own, TimePr
     /// <summary>Whether a task of the usual size is refused.</summary>
     public bool IsFull => Refusal(UsualTaskBytes) is not null;
 
-    /// <summary>A report always counts, so its message must not take memory that there is not.</summary>
+    /// <summary>
+    /// How much is kept of the message in a worker's report. A report is never refused for lack of memory, so its
+    /// message is cut instead.
+    /// </summary>
     public int MaxMessageBytes
     {
         get

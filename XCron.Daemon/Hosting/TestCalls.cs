@@ -44,7 +44,10 @@ internal sealed class TestCalls(
         };
     }
 
-    /// <summary>No task has an id as small as the time, so the receiver has not seen the run id of a test.</summary>
+    /// <summary>
+    /// The task id for a test: the Unix time in milliseconds. Real ids are larger, so a receiver that drops run ids
+    /// which it has seen does not mistake the test for a real run.
+    /// </summary>
     private TaskId NextId()
     {
         lock (_gate)

@@ -71,7 +71,10 @@ internal static class TlsListeners
         await next(connection);
     }
 
-    /// <summary>The caller loses the reason if it comes before its call, or if this side closes first.</summary>
+    /// <summary>
+    /// Tells a caller without TLS that it needs TLS. It loses that reason if it arrives before its first call, or if
+    /// this side closes first. So this waits for the call, responds, and reads until the caller closes.
+    /// </summary>
     private static async Task RefuseAsync(IDuplexPipe caller, CancellationToken limit)
     {
         caller.Input.AdvanceTo((await caller.Input.ReadAtLeastAsync(FirstCallBytes, limit)).Buffer.End);

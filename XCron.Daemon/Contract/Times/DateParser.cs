@@ -37,6 +37,8 @@ internal static partial class DateParser
     public static ParsedTime Parse(string text)
     {
         var parts = Date().Match(text).Groups;
+
+        // The text does not match, or it has no year or two: the pattern allows one in the date and one at the end.
         if (parts["year"].Captures.Count != 1)
             return default;
         if (!parts["hour"].Success)

@@ -55,6 +55,10 @@ internal static class TimeParser
         return time.Form == TimeForm.None ? time.Refusal(path, Shown.Text(text), Expected, ApiCode.BadRequest) : null;
     }
 
+    /// <summary>
+    /// Reads Unix seconds. A number that is too large may be in a smaller unit, such as the milliseconds 1800000000000.
+    /// Its error then names that unit, and the seconds to send instead.
+    /// </summary>
     private static ParsedTime OfUnix(decimal seconds)
     {
         const decimal MinWithTenDigits = 1e9m;

@@ -62,7 +62,8 @@ internal static class ConfigurationLoader
 
         errors.AddRange(values.Errors);
 
-        // A file that was changed for the worse must not make the running node look unhealthy.
+        // A probe only needs the address of the running node, so it ignores errors in the file. Otherwise, a wrong edit
+        // would make a healthy node fail its health check.
         if (commandLine is { ProbePath: { } path, Errors.Count: 0 })
             return new ConfigurationOutcome.Probe(values.Get(Settings.Bind), values.Get(Settings.MonitorPort), path);
         if (errors.Count == 0)
@@ -145,7 +146,8 @@ internal static class ConfigurationLoader
             return Zone.Utc;
         }
 
-        // .NET knows the zone in TZ only if the machine has its file.
+        // Take the setting, or else TZ, or else the machine's zone. TZ is looked up here, because .NET knows that zone
+        // only if the machine has its file.
         if ((ZoneCatalog.FindConfigured(isLocal ? variable.TrimStart(':') : name)
             ?? ZoneCatalog.FindOfMachine(environment.LocalZone.Id)) is { } zone)
         {

@@ -88,7 +88,10 @@ internal sealed class ConfigurationValues
 
     public Slip SlipOf(ConfigurationKey key) => _written.GetValueOrDefault(key)?.Slip ?? Slip.None;
 
-    /// <summary>Compares the values as they were written, because parsed secrets do not show all of theirs.</summary>
+    /// <summary>
+    /// Compares the values as they were written. A parsed secret hides its content when it is printed, so two different
+    /// ones could look the same.
+    /// </summary>
     public bool Differs(ConfigurationKey key, ConfigurationValues other) => TextOf(key) != other.TextOf(key);
 
     public ConfigurationValues WithReloadableOf(ConfigurationValues newer)

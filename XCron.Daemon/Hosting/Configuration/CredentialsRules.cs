@@ -102,6 +102,7 @@ internal sealed class CredentialsRules
             return null;
         }
 
+        // The secret must be given in exactly one way. Only a client with a certificate may have none.
         if (Has("client_secret") == Has("client_secret_file") && (Has("client_secret") || !Has("client_cert")))
             Refuse("token_url", "must come with either client_secret_file or client_secret");
         if (!Has("client_id"))

@@ -204,10 +204,11 @@ internal static class TlsRules
         }
         catch (CertificateFileException wrong)
         {
+            // Each list of keys has the order of TlsFile: certificate, key, authority.
             var key = keys[(int)wrong.File];
             var path = values.Get(key);
 
-            // The message of the system repeats the path.
+            // If a secret may stand in place of the path, leave out the exception's message too, which repeats it.
             errors.Add(ValueMistakes.LooksSecret(path)
                 ? $"{values.WhereFirst(key)}: {key.Label} must be the name of a PEM file that xcron can use."
                 : $"{values.WhereFirst(key)}: {key.Label} is \"{path}\"; {wrong.Message}.");

@@ -35,6 +35,8 @@ internal sealed class Reloader(ConfigurationOutcome.Run started)
         _seen = new Files(
             before.Main.IsPipe ? before.Main : ConfigurationFile.Read(Current.Environment, _optionPath),
             SharedSecretRules.ReadFile(Current.Values, Current.Environment));
+
+        // Leave the files alone while they are changing, or if they are those in force and no refusal is left to clear.
         if (!isAsked && (_seen != before || (_seen == new Files(Current.File, Current.SecretFile) && HasSucceeded)))
             return;
 

@@ -35,7 +35,10 @@ internal static class SettingWarnings
         }
     }
 
-    /// <summary>Others can join a node whose file names no peers. Only its log shows that.</summary>
+    /// <summary>
+    /// Warns of an open peer_port on a node that others have joined. Its own settings name no peers, so
+    /// <see cref="Log"/> took it for a single node. Only the members in the Raft log show that it is not.
+    /// </summary>
     public static void LogForMembers(XCronOptions options, int members, ILogger logger)
     {
         if (members > 1 && options.IsPeerPortLocked && !options.IsMeantForMany && !options.ListensOnLoopback)

@@ -67,7 +67,7 @@ internal sealed class XCronOptions(ConfigurationValues? values = null)
     /// <summary>Whether this node is configured to be part of a cluster with other nodes.</summary>
     public bool IsMeantForMany => Get(Settings.PeerHosts).Count > 1 || Get(Settings.Join).Count > 0;
 
-    /// <summary>A single node on the loopback is meant to be out of reach.</summary>
+    /// <summary>Whether other nodes may need to reach this one. False for a single node on the loopback.</summary>
     public bool MustBeReachable => IsMeantForMany || !ListensOnLoopback;
 
     /// <summary>The empty variable that has switched off the API keys of the file, or an empty text.</summary>

@@ -35,6 +35,9 @@ internal sealed class AddressWatch(
         var own = options.To.Select(static to => to.Hash).ToHashSet();
         if (options.HeartbeatUrl.Length > 0)
             own.Add(AlertTurns.Heartbeat);
+
+        // A record with a node and no address replaces the list of that node. Below, an empty list clears that of a
+        // removed node.
         if (!own.SetEquals(listed[self.Node]))
             await ProposeAsync(new RecordAlert { NodeId = self.Node.Value, Configured = { own } });
         if (tasks.Ownership.Of(Notifier.Shard) != self)

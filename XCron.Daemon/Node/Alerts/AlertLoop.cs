@@ -13,7 +13,8 @@ namespace XCron.Daemon.Node.Alerts;
 internal sealed class AlertLoop
 {
     /// <summary>
-    /// The highest number of test messages per minute. Together with the six messages of a notifier, this is below 20.
+    /// The highest number of test messages per minute and URL. With the six messages of a notifier, this stays below
+    /// the 20 that DingTalk and WeCom accept.
     /// </summary>
     private const int MaxTestsInMinute = 10;
 
@@ -179,7 +180,10 @@ internal sealed class AlertLoop
         }
     }
 
-    /// <summary>A stale node can still write to the log, and believes that it has a turn which it has lost.</summary>
+    /// <summary>
+    /// Skips a job while the state of this node can be stale. Such a node may believe that a job is still its own after
+    /// another node has taken it over, and its commands could still reach the log.
+    /// </summary>
     private Func<Task> IfUpToDate(Func<Task> turn) => () => _figures.IsUpToDate ? turn() : Task.CompletedTask;
 
     private bool IsMember(NodeId node) => _figures.ReadMembers().Any(member => member.Id == node);

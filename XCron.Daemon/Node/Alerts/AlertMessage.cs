@@ -11,7 +11,11 @@ using XCron.Proto.Tasks;
 
 namespace XCron.Daemon.Node.Alerts;
 
-/// <summary>The content of a message, independent of the product.</summary>
+/// <summary>
+/// The content of a message, independent of the product. The beginning, each reminder and the end of an incident are
+/// events, which the state numbers in order. An incident has these numbers as Opened, Renewed and Closed; Closed is 0
+/// while it is open. A message has all events after the last one that its address has received.
+/// </summary>
 internal sealed class AlertMessage
 {
     /// <summary>How many incidents of nodes and calendars a summary names.</summary>
@@ -22,6 +26,8 @@ internal sealed class AlertMessage
 
     private readonly AlertOptions _options;
     private readonly ITaskReader? _tasks;
+
+    // The number of the last event that the address has received.
     private readonly long _received;
     private readonly long _nowMs;
     private readonly NamePrefix? _team;
@@ -42,7 +48,9 @@ internal sealed class AlertMessage
         Incidents = incidents;
         Count = incidents.Count;
         UpTo = upTo;
-        Lines = [.. incidents.Index().GroupBy(one => CauseOf(one.Item, one.Index), static one => one.Item)
+
+        // Incidents with the same cause share a line: those of one family, or those that one run causes.
+        Lines = [.. incidents.Index().GroupBy(one => LineKeyOf(one.Item, one.Index), static one => one.Item)
             .Select(same =>
                 same.Key is FamilyNews news && same.Count() > 1 ? LineOf(news, [.. same]) : LineOf([.. same]))];
         Summary = SummaryOf(incidents, received);
@@ -69,7 +77,10 @@ internal sealed class AlertMessage
 
     public IReadOnlyList<Incident> Incidents { get; }
 
-    /// <summary>With those of earlier messages. The id in a name shows only beside other names.</summary>
+    /// <summary>
+    /// Also those of earlier messages. Families are found among all of them, because it takes several names, such as
+    /// order/abc/cancel and order/xyz/cancel, to show which part is an id.
+    /// </summary>
     public IEnumerable<Incident> AllIncidents { get; }
 
     /// <summary>The number of incidents, including those that a shorter form leaves out.</summary>
@@ -90,7 +101,9 @@ internal sealed class AlertMessage
         AlertState state, long? received, AlertOptions options, ITaskReader? tasks = null, long nowMs = 0,
         NamePrefix? team = null)
     {
-        // Long lists are cut, so nodes come first, then outstanding times, and then failures, those of orders last.
+        // Long lists are cut, so the most important come first, and false sorts before true. Open incidents precede
+        // ended ones. Within each: nodes, outstanding times, failures, and last the failures of tasks that have no due
+        // time left.
         var news = state.Incidents
             .Where(incident => received is null ? incident.Closed == 0 : incident.LastNews() > received)
             .OrderBy(static incident =>
@@ -138,7 +151,10 @@ internal sealed class AlertMessage
     /// <summary>Whether the address has received this open incident before.</summary>
     public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _received;
 
-    /// <summary>Whether the incident has ended and this has to be reported.</summary>
+    /// <summary>
+    /// Whether the incident has ended and this has to be reported. An end that sends no message has the same number as
+    /// the beginning.
+    /// </summary>
     public static bool IsOver(Incident incident) => incident.Closed > incident.Opened;
 
     /// <summary>
@@ -160,7 +176,9 @@ internal sealed class AlertMessage
         ];
     }
 
-    /// <summary>Ends a list of so many lines. Null if it is complete.</summary>
+    /// <summary>
+    /// The text that counts the incidents which the first lines leave out. Null if they leave out none.
+    /// </summary>
     public string? RestAfter(int listed) =>
         Count - Lines.Take(listed).Sum(static line => line.Incidents) is > 0 and var rest
         ? Say(listed == 0 ? AlertMessages.NotShown(rest) : AlertMessages.More(rest))
@@ -177,22 +195,23 @@ internal sealed class AlertMessage
     private string SummaryOf(IReadOnlyList<Incident> incidents, long received)
     {
         var tasks = incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing).ToArray();
-        var opened = tasks.Where(incident => incident.Opened > received)
+        var newByIsRetrying = tasks.Where(incident => incident.Opened > received)
             .ToLookup(incident => DetailsOf(incident)!.Own.Cause == RunCauses.Retrying);
-        var recovered = tasks.Where(IsOver).ToLookup(static incident => incident.Dismissed);
-        var owing = incidents.Where(static incident => incident.Kind == IncidentKind.RunsOutstanding).ToLookup(IsOver);
-        var paid = owing[true].ToLookup(incident => DetailsOf(incident)!.HasCaughtUp);
+        var endedByIsDismissed = tasks.Where(IsOver).ToLookup(static incident => incident.Dismissed);
+        var owingByIsOver = incidents.Where(static incident => incident.Kind == IncidentKind.RunsOutstanding)
+            .ToLookup(IsOver);
+        var paidByHasCaughtUp = owingByIsOver[true].ToLookup(incident => DetailsOf(incident)!.HasCaughtUp);
         var others = incidents.Where(static incident => !incident.IsOfTask()).ToArray();
         (TaskNews News, Incident[] Tasks)[] ofTasks =
         [
-            (TaskNews.Outstanding, [.. owing[false]]),
-            (TaskNews.Failed, [.. opened[false]]),
-            (TaskNews.Retrying, [.. opened[true]]),
+            (TaskNews.Outstanding, [.. owingByIsOver[false]]),
+            (TaskNews.Failed, [.. newByIsRetrying[false]]),
+            (TaskNews.Retrying, [.. newByIsRetrying[true]]),
             (TaskNews.StillFailing, [.. tasks.Where(IsReminder)]),
-            (TaskNews.Recovered, [.. recovered[false]]),
-            (TaskNews.Dismissed, [.. recovered[true]]),
-            (TaskNews.CaughtUp, [.. paid[true]]),
-            (TaskNews.NothingOutstanding, [.. paid[false]]),
+            (TaskNews.Recovered, [.. endedByIsDismissed[false]]),
+            (TaskNews.Dismissed, [.. endedByIsDismissed[true]]),
+            (TaskNews.CaughtUp, [.. paidByHasCaughtUp[true]]),
+            (TaskNews.NothingOutstanding, [.. paidByHasCaughtUp[false]]),
         ];
         return Say(AlertMessages.Summary(
             from some in ofTasks
@@ -203,8 +222,11 @@ internal sealed class AlertMessage
                 .Concat(others.Length > MaxNamedOthers ? [AlertMessages.More(others.Length - MaxNamedOthers)] : [])));
     }
 
-    /// <summary>The same for all open incidents that one run causes, and for the same news of one family.</summary>
-    private object CauseOf(Incident incident, int index) => (object?)_families.GetValueOrDefault(incident)
+    /// <summary>
+    /// Incidents with equal keys share a line. The key is the news of the incident's family, or else the run that
+    /// causes an open incident. Any other incident has its index as the key, and so a line of its own.
+    /// </summary>
+    private object LineKeyOf(Incident incident, int index) => (object?)_families.GetValueOrDefault(incident)
         ?? (!IsOver(incident) && DetailsOf(incident)?.Run is { } run
             ? $"{run.TaskId} {run.Name} {run.ScheduledTime.UnixMs}"
             : $"{index}");
@@ -227,7 +249,8 @@ internal sealed class AlertMessage
 
     private AlertLine LineOf(Incident[] same)
     {
-        // The incident of the run's own task has its title and its link.
+        // These incidents have one cause, as when a failed run holds back other tasks. Prefer the incident of the task
+        // that this run belongs to (false sorts first), because it has the right title and link.
         var first = same.MinBy(one => DetailsOf(one) is { } task && task.Run?.TaskId != task.Own.TaskId)!;
         var waiting = same.Select(DetailsOf).Where(static task => task?.Blocker is { Waiting: > 0 });
         string[] waiters = [.. waiting.Select(static task => task!.Own.Name ?? task.Own.TaskId!).Distinct()];

@@ -34,7 +34,10 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
         }
     }
 
-    /// <summary>Tries again at once, because a heartbeat each second could meet every turn.</summary>
+    /// <summary>
+    /// Proposes the command, and again at once if a task has changed since it was read. Waiting for the next turn is
+    /// not enough: a worker that reports each second could change its task at the same moment of every turn.
+    /// </summary>
     private async Task<bool> TryWatchAsync(TaskId[] ids)
     {
         const int MaxTries = 3;
@@ -56,13 +59,15 @@ internal sealed class DebtWatch(ITaskReader tasks, IReplica replica, OwnerSessio
     {
         var watch = new WatchTask { TaskId = task.Id.Value, Revision = task.Revision };
 
-        // After a change of its calendar, the claim that plans the task again names its times.
+        // There are times to name only if the next due time has passed without a claim, as in a pause. After a change
+        // of its calendar, they are left to the claim that plans the task again.
         if (task.NextDueMs == 0 || task.NextDueMs > nowMs || tasks.Calendars.IsOutdated(task))
             return watch;
         var due = _schedules.FindDueTimes(task, tasks.Calendars);
         watch.Owed = DebtPlanner.Name(task, due, nowMs);
 
-        // Without the time zone, this node knows only the next due time, and checks again later.
+        // The first time that is not named yet, or LastDueMs if the schedule has no more. A node that lacks the time
+        // zone knows only the next due time. It says 0, so that the task is checked again later.
         watch.NextOwedMs = due is null ? 0 : due.NextAfter(nowMs) is not 0 and var nextMs ? nextMs : UnixTime.LastDueMs;
         return watch;
     }

@@ -22,6 +22,7 @@ internal sealed class DeferredMails(Func<Notice, CancellationToken, Task<Callbac
     /// <summary>Sends at most one mail. It drops a mail whose address is no longer listed.</summary>
     public async Task TurnAsync(IEnumerable<Uri> listed, CancellationToken stopping)
     {
+        // Take the oldest mail when its pause is over, and send it. If that fails, it waits again.
         if (_waiting.TryPeek(out var next) && time.GetElapsedTime(next.Since) >= Pause && _waiting.TryDequeue(out next)
             && listed.Contains(next.Notice.Url) && !(await SendAsync(next.Notice, next.Retries + 1, stopping)).IsOk)
             Keep(next.Notice, next.Retries + 1);

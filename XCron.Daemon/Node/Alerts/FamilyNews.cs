@@ -9,7 +9,10 @@ namespace XCron.Daemon.Node.Alerts;
 /// <summary>The same for all incidents of one family that have one cause, or that have ended in the same way.</summary>
 internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
 {
-    /// <summary>Has the incidents that are the failure of a one-time task that can have siblings.</summary>
+    /// <summary>
+    /// The news of each incident that is the failure of a one-time task in a family. A task whose name has no id is a
+    /// family by itself, and is left out.
+    /// </summary>
     public static Dictionary<Incident, FamilyNews> Of(IEnumerable<Incident> incidents, ITaskReader? tasks)
     {
         var families = new FamilyGroups<Members>(Grouping.Merged, 2 * IncidentTable.MaxTasks);
@@ -31,7 +34,7 @@ internal sealed record FamilyNews(FamilyName Name, bool IsOver, string Cause)
 
     private static FamilyNews Of(Incident incident, FamilyName family)
     {
-        // An error often names the order.
+        // Digits are left out, so that "order 17 not found" and "order 18 not found" are one cause.
         var error = string.Concat(incident.Detail.Where(static sign => !char.IsAsciiDigit(sign)));
         return AlertMessage.IsOver(incident)
             ? new(family, IsOver: true, $"{incident.Dismissed}")
@@ -57,9 +60,13 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
 
     private static readonly TimeSpan Longest = TimeSpan.FromHours(1);
 
-    /// <summary>Waiting incidents keep their entries in the table, and a failed settlement must find one.</summary>
+    /// <summary>
+    /// A message with so many incidents is not delayed. Until they are sent, incidents keep their places in the limited
+    /// table, and another task that fails must still find a place.
+    /// </summary>
     private const int MaxWaiting = IncidentTable.MaxTasks / 2;
 
+    // For each news: when it was last sent, how long it now pauses, and how many incidents were sent in all.
     private readonly Dictionary<FamilyNews, (long SentAt, TimeSpan Pause, long Count)> _sent = [];
     private long? _gathersSince;
 
@@ -76,6 +83,10 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
         return _gathersSince is { } since && time.GetElapsedTime(since) < Notifier.Together;
     }
 
+    /// <summary>
+    /// Whether the message has only news of families that are in their pause, and no count of failures has become much
+    /// worse.
+    /// </summary>
     public bool Delays(AlertMessage message) => message.Count < MaxWaiting && NewsOf(message).All(same =>
         same.Key is { } news && _sent.TryGetValue(news, out var last) && time.GetElapsedTime(last.SentAt) < last.Pause
         && (news.IsOver || !Findings.IsMuchWorse(last.Count + same.Count(), last.Count)));
@@ -99,6 +110,7 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
         var receivedBefore = 0L;
         foreach (var sent in state.Messages.Where(one => one.Address == address && one.Error == ""))
         {
+            // The message had the incidents that began after the previous message, up to its own last event.
             var reported = state.Incidents
                 .Where(one => one.Closed == 0 && one.Opened > receivedBefore && one.Opened <= sent.Told);
 
@@ -114,7 +126,10 @@ internal sealed class FamilyPauses(ITaskReader tasks, TimeProvider time)
         }
     }
 
-    /// <summary>Whether a family is merged can change from one message to the next.</summary>
+    /// <summary>
+    /// Groups incidents by their news; the key is null for those without a family. IsPattern is cleared, because a
+    /// family can be merged in one message and not in the next, and must keep its pause.
+    /// </summary>
     private static IEnumerable<IGrouping<FamilyNews?, Incident>> NewsOf(
         IEnumerable<Incident> incidents, Dictionary<Incident, FamilyNews> families) =>
         incidents.GroupBy(incident => families.GetValueOrDefault(incident) is { } news

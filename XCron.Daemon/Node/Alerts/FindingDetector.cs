@@ -43,6 +43,8 @@ internal sealed class FindingDetector(
             return [];
 
         Incident[] findings = [.. open.Values.Where(static incident => incident.Kind == IncidentKind.Finding)];
+
+        // The name of such an incident is its share. It is empty for the incidents that are for everybody.
         var byShare = findings.ToLookup(static incident => incident.Name);
         _subjects.KeepOnly(findings);
         _lowestCounts = findings.ToDictionary(
@@ -69,7 +71,10 @@ internal sealed class FindingDetector(
             MustLast = found.IsOfUndoneRuns() ? TimeSpan.Zero : MustLast,
         };
 
-    /// <summary>A member with 0.7 would end the incidents of other kinds.</summary>
+    /// <summary>
+    /// The kinds that 0.7 alerts on. While a member has that version, no others become incidents, because it would not
+    /// find their problems and would end them.
+    /// </summary>
     private static bool AlertsIn07(Finding found) => found.Kind is FindingKinds.DataLost or FindingKinds.WritesRefused
         or FindingKinds.WritesFailing or FindingKinds.NodeCloned or FindingKinds.CertificateExpiring
         or FindingKinds.RestoreUnfinished or FindingKinds.AheadOfClock or FindingKinds.BackfillStopped
@@ -94,21 +99,26 @@ internal sealed class FindingDetector(
 
     private IEnumerable<Reading> Read(Audience audience, IEnumerable<Incident> open)
     {
-        var reported = open.ToDictionary(static incident => incident.Subject);
-        var openFindings = reported.Values.OrderBy(static one => one.Opened)
+        var unmatched = open.ToDictionary(static incident => incident.Subject);
+        var openFindings = unmatched.Values.OrderBy(static one => one.Opened)
             .Select(static one => (one, one.ToFinding())).ToList();
         var current = Array.FindAll(
             _problems.Find(audience), found => tasks.Version.Has(Rule.AllProblemsAlert) || AlertsIn07(found));
+
+        // Each current problem begins an incident or keeps its open one. If it is news again, it replaces that one.
         foreach (var same in current.GroupBy(found => _subjects.Of(found, current, openFindings, audience.Share)))
         {
             var found = same.First();
             var reading = ReadingOf(found, audience.Share) with { Subject = same.Key };
-            var isOpen = reported.Remove(reading.Subject, out var incident);
+            var isOpen = unmatched.Remove(reading.Subject, out var incident);
             yield return reading with { Replaces = isOpen && reading.Begins && IsNews(incident!, found) };
         }
 
+        // The problems of the remaining incidents are gone. The end sends no message if the problem has only expired,
+        // or is now part of a merged one. An outage is no current problem at all, because it is reported after its end.
+        // Its incident stays for a day, and then ends without a message too.
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
-        foreach (var incident in reported.Values)
+        foreach (var incident in unmatched.Values)
         {
             var gone = incident.ToFinding();
             if (gone.EndsAfterADay() || Array.Exists(current, found => FindingSubjects.Includes(found, gone)))
@@ -120,7 +130,11 @@ internal sealed class FindingDetector(
         }
     }
 
-    /// <summary>One order that fails for days keeps its incident open. A second outage still needs an alert.</summary>
+    /// <summary>
+    /// Whether the problem of an open incident needs another alert. For example, an outage makes 500 runs retry. All
+    /// but one recover, and that one keeps the incident open for days. A second outage with 500 runs must alert again,
+    /// so the count is compared with the lowest since the last alert, not with the reported one.
+    /// </summary>
     private bool IsNews(Incident incident, Finding found)
     {
         var reported = incident.ToFinding();

@@ -5,8 +5,9 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// Finds the incident of each problem. The name of an outage changes while families are merged and fall apart again,
-/// from order/abc/cancel over order/*/cancel to order/xyz/cancel. Its incident stays the same. Not thread-safe.
+/// Finds the incident of each problem, although the problem's name can change. For example, order/abc/cancel fails.
+/// Then more orders fail, and the problem is merged into order/*/cancel. At last only order/xyz/cancel still fails. All
+/// three have the same incident. Not thread-safe.
 /// </summary>
 internal sealed class FindingSubjects
 {
@@ -31,13 +32,13 @@ internal sealed class FindingSubjects
     {
         var own = StoredFindings.SubjectOf(found, share);
         Incident? incident = open.Find(one => one.Incident.Subject == own).Incident
-            ?? open.Find(one => Includes(found, one.Reported) || IsLeftOf(one.Incident, one.Reported)).Incident;
+            ?? open.Find(one => Includes(found, one.Reported) || IsRemainderOf(one.Incident, one.Reported)).Incident;
         if (incident is not null && found.Match is { } pattern)
             _patterns[incident.Opened] = pattern;
         return incident?.Subject ?? own;
 
         // Whether the problem is what remains after the merged problem of the incident has fallen apart.
-        bool IsLeftOf(Incident former, Finding reported)
+        bool IsRemainderOf(Incident former, Finding reported)
         {
             if (found.Kind != reported.Kind)
                 return false;
@@ -46,7 +47,8 @@ internal sealed class FindingSubjects
             if (!Covers(merged, found.Name))
                 return false;
 
-            // While the merged problem still exists, a family beside it calls another endpoint.
+            // If the merged problem still exists, this one is not its remainder. It only has a name that fits the
+            // pattern, and calls another endpoint.
             return !Array.Exists(current, other => other.Kind == found.Kind && other.Match == merged);
         }
     }

@@ -44,7 +44,8 @@ internal sealed class Heartbeat(
 
         if (_url.Length == 0 || Notifier.SenderOf(AlertTurns.Heartbeat, tasks) != self)
         {
-            // If all nodes fail, the turn comes back at once. So a node that has failed keeps its wait.
+            // A node that gets the turn sends at once, unless its own last request has failed. A failure passes the
+            // turn on, so if all nodes fail, they would otherwise send in a circle without a wait.
             if (!_isFailing)
                 _last = null;
             return;
@@ -72,6 +73,8 @@ internal sealed class Heartbeat(
         if (!answer.IsOk && !_isFailing)
             logger.HeartbeatFailed(error);
         _isFailing = !answer.IsOk;
+
+        // Only a failure, which passes the turn on, and the first success after it are written to the log.
         if (tasks.Version.Has(Rule.AlertsTakeTurns)
             && (_isFailing || AlertTurns.LastFailure(AlertTurns.Heartbeat, tasks.Alerts) is not null))
         {

@@ -1,16 +1,16 @@
 namespace XCron.Daemon.Node.Alerts;
 
 /// <summary>
-/// An upper bound of the time for which a run of this node has been free to go. A run is overdue from its scheduled
-/// time, also if it was paused, and nothing stores when a pause ended. But a wait grows only as fast as the clock. So a
-/// run that is suddenly an hour overdue has waited no longer than the runs that were there before it.
+/// An upper bound of how long any run of this node has waited while nothing held it back. For example, a task that was
+/// paused for an hour is resumed. Its run is an hour overdue at once, and nothing stores when the pause ended. But a
+/// second ago no run was overdue, so this one has waited for a second at most.
 /// </summary>
 internal sealed class LongestWait
 {
     /// <summary>A node needs some seconds to read the tasks of new shards.</summary>
     private const long TakeoverMs = 10_000;
 
-    // No run has been free to go since before this time.
+    // The wait of every run began at this time or later.
     private long _sinceMs;
     private long _formerDueMs;
     private long? _takeoverMs;

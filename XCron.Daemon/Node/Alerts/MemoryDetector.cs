@@ -15,8 +15,8 @@ internal sealed class MemoryDetector(ITaskReader tasks, OwnerSession self, Func<
     private const int EndsBelowPercent = 75;
 
     /// <summary>
-    /// Tasks that are done make room by themselves from 90 % on, so a busy cluster can stay there for ever. They are
-    /// left out of the use, but only up to this much of the limit.
+    /// Completed and expired tasks are removed early from 90 % on, so a busy cluster can stay at that level without any
+    /// harm. Their memory does not count as used, up to this percentage of the limit.
     /// </summary>
     private const int MaxDonePercent = 16;
 

@@ -69,11 +69,13 @@ internal sealed class NodeDetector(
             yield break;
         }
 
-        // The owner cannot know how often it was silent itself, so the other nodes report on it.
+        // The owner of the shard reports on all members. It cannot know how often it was silent itself, so the other
+        // nodes report on that one member.
         var owner = tasks.Ownership.Of(Notifier.Shard);
         foreach (var reading in ReadMembers(members))
         {
-            // The earlier alert may have advised to remove the node.
+            // A member that turns out to hold lost changes needs a new alert, because the earlier one may have advised
+            // to remove it.
             var isOutdated = reading.Detail == Findings.HoldsLostChanges && tasks.Version.Has(Rule.FindingsAsIncidents)
                 && open.GetValueOrDefault((reading.Kind, reading.Subject))?.Detail != reading.Detail;
             if ((owner == self || owner.Node.Value == reading.Subject) && figures.IsUpToDate)
@@ -143,12 +145,18 @@ internal sealed class NodeDetector(
         var overdueMs = figures.OldestOverdueMs;
         var atStartMs = figures.TakeLateAtStartMs();
         var waitMs = _longestWait.Measure(overdueMs, nowMs);
+
+        // The incident shows, and ends by, how overdue runs are. It begins by how long they have really waited, so that
+        // the overdue run of a task that was just resumed sends no alert.
         var late = TimeSpan.FromMilliseconds(Math.Max(overdueMs, atStartMs));
         var begins = TimeSpan.FromMilliseconds(Math.Max(waitMs, atStartMs)) > options.LateAfter;
         return Of(own, IncidentKind.RunsLate, begins, ends: late <= options.LateAfter / OnTimeShare, LateDetail(late));
     }
 
-    /// <summary>Every node measures the silence, so that it does not start again when another gets the turn.</summary>
+    /// <summary>
+    /// Every node measures the silence of all members, also while it does not report it. So the measurement does not
+    /// start again when this node becomes the owner of the shard.
+    /// </summary>
     private Reading[] ReadMembers(IReadOnlyList<MemberHealth> members)
     {
         var now = time.GetElapsedTime(_origin);
@@ -163,8 +171,10 @@ internal sealed class NodeDetector(
         var silence = _silences[member.Id];
         if (member.IsUp)
         {
-            // A node that keeps dropping out is back only after a whole minute without silence.
             silence.NoteHeard();
+
+            // A node that keeps dropping out is back only after a whole minute without silence. This node cannot hear
+            // its own silence, so it must have followed the log for that minute.
             var isBack = member.Id == self.Node
                 ? now - watchedSince >= Silence.Window
                 : !silence.IsRepeated || silence.InWindow(now) == TimeSpan.Zero;
@@ -181,10 +191,14 @@ internal sealed class NodeDetector(
         if (member.HoldsLostChanges)
             return Of(member, IncidentKind.MemberGone, begins: true, ends: false, Findings.HoldsLostChanges);
 
-        // The log shows the silence from before this process started.
+        // The member is gone after GoneAfter of silence within the last minute. This process may have started later, so
+        // an old last renewal in the log counts too, once it has watched the silence for MinWatched.
         silence.NoteSilent(now - member.SilentFor, watchedSince, now);
         var isGone = silence.InWindow(now) >= GoneAfter
             || (silence.LastPiece >= MinWatched && time.GetUtcNow() - member.LastRenewal >= GoneAfter);
+
+        // An empty detail means that it is down. It is not if some node reaches it, or if it only keeps dropping out
+        // for a short time.
         var isDown = !member.IsReached && (!silence.IsRepeated || silence.LastPiece >= GoneAfter);
         return Of(member, IncidentKind.MemberGone, isGone, ends: false, isDown ? "" : Findings.NotDown);
     }

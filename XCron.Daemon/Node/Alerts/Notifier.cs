@@ -33,8 +33,8 @@ internal sealed class Notifier(
     public static readonly TimeSpan Together = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The state may forget an incident that any address has received. So an address skips the events that are not
-    /// for it only after their own addresses have had time to receive them.
+    /// How long an address waits before it records the events that are not for it as received. The state may forget an
+    /// incident that any address has received, so the addresses that it is for must have time to get it.
     /// </summary>
     public static readonly TimeSpan SkipsAfter = TimeSpan.FromMinutes(2);
 
@@ -98,7 +98,8 @@ internal sealed class Notifier(
         {
             _newsSince = null;
 
-            // A failure ends too if its message is no longer needed.
+            // There is nothing to send. A record without a message makes a new address known to the state. It also
+            // clears the last failure of the address, whose message is no longer needed.
             if (received is null || AlertTurns.LastFailure(to.Hash, state) is not null)
                 await RecordAsync(RecordOf(received ?? state.News));
             else if (received < state.News)
@@ -267,7 +268,8 @@ internal sealed class Notifier(
         var isFirstFailure = _wait == TimeSpan.Zero;
         var nodesTakeTurns = record.NodeId != 0;
 
-        // After a first failure without a response, the next node tries at once. Otherwise, rate limits count.
+        // A first failure without a response may be due to this node's network, so the next node tries at once. After
+        // any other failure all nodes wait, to stay within the rate limit of the address.
         var nextNodeTriesAtOnce = isFirstFailure && answer.HttpStatus == 0;
         if (nodesTakeTurns && !nextNodeTriesAtOnce)
             record.WaitMs = (long)Math.Max(asked.TotalMilliseconds, Together.TotalMilliseconds);
@@ -281,7 +283,8 @@ internal sealed class Notifier(
 
     /// <summary>
     /// The time since the oldest event or the last message, whichever is later. This includes the time in which other
-    /// nodes had the turn, so restarts do not postpone a message. The node's own timer is for clocks that are behind.
+    /// nodes had the turn, so restarts do not postpone a message. It is too short if this node's clock is behind, so
+    /// <see cref="MustWait"/> has a timer of its own too.
     /// </summary>
     private TimeSpan WaitedByLog(AlertState state, AlertMessage message, long received)
     {

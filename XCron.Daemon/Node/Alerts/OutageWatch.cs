@@ -33,9 +33,10 @@ internal sealed class OutageWatch(
     /// <summary>Long enough for one node's report to reach the others.</summary>
     private const int TurnsBetweenReports = 5;
 
-    // Only for the applier: the last sign of life in the log, the entry before it, and whether it was a stop.
+    // Only for the applier: the time of the last sign of life in the log, the index that was applied just before that
+    // renewal, and whether its node was stopping.
     private long _aliveMs;
-    private long _beforeAlive = -1;
+    private long _indexBeforeAlive = -1;
     private bool _hasStopped;
 
     // Only for the applier: the tasks when the log went on after a gap, until a sign of life ends that gap.
@@ -65,9 +66,10 @@ internal sealed class OutageWatch(
         if (followsGap && IsRecent(atMs, minMs) && !session.LastRenewal.Draining && tasks.Counters.Tasks > 0)
             _afterGap ??= tasks.Freeze();
 
-        // Renewals are also proposed while nothing is committed, and enter the state afterwards. So a renewal is a sign
-        // of life only if its node had applied the previous one.
-        if (session.LastRenewal.Applied <= _beforeAlive)
+        // A renewal does not prove that the cluster worked at its time. One that was proposed at 03:00, in the middle
+        // of an outage, can be committed at 06:00. So it is a sign of life only if its node had already applied the
+        // previous sign of life.
+        if (session.LastRenewal.Applied <= _indexBeforeAlive)
             return;
 
         if (_afterGap is { } frozen)
@@ -79,11 +81,14 @@ internal sealed class OutageWatch(
         }
 
         NoteAlive(atMs);
-        _beforeAlive = tasks.Applied.Value;
+        _indexBeforeAlive = tasks.Applied.Value;
         _hasStopped = session.LastRenewal.Draining;
     }
 
-    /// <summary>Only for a single node, which does not renew. A result can be committed late too.</summary>
+    /// <summary>
+    /// A single node does not renew, so the end of a run is its sign of life. In a cluster it is none, because a result
+    /// can be committed long after its time.
+    /// </summary>
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
         if (tasks.Ownership.Live.Length <= 1)
@@ -94,7 +99,7 @@ internal sealed class OutageWatch(
     {
         _afterGap?.Dispose();
         _aliveMs = 0;
-        _beforeAlive = -1;
+        _indexBeforeAlive = -1;
         _hasStopped = false;
         _afterGap = null;
         foreach (var live in tasks.Ownership.Live)
@@ -121,7 +126,10 @@ internal sealed class OutageWatch(
     /// <summary>False for an old renewal that this node applies while it catches up.</summary>
     private bool IsRecent(long atMs, long withinMs) => Math.Abs(NowMs - atMs) < withinMs;
 
-    /// <summary>Each node has measured slightly different times, so they report one after another.</summary>
+    /// <summary>
+    /// Notes an outage while writes fail on most nodes, and reports it when they work again. Each node has measured
+    /// slightly different times. So they wait in the order of their ids, and later ones find the report of the first.
+    /// </summary>
     private void WatchWrites()
     {
         if (cluster.FindWritesFailingOnMost() is var (firstMs, lastMs) && lastMs - firstMs >= MinGapMs)

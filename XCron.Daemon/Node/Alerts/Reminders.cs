@@ -30,7 +30,7 @@ internal sealed class Reminders(
         var state = tasks.Alerts;
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
 
-        // What no address has received yet is still news.
+        // An incident needs no reminder while its latest event has not reached any address.
         var received = state.Addresses.Select(static address => address.Told).DefaultIfEmpty().Max();
         Incident[] known =
             [.. state.Incidents.Where(incident => incident.Closed == 0 && incident.LastNews() <= received)];

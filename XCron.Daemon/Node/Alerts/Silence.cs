@@ -23,6 +23,7 @@ internal sealed class Silence
     /// <param name="now">The time of this check.</param>
     public void NoteSilent(TimeSpan since, TimeSpan watchedSince, TimeSpan now)
     {
+        // The last piece grows if the silence goes on and this node has watched all of it. Otherwise a new one begins.
         if (_isSilent && _pieces[^1].To >= watchedSince)
         {
             _pieces[^1] = (_pieces[^1].From, now);

@@ -40,6 +40,9 @@ internal sealed class TaskAlert
         _account = tasks.AccountOf(task);
         _zone = reports.ZoneOf(task);
         Blocker = Backlog.Of(task, tasks, nowMs) is { } backlog ? reports.Of(backlog, task) : null;
+
+        // An open failure is about the run in the incident. If that is settled by now, it is about the next run that
+        // needs a repair.
         var failed = IsOver || IsOutstanding ? null
             : _account.OfRun(incident.RunSequence) is { IsUnsettled: true } time ? time
             : _account.NextRepair;
@@ -116,6 +119,7 @@ internal sealed class TaskAlert
             return new(AlertMessages.Of(TaskNews.Dismissed, [Label]), dismissed);
         }
 
+        // The task has failed and recovered between two messages, so this one tells both.
         if (isNew && RunMessages.Of(Own, label: Label) is var failure)
             return failure with { Body = Wording.Sentences(failure.Body, AlertMessages.SucceedsAgain, rest) };
 
@@ -123,7 +127,10 @@ internal sealed class TaskAlert
         return new(AlertMessages.Of(TaskNews.Recovered, [Label]), Wording.Sentences(failed, rest));
     }
 
-    /// <summary>An extra run has no debt, and still needs its success.</summary>
+    /// <summary>
+    /// Whether a time is outstanding, or its run has ended without paying its debt. A failed run that is marked as
+    /// extra counts too: it has no debt that would show the failure.
+    /// </summary>
     private static bool IsLeftUndone(TimeAccount time) =>
         time.Debt is { State: DebtState.Outstanding } or { Status: not null }
         || (time.Standing == Standing.Failed && time.Latest?.Marks.HasFlag(RunMarks.Extra) == true);

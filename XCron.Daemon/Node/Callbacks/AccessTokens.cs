@@ -26,9 +26,13 @@ internal sealed class AccessTokens(OAuthClient client)
     private readonly Lock _gate = new();
     private readonly TokenRequest _request = new(client);
     private readonly TokenRefusals _refusals = new();
+
+    // The latest reply with a token, and when it was requested. The age of the token counts from then.
     private TokenReply? _granted;
     private long _askedAt;
-    private TokenReply? _last;
+
+    // The latest reply, which can be a failure, and when it came.
+    private TokenReply? _lastReply;
     private long _repliedAt;
     private Task<TokenReply>? _fetch;
 
@@ -43,9 +47,13 @@ internal sealed class AccessTokens(OAuthClient client)
         {
             var age = time.GetElapsedTime(_askedAt);
             var usable = UsableFor(url, age);
-            var pause = _last is null ? TimeSpan.Zero : PauseAfter(_last) - time.GetElapsedTime(_repliedAt);
-            if (usable is null && _last is { Token: null } && pause > TimeSpan.Zero)
-                return _last with { RetryAfter = _last.RetryAfter > Pause ? pause : TimeSpan.Zero };
+            var pause = _lastReply is null ? TimeSpan.Zero : PauseAfter(_lastReply) - time.GetElapsedTime(_repliedAt);
+
+            // No token, and the last request has failed a moment ago: return that failure again.
+            if (usable is null && _lastReply is { Token: null } && pause > TimeSpan.Zero)
+                return _lastReply with { RetryAfter = _lastReply.RetryAfter > Pause ? pause : TimeSpan.Zero };
+
+            // Ask for a token if there is none, or if this one is ageing or was refused and the pause is over.
             if (usable is null
                 || (pause <= TimeSpan.Zero && (age >= usable.Life * RenewedAfter || _refusals.WantsNewToken(url, age))))
                 _fetch ??= Task.Run(() => FetchAsync(send, pause, time), CancellationToken.None);
@@ -77,14 +85,16 @@ internal sealed class AccessTokens(OAuthClient client)
         if (_granted is not { Life: var life } || age >= life - (life / 10 < MaxMargin ? life / 10 : MaxMargin))
             return null;
 
-        // While the server fails, a doubtful token is better than none. After a 401, the server's error says more.
-        var isLastResort = _last is { Token: null } && _refusals.LastStatusOf(url) != HttpStatusCode.Unauthorized;
+        // While the token server fails, a token that should be replaced is better than none. But if this URL has
+        // responded with 401, the attempt fails with the token server's error, which says more.
+        var isLastResort = _lastReply is { Token: null } && _refusals.LastStatusOf(url) != HttpStatusCode.Unauthorized;
         return isLastResort || !_refusals.WantsNewToken(url, age) ? _granted : null;
     }
 
     private async Task<TokenReply> FetchAsync(TokenRequest.Send send, TimeSpan pause, TimeProvider time)
     {
-        // This request has inherited the last check of an attempt, but is not its callback.
+        // This task has inherited the AsyncLocal with the last check of the attempt that started it. The token is for
+        // all attempts, so its request must go out even if that attempt may no longer be sent.
         CallbackStream.CheckBeforeFirstByte(static () => true);
         if (pause > TimeSpan.Zero)
             await Task.Delay(pause, time);
@@ -92,7 +102,7 @@ internal sealed class AccessTokens(OAuthClient client)
         var reply = await _request.SendAsync(send, time);
         lock (_gate)
         {
-            _last = reply;
+            _lastReply = reply;
             _repliedAt = time.GetTimestamp();
             _fetch = null;
             if (reply.Token is not null)

@@ -31,7 +31,10 @@ internal sealed class AttemptRoute(Func<bool> maySend)
     }
 }
 
-/// <summary>The connector gets the request, but may run in the execution context of another one.</summary>
+/// <summary>
+/// The request of an attempt. It carries its route, because the connector may run in the execution context of another
+/// request, where <see cref="AttemptRoute.Current"/> would be the wrong one.
+/// </summary>
 internal sealed class AttemptRequest(HttpMethod method, Uri url) : HttpRequestMessage(method, url)
 {
     public AttemptRoute? Route { get; } = AttemptRoute.Current;
@@ -45,7 +48,10 @@ internal sealed class AttemptRequest(HttpMethod method, Uri url) : HttpRequestMe
 
 /// <summary>Where a retry should go. It follows from the stored run, so it is the same on every node.</summary>
 /// <param name="Last">The address of the last failed attempt.</param>
-/// <param name="IsKept">Whether the instance at that address may have the run.</param>
+/// <param name="IsKept">
+/// Whether the retry should go to that address again, because the instance there may be working on the run.
+/// Otherwise, the other addresses come first.
+/// </param>
 /// <param name="Patience">How long the wanted addresses can be silent before an unwanted one is tried too.</param>
 internal sealed record AddressPreference(IPAddress Last, bool IsKept, TimeSpan Patience) : IAddressOrder
 {
@@ -61,7 +67,8 @@ internal sealed record AddressPreference(IPAddress Last, bool IsKept, TimeSpan P
             // The instance behind the gateway is gone, whatever it has done.
             HttpStatusCode.BadGateway => false,
 
-            // This is how services say that they are still working on the same idempotency key.
+            // This is how services say that they are still working on the same idempotency key. Stay if an earlier
+            // attempt may have begun that work at this address, or at an unknown one.
             HttpStatusCode.Conflict or HttpStatusCode.Locked => run.DecidingAttempt is { Work: >= Work.Unknown } earlier
                 && (earlier.Address.Length == 0 || earlier.Address == last.Address),
             _ => last.Work >= Work.Unknown,

@@ -121,8 +121,9 @@ internal sealed class CallbackConnector(
     }
 
     /// <summary>
-    /// Whether the request is a retry to a host that may have several addresses. This includes one without a
-    /// preference: an attempt learns no address while it waits for a handshake that another attempt has begun.
+    /// Whether the request is a retry to a host that may have several addresses. It then gets a connection of its own,
+    /// because one from the pool may lead to the address that has just failed. This includes a retry without a
+    /// preference: its last attempt may have waited for the handshake of another, and so learned no address.
     /// </summary>
     private bool HasChoice(HttpRequestMessage request) =>
         request is AttemptRequest { IsRetry: true, RequestUri: { } url } retry
@@ -343,6 +344,8 @@ internal sealed class CallbackConnector(
         private async ValueTask<int> ReadInTurnAsync(Memory<byte> buffer, CancellationToken cancellationToken)
         {
             var reading = base.ReadAsync(buffer, cancellationToken);
+
+            // A read that had to wait goes on in the thread pool, so the handshake must queue for a turn again.
             var keepsTurn = reading.IsCompleted;
             var read = await reading;
             if (!keepsTurn)

@@ -32,8 +32,11 @@ internal sealed class CallbackRules(IReadOnlyList<IPNetwork> allowed, IReadOnlyL
 
     public bool Allows(IPAddress address)
     {
+        // An address that leads to another one needs that one to be allowed, and must not be denied itself.
         if (Reached(address) is { } reached)
             return Allows(reached) && SmallestBits(denied, address) < 0;
+
+        // More bits mean a smaller network, which wins. -1 means that no network of the list has the address.
         var allowedBits = SmallestBits(allowed, address);
         if (SmallestBits(denied, address) is var deniedBits and >= 0 && deniedBits >= allowedBits)
             return false;
@@ -48,7 +51,7 @@ internal sealed class CallbackRules(IReadOnlyList<IPNetwork> allowed, IReadOnlyL
         ? $"{address} is not allowed by [callback] allow and deny"
         : null;
 
-    /// <summary>The IPv4 address that is reached through this one, or null.</summary>
+    /// <summary>The other address to which a connection to this one really goes, or null.</summary>
     private static IPAddress? Reached(IPAddress address)
     {
         // A connection to the unspecified address reaches this machine.

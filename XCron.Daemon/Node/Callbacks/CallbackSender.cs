@@ -115,7 +115,7 @@ internal sealed class CallbackSender(
             var token = account?.Tokens is null || Service.HasAuthorization(definition!)
                 ? null
                 : await GetTokenAsync(account, definition!.Url, attempt.Token, stopping);
-            if (token is { Token: null })
+            if (token is { Token: null }) // the token server has given none
             {
                 var waitMs = (long)token.RetryAfter.TotalMilliseconds;
                 return new CallbackAnswer { IsOk = false, Error = token.Error, RetryAfterMs = waitMs };
@@ -133,14 +133,16 @@ internal sealed class CallbackSender(
             if (token is not null)
                 account!.Tokens!.Note(token, definition!.Url, response.StatusCode, time);
             var answer = Judge(request, response, definition);
-            var hasToken = record?.Run!.Job is { IsRevoked: false };
-            if (hasToken && response.StatusCode == HttpStatusCode.Accepted)
+
+            // A long job is accepted as soon as its 202 arrives. The rest of the response is read afterwards.
+            var hasReportToken = record?.Run!.Job is { IsRevoked: false };
+            if (hasReportToken && response.StatusCode == HttpStatusCode.Accepted)
             {
                 var leftMs = Math.Max(0, timeoutMs - (long)time.GetElapsedTime(started).TotalMilliseconds);
                 return answer with { Rest = DiscardAsync(response, leftMs, stopping) };
             }
 
-            if (hasToken && response.IsSuccessStatusCode && definition!.AsyncMustReport)
+            if (hasReportToken && response.IsSuccessStatusCode && definition!.AsyncMustReport)
                 answer = answer.Unreported() with { IsFinal = IsNoRetry(response) };
             using (response)
                 answer = await ReadAsync(answer, response, definition, keepsText, attempt.Token, stopping);

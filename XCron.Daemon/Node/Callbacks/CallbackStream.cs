@@ -14,10 +14,11 @@ namespace XCron.Daemon.Node.Callbacks;
 /// </summary>
 internal sealed class CallbackStream(Stream inner, IPAddress? address = null) : Stream
 {
-    // Set by writes and cleared by reads, because a read can be in progress while the request is sent.
-    private volatile bool _isAwaited;
+    // True from the first byte of a request to the first byte of its response. It is volatile, because a read can be in
+    // progress while the request is sent.
+    private volatile bool _awaitsResponse;
 
-    // Whether the request asked to close the connection. Written before _isAwaited is set.
+    // Whether the request asked to close the connection. Written before _awaitsResponse is set.
     private bool _isLast;
 
     // What was taken from the connection and not passed on yet.
@@ -59,11 +60,11 @@ internal sealed class CallbackStream(Stream inner, IPAddress? address = null) : 
         {
             // A read of zero bytes only checks whether there is data.
             var read = await inner.ReadAsync(buffer, cancellationToken);
-            if (!_isAwaited || buffer.IsEmpty)
+            if (!_awaitsResponse || buffer.IsEmpty)
                 return read;
             if (read == 0)
                 throw new HttpIOException(HttpRequestError.ResponseEnded, "The connection ended before the response.");
-            _isAwaited = false;
+            _awaitsResponse = false;
             if (!ResponseHead.MayNeedRepair(buffer.Span[..read], _isLast))
                 return read;
             _unread = await ResponseHead.ReadAsync(inner, buffer[..read], _isLast, cancellationToken);
@@ -82,12 +83,12 @@ internal sealed class CallbackStream(Stream inner, IPAddress? address = null) : 
 
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        if (!_isAwaited)
+        if (!_awaitsResponse)
         {
             if (!PassesLastCheck(address))
                 throw new WithheldException();
             _isLast = buffer.Span.IndexOf("\r\nConnection: close\r\n"u8) >= 0;
-            _isAwaited = true;
+            _awaitsResponse = true;
         }
 
         return inner.WriteAsync(buffer, cancellationToken);

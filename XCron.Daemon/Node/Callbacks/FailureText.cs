@@ -104,7 +104,10 @@ internal static class FailureText
         _ => exception.Message,
     };
 
-    /// <summary>A value without its name is often the order that the response is about, so most stay.</summary>
+    /// <summary>
+    /// The parts of a query to mask: each name=value as a whole. A value alone is masked only if its name suggests a
+    /// secret, because in order=12345678 it is what the response is about.
+    /// </summary>
     public static IEnumerable<string> SecretsOfQuery(string url) =>
         from pair in url.Split('?', 2) is [_, var query] ? query.Split('&') : []
         let parts = pair.Split('=', 2)

@@ -55,6 +55,8 @@ internal sealed partial class MailAccount
             To = [.. query["to"].SelectMany(static list => list.Split(',', StringSplitOptions.TrimEntries)).Distinct()],
             UsesStartTls = !query.Contains("starttls"),
         };
+
+        // The query may have only to, one from, and starttls=false. The last needs plain smtp without a user.
         var isKnown = query.All(one => one.Key == "to" || (one.Key == "from" && one.Count() == 1)
             || (one.Key == "starttls" && one.SequenceEqual(["false"]) && user.Length == 0 && scheme != SecureScheme));
         var port = parts["port"].Success ? parts["port"].Value

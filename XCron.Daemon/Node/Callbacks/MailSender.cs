@@ -107,7 +107,8 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
     {
         var from = new MailboxAddress("xcron", mail.Account.From);
 
-        // Teams get different mails about the same events, and a mailbox drops a mail whose id it knows.
+        // A mailbox drops a mail whose id it knows. Two teams can get different mails with the same alert id, so the id
+        // of the mail also has a hash of its recipients and its text.
         var hash = new ContentHash();
         hash.Append(Encoding.UTF8.GetBytes($"{string.Join(',', mail.Account.To)}\n{mail.Text}"));
         var message = new MimeMessage
@@ -139,7 +140,8 @@ internal sealed class MailSender(SenderOptions options, TimeProvider time, ILogg
         protected override SslClientAuthenticationOptions GetSslClientAuthenticationOptions(
             string host, RemoteCertificateValidationCallback remoteCertificateValidationCallback)
         {
-            // The stream already has MailKit's callback, and refuses a second one. That callback asks the property.
+            // MailKit has already given its own callback to the SslStream, which refuses a different one in the
+            // options. That callback calls ServerCertificateValidationCallback, so xcron's check goes there.
             var options = tls.OptionsFor(host, objection => Objection = objection);
             ServerCertificateValidationCallback = options.RemoteCertificateValidationCallback;
             options.RemoteCertificateValidationCallback = remoteCertificateValidationCallback;

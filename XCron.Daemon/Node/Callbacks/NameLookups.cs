@@ -102,7 +102,10 @@ internal sealed class NameLookups
         return await Begin(name, places).WaitAsync(cancellationToken);
     }
 
-    /// <summary>The target is not to blame if other names occupy all threads, so its attempt must not fail.</summary>
+    /// <summary>
+    /// Waits for a free thread. The target is not to blame if other names occupy all threads, so this is a shortage and
+    /// not a failed attempt. A known name needs neither: its caller falls back on the last addresses.
+    /// </summary>
     private async Task WaitForPlaceAsync(Channel<bool> places, CancellationToken cancellationToken)
     {
         using var patience = new CancellationTokenSource(Patience, _time);
@@ -135,7 +138,8 @@ internal sealed class NameLookups
     }
 
     /// <summary>
-    /// Starts a lookup with a free thread. Returns the thread if another caller has already started the same lookup.
+    /// Starts a lookup on a new thread, for which the caller has taken a place. If another caller has started the same
+    /// lookup meanwhile, gives the place back and returns that lookup.
     /// </summary>
     private Task<IPAddress[]> Begin(string name, Channel<bool> places)
     {

@@ -32,7 +32,7 @@ internal sealed class ShortageException(string what, Exception? cause = null) : 
         _ => failure.InnerException is { } inner ? Behind(inner) : null,
     };
 
-    /// <summary>Whether there is a free file descriptor at the moment.</summary>
+    /// <summary>The shortage if no file descriptor is free at the moment, otherwise null.</summary>
     public static ShortageException? OfNow(Exception? failure = null)
     {
         try

@@ -63,7 +63,11 @@ internal sealed partial class TokenRefusals
     private static bool IsRefusal(HttpStatusCode? status) =>
         status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden;
 
-    /// <summary>Doubles with each refused token, and starts again if that token was no longer fresh.</summary>
+    /// <summary>
+    /// How long a refused token is kept. The first one is replaced at the age <paramref name="first"/>. If the next is
+    /// refused before the age <paramref name="freshFor"/>, replacing has not helped, so the wait doubles, from
+    /// <paramref name="step"/> up to <paramref name="max"/>. A later refusal starts again with the first wait.
+    /// </summary>
     private sealed class Backoff(TimeSpan first, TimeSpan step, TimeSpan max, TimeSpan freshFor)
     {
         private TimeSpan? _wait;

@@ -33,10 +33,13 @@ internal sealed class TokenRequest(OAuthClient client)
             var reply = await AskAsync(send, secret, _isSecretInForm, limit.Token);
             if (secret is null || !reply.IsRefusal)
                 return reply;
+
+            // Try the secret in the other place, and keep to that place if it works.
             var other = await AskAsync(send, secret, !_isSecretInForm, limit.Token);
             _isSecretInForm ^= other.Token is not null;
 
-            // A reply that is not about the client has got further, and says more.
+            // If both fail, "invalid_client" may only mean that the secret was in the wrong place. Any other error,
+            // such as a wrong scope, says more.
             return other.Token is not null || reply.Error.Contains("invalid_client", StringComparison.Ordinal)
                 ? other
                 : reply;
