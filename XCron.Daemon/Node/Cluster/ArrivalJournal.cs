@@ -19,7 +19,9 @@ namespace XCron.Daemon.Node.Cluster;
 /// <param name="audit">Null without [log] audit.</param>
 internal sealed class ArrivalJournal(IRaftAccess raft, ITaskReader tasks, TimeProvider time, ILogger? audit)
 {
-    /// <summary>More than a cluster has members. Beyond that, only the logs have an arrival.</summary>
+    /// <summary>
+    /// More than a cluster has members. An arrival that finds no room is logged, but not put in the journal.
+    /// </summary>
     private const int MaxWaiting = 256;
 
     private static readonly TimeSpan RetryDelay = TimeSpan.FromSeconds(1);
@@ -42,6 +44,7 @@ internal sealed class ArrivalJournal(IRaftAccess raft, ITaskReader tasks, TimePr
             Author = new()
             {
                 TimeMs = time.GetUtcNow().ToUnixTimeMilliseconds(),
+                // The time and the call identify an entry. There is no call, so the id of the node stands in for it.
                 Call = (long)(arrival.Id.Value & uint.MaxValue),
                 By = $"node {arrival.Id}",
                 Note = RunEnding.Cut(note, ApiLimits.MaxNoteCharacters),

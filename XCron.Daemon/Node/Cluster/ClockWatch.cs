@@ -34,6 +34,8 @@ internal sealed class ClockWatch(Member peer, PeersTrace trace)
         var former = _former ?? now;
         var isFirst = _former is null;
         _former = now;
+
+        // A first measurement that says "behind" may be such a delay, so wait for the second.
         if (isFirst && now.Most < -Limit)
             return;
 

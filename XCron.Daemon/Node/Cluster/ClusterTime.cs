@@ -19,7 +19,8 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
     private readonly long _start = own.GetTimestamp();
     private readonly TaskCompletionSource _settled = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    // Only for the applier's thread: the last reading of each node that trusted its clock, and what it says now.
+    // Only for the applier's thread. Trusted is the last reading from when a node trusted its own clock. Current spans
+    // both its newest reading and the trusted one before it.
     private readonly Dictionary<NodeId, (Bounds Trusted, Bounds Current)> _others = [];
     private TimeSpan _lastHeard;
 
@@ -65,6 +66,9 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
 
         var elapsed = own.GetElapsedTime(_start);
         var tolerance = Tolerance + ((elapsed - agreed.Heard) * MaxDrift);
+
+        // now - elapsed is when this process started, by its own clock. If the majority rules that out, count from the
+        // start that the majority gives.
         var isPossible = now - elapsed >= agreed.Earliest - tolerance && now - elapsed <= agreed.Latest + tolerance;
         return isPossible ? now : (now - elapsed < agreed.Earliest ? agreed.Earliest : agreed.Probable) + elapsed;
     }
@@ -98,6 +102,10 @@ internal sealed class ClusterTime(TimeProvider own) : TimeProvider
         var majority = (membership.Members.Length / 2) + 1;
         var heard = _heard = _others.Where(other => membership.Find(other.Key) is not null)
             .Select(static other => other.Value.Current).ToArray();
+
+        // Earliest and Latest are the bounds beyond which a majority objects. Four others of five members give 9:00,
+        // 9:01, 9:02 and 9:03 as the earliest start. Three of them rule out a start before 9:01, so that is Earliest.
+        // Three say that it can have been 9:02 or earlier, so that is Probable.
         _agreed = heard.Length < majority ? null : new Agreement(
             heard.Select(static bounds => bounds.Earliest).OrderDescending().ElementAt(majority - 1),
             heard.Select(static bounds => bounds.Earliest).Order().ElementAt(majority - 1),

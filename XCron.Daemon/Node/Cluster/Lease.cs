@@ -55,7 +55,9 @@ internal sealed class Lease(
 
     // The earliest of these times. Written under _gate, read by every attempt.
     private long _until;
-    private long _heldSince;
+
+    // Since when this process has had the right to send without a break.
+    private long _maySendSince;
     private long _slowestMs;
 
     // Only used by the loop: whether this node may be cut off from the log. Then it must not appear alive.
@@ -93,7 +95,7 @@ internal sealed class Lease(
     /// others itself, so it must first have been able to send for a while.
     /// </summary>
     public bool MayJudge => MaySend
-        && (membership.IsAlone || time.GetElapsedTime(Volatile.Read(ref _heldSince)) >= ownerTimeout / 2);
+        && (membership.IsAlone || time.GetElapsedTime(Volatile.Read(ref _maySendSince)) >= ownerTimeout / 2);
 
     /// <summary>How long the slowest renewal of the last two owner timeouts took; 0 if there was none.</summary>
     public long SlowestMs => Volatile.Read(ref _slowestMs);
@@ -179,7 +181,7 @@ internal sealed class Lease(
             LimitRight();
             isRegained = hadRunOut && now < _until;
             if (isRegained)
-                Volatile.Write(ref _heldSince, now);
+                Volatile.Write(ref _maySendSince, now);
         }
 
         if (isRegained)
@@ -283,7 +285,8 @@ internal sealed class Lease(
                 OwnerTimeoutMs = (long)ownerTimeout.TotalMilliseconds,
                 SlowestMs = _slowestMs,
                 Applied = applied,
-                Draining = _isDraining || (isFinishing && _mayBeCutOff), // it would not learn of new shards
+                // A finishing process that is cut off from the log would not learn of new shards, so it must get none.
+                Draining = _isDraining || (isFinishing && _mayBeCutOff),
                 Unfit = condition.IsUnfit,
                 DiskFull = condition.IsDiskFull,
                 Busy = condition.IsBusy,
@@ -304,11 +307,13 @@ internal sealed class Lease(
     /// <summary>Four round trips of a renewal, and at least the owner timeout.</summary>
     private TimeSpan NextHold(bool isFinishing)
     {
-        // On slow disks, a renewal takes one flush or two. One that took much longer than the last was an exception.
+        // Use the slowest recent trip, but at most twice the last one. On slow disks, a renewal takes one flush or two,
+        // so a trip of more than twice the last one was an exception.
         var tripTicks = Math.Min(_slowestMs * TimeSpan.TicksPerMillisecond, 2 * _lastTrip.Ticks);
 
-        // A process that is finishing does not see its renewals. So the next one follows after the request timeout, and
-        // its last results need another one. For all others, the renewals in progress show first that disks are slow.
+        // A finishing process does not see its renewals applied, so each waits for the whole request timeout. The hold
+        // must cover that wait, and a second one for its last results. In any other process, a renewal that is still in
+        // progress is the first sign of slow disks, so its age counts as a trip.
         var needed = TimeSpan.Zero;
         if (isFinishing)
             needed = ownerTimeout + (2 * RequestTimeout);

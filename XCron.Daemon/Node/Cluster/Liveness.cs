@@ -76,6 +76,7 @@ internal sealed class Liveness(
         var read = DateTimeOffset.FromUnixTimeMilliseconds(session.LastRenewal.NowMs);
         var heard = new HeardSession(session, time.GetTimestamp(), now)
         {
+            // SlowestMs is 0 until the other node has timed a renewal of its own. The trip is unknown until then.
             ClockOffset = session.LastRenewal.SlowestMs > 0 && lease.MaySend ? read + (trip / 2) - now : null,
             ClockOffsetError = trip / 2,
         };

@@ -23,8 +23,11 @@ internal sealed class LostSenders(
     public bool MayStillCall(OwnerSession lost, TimeSpan timeout)
     {
         var heard = liveness.Find(lost.Node);
-        if (_exited.Contains(lost.Node) || (heard is not null && heard.Session.Session != lost))
+        var hasRestarted = heard is not null && heard.Session.Session != lost;
+        if (_exited.Contains(lost.Node) || hasRestarted)
             return false;
+
+        // Its last request began before its last renewal ran out, and ends at most one timeout later.
         var mayHaveSentFor = heard?.Session.RenewalTimeout ?? TimeSpan.Zero;
         return time.GetElapsedTime(heard?.Timestamp ?? _start) < mayHaveSentFor + timeout;
     }

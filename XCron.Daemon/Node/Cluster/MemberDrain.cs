@@ -25,6 +25,9 @@ internal sealed class MemberDrain(IRaftAccess raft, ITaskReader tasks, PeerOptio
             return true;
 
         var start = timeProvider.GetTimestamp();
+
+        // The log index of the first drain. The member knows of the drain when its renewal says that it has applied
+        // that index.
         var drainedAt = long.MaxValue;
         while (tasks.Ownership.Find(member.Id) is { LastRenewal: var last } && (last.Busy || last.Applied < drainedAt)
             && timeProvider.GetElapsedTime(start) < options.DrainTimeout + options.RequestTimeout)
@@ -32,7 +35,7 @@ internal sealed class MemberDrain(IRaftAccess raft, ITaskReader tasks, PeerOptio
             // A drain expires after some renewals, so propose it again while waiting.
             var outcome = await raft.ProposeAsync(TaskCommands.EncodeDrain(member.Id, DrainedRenewals));
 
-            // A removal may be the cure for these, so it goes on without a drain.
+            // Removing the member may be what cures a full disk or an overload, so it goes on without a drain.
             if (outcome is ProposeOutcome.Rejected { Reason: RejectReason.DiskFull or RejectReason.Overloaded })
                 return true;
             if (outcome is not ProposeOutcome.Applied drained || cancellationToken.IsCancellationRequested)

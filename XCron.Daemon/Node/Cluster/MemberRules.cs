@@ -55,13 +55,14 @@ internal sealed class MemberRules(
 
     public override void Arrived(MemberArrival arrival) => arrivals.Add(arrival);
 
-    /// <summary>A node asks for its vote in its session.</summary>
+    /// <summary>A learner gets a vote once it has a session, unless its renewal says that it stays a learner.</summary>
     public override bool MayVote(NodeId learner) =>
         tasks.Ownership.Find(learner) is { LastRenewal.StaysLearner: false };
 
     public override async Task<MemberOutcome> AdmitAsync(NodeDescription node, CancellationToken cancellationToken)
     {
-        // A new leader may not have applied the raise yet.
+        // The node is older than this one, so the cluster version decides. A new leader may not have applied the latest
+        // raise of that version yet.
         if (node.Version < Version && !await raft.ReadBarrierAsync(cancellationToken))
             return new MemberOutcome.NoLeader();
         if (node.Version < (uint)tasks.Version)

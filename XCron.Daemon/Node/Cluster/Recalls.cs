@@ -51,6 +51,7 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
 
     public void StateReplaced() => CheckWaiting();
 
+    /// <summary>RecalledIndex is the log index of the latest command that recalled its attempts.</summary>
     private bool HasNotConfirmed(LiveSession session) =>
         session.Session != self && session.LastRenewal.Applied < session.RecalledIndex;
 
@@ -67,6 +68,7 @@ internal sealed class Recalls(ITaskReader tasks, OwnerSession self, TimeProvider
         }
     }
 
+    /// <summary>Whether the session has ended, or has applied the command that recalled its attempts.</summary>
     private static bool KnowsOf(Ownership owners, LiveSession recalled) =>
         owners.Find(recalled.Session.Node) is not { } live || live.Session != recalled.Session
         || live.LastRenewal.Applied >= recalled.RecalledIndex;

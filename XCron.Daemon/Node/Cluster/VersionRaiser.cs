@@ -11,8 +11,8 @@ namespace XCron.Daemon.Node.Cluster;
 /// </summary>
 /// <remarks>
 /// No answer is remembered: all members must answer in the same round, and the raise follows at once. So a member that
-/// is down counts, and so does one that went back to the old version. A node that goes back or joins in the moment
-/// between the round and the raise stops at that entry, with its data intact, and continues after its upgrade.
+/// is down prevents the raise, and so does one that went back to the old version. A node that goes back or joins in the
+/// moment between the round and the raise stops at that entry, with its data intact, and continues after its upgrade.
 /// </remarks>
 internal sealed class VersionRaiser(
     IRaftAccess raft, ITaskReader tasks, IPeerDialer dialer, PeerOptions options, TimeProvider time, PeersTrace trace)

@@ -45,7 +45,8 @@ internal sealed class WriteTally(TimeSpan interval, TimeSpan requestTimeout)
     {
         if (_lead == 0 || now - _last > MaxGap)
         {
-            // A write that took longer than its timeout was in a paused process.
+            // A spell begins when its first write was proposed. But a write can outlast its timeout only if this
+            // process was paused, and that pause does not count.
             _first = now - proposed > requestTimeout ? now - requestTimeout : proposed;
             _lead = 0;
             _longestGap = TimeSpan.Zero;

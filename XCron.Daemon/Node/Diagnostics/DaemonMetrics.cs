@@ -30,7 +30,7 @@ internal sealed class DaemonMetrics : IDisposable
     private readonly Histogram<double> _lateness;
     private readonly RequestCounter _requests = new();
 
-    // Replaced as a whole under the lock. The exporter reads it without the lock.
+    // Replaced as a whole under the lock. The exporter takes it under the lock, and reads the depths outside it.
     private ImmutableArray<(string Name, Func<long> Depth)> _queues = [];
     private readonly Lock _queuesLock = new();
 

@@ -68,6 +68,8 @@ internal static class TelemetryExport
         var logger = services.GetRequiredService<ILoggerFactory>().CreateLogger(DaemonTrace.Category);
         foreach (var sentence in services.GetRequiredService<TelemetryVariables>().Ignored)
             logger.VariableIgnored(sentence);
+
+        // Asking for these services creates them, and that starts them.
         services.GetService<ExportFailures>();
         services.GetRequiredService<MeterProvider>();
     }

@@ -55,14 +55,15 @@ internal sealed partial class TelemetryVariables
         if (_values.Remove("OTEL_SDK_DISABLED", out var isOff) && isOff == "true")
             _values.Clear();
 
-        // Every run is the root of its trace. Its spans only appear to have a parent, because they get fixed ids.
+        // A parent-based sampler would follow the parent, and keep every run: RunTrace gives spans their fixed ids
+        // through a made-up parent that is marked as sampled. So use the sampler that it would apply to a root.
         if (_values.TryGetValue("OTEL_TRACES_SAMPLER", out var sampler))
             _values["OTEL_TRACES_SAMPLER"] = sampler.Replace("parentbased_", "", StringComparison.Ordinal);
         FitBatch("OTEL_BSP");
         FitBatch("OTEL_BLRP");
     }
 
-    /// <summary>A sentence for each wrong variable. It has no value, because these can be secret.</summary>
+    /// <summary>A sentence for each wrong variable. It does not quote the value, which can be secret.</summary>
     public IReadOnlyList<string> Ignored => _ignored;
 
     /// <summary>Without the headers. The library unescapes them before it splits them, and fails at "%2C".</summary>

@@ -13,7 +13,10 @@ internal readonly record struct SlotLimits(int MaxConcurrent, int MaxPerHost, in
     public const int DefaultPerHost = 64;
     public const int MaxForQueues = 1000;
 
-    /// <summary>The further slots that all queues with a max_concurrent share.</summary>
+    /// <summary>
+    /// The further slots that all queues with a max_concurrent share. There are none if the setting for the node
+    /// differs from its default.
+    /// </summary>
     public int ForQueues => MaxConcurrent == DefaultConcurrent ? Math.Min(Spare, MaxForQueues) : 0;
 
     public int All => MaxConcurrent + ForQueues;
@@ -24,6 +27,7 @@ internal readonly record struct SlotLimits(int MaxConcurrent, int MaxPerHost, in
     /// <summary>What one host can get of the node's own slots: half of those that are not kept, 96 of 256.</summary>
     public int ShareOfOneHost => (MaxConcurrent - Kept + 1) / 2;
 
+    /// <summary>Whether the max_concurrent of a queue can raise the limit of its host above max_per_host.</summary>
     public bool QueuesRaiseHosts => MaxPerHost == DefaultPerHost;
 
     /// <summary>
@@ -31,7 +35,9 @@ internal readonly record struct SlotLimits(int MaxConcurrent, int MaxPerHost, in
     /// </summary>
     public static int ConcurrentFor(int ofOneHost) => ((8 * ofOneHost) + 2) / 3;
 
-    /// <summary>The limit of a host whose largest queue has this max_concurrent. 0 stands for none.</summary>
+    /// <summary>
+    /// The limit of a host whose largest queue has this max_concurrent. Pass 0 if it has no such queue.
+    /// </summary>
     public int OfHost(int queueSlots) => QueuesRaiseHosts ? Math.Max(MaxPerHost, Reach(queueSlots)) : MaxPerHost;
 
     /// <summary>How many requests of a queue with this max_concurrent can be open at one host.</summary>

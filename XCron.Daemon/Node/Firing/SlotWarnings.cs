@@ -20,6 +20,10 @@ internal static class SlotWarnings
         ? []
         : [ChangeWarnings.QueueOutOfReach(slots, limits.Reach(slots), RemedyFor(limits, slots, limits.ForQueues))];
 
+    /// <summary>
+    /// The settings that give one host the wanted slots. <paramref name="further"/> is how many it can take from <see
+    /// cref="SlotLimits.ForQueues"/>.
+    /// </summary>
     private static Wording RemedyFor(SlotLimits limits, int wanted, int further = 0)
     {
         var concurrent = SlotLimits.ConcurrentFor(wanted);

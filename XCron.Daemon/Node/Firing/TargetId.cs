@@ -8,7 +8,8 @@ namespace XCron.Daemon.Node.Firing;
 internal readonly record struct TargetId(ulong Hash)
 {
     /// <summary>
-    /// The half of the hash that no service account changes. It is the same in every process, and is stored.
+    /// The upper half of the hash. A service account changes only the lower half, so this one is the same in every
+    /// process, and can be stored.
     /// </summary>
     public uint Host => (uint)(Hash >> 32);
 

@@ -11,6 +11,7 @@ internal sealed class Coverage
         List<HistorySpan> joined = [];
         foreach (var span in Files.Select(static file => file.Span))
         {
+            // Spans that touch or overlap become one.
             if (joined is [.., var later] && span.Until >= later.After)
                 joined[^1] = later.Join(span);
             else
@@ -29,7 +30,8 @@ internal sealed class Coverage
     public Position Until => Spans.Count == 0 ? default : Spans[0].Until;
 
     /// <summary>
-    /// Each gap with the time at which it ends, newest first. The last one can begin where the log begins.
+    /// Each gap with the time at which it ends, newest first. The last one is before the oldest span, unless that
+    /// begins where the log begins. Its After is the default position, which is the beginning of the log.
     /// </summary>
     public IEnumerable<(Gap Gap, long UntilMs)> Gaps => Spans
         .Select((span, index) => (new Gap(Spans.ElementAtOrDefault(index + 1).Until, span.After), span.SinceMs))

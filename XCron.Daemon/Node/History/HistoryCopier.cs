@@ -18,8 +18,8 @@ internal sealed class HistoryCopier(
     /// </summary>
     private const int TurnsBetweenTries = 60;
 
-    // Volatile: replaced by each turn, read by status. The gaps of which every other node has said that it has nothing.
-    private volatile HashSet<Gap> _hopeless = [];
+    // The gaps of which every other node has said that it has nothing. Replaced by each turn, read by status.
+    private volatile HashSet<Gap> _unavailable = [];
     private int _turns;
 
     /// <summary>
@@ -28,12 +28,12 @@ internal sealed class HistoryCopier(
     /// </summary>
     public bool IsCopying => others().Any()
         && (writer.Coverage.Until < writer.Recorder.RestoredAt
-            || writer.Wanted.Any(gap => !_hopeless.Contains(gap)));
+            || writer.Wanted.Any(gap => !_unavailable.Contains(gap)));
 
     /// <summary>Copies until no node gives more. Call this from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
-        HashSet<Gap> tried = ++_turns % TurnsBetweenTries == 0 ? [] : [.. _hopeless];
+        HashSet<Gap> tried = ++_turns % TurnsBetweenTries == 0 ? [] : [.. _unavailable];
         HashSet<NodeId> silent = [];
         while (writer.Wanted.FirstOrDefault(gap => !tried.Contains(gap)) is var gap && gap != default)
         {
@@ -45,12 +45,17 @@ internal sealed class HistoryCopier(
             }
 
             tried.Add(gap);
+
+            // If all others have answered, nobody has these rows. Gaps that are no longer wanted leave the set.
             if (silent.Count == 0 && others().Any())
-                _hopeless = [gap, .. _hopeless.Intersect(writer.Wanted)];
+                _unavailable = [gap, .. _unavailable.Intersect(writer.Wanted)];
         }
     }
 
-    /// <summary>Returns the newest part of the gap that this node has.</summary>
+    /// <summary>
+    /// Returns the newest part of the gap that this node has. An empty reply says that it has none, and AskAgain that
+    /// it cannot tell yet.
+    /// </summary>
     public async Task<CopyReply> AnswerAsync(CopyRequest request, CancellationToken cancellationToken)
     {
         var gap = new Gap(Position.Of(request.After), Position.Of(request.Until));
@@ -93,6 +98,7 @@ internal sealed class HistoryCopier(
                 return true;
             if (bytes >= HistoryRecorder.PieceBytes)
             {
+                // The piece is full, so its span begins after this row. The other node then asks for the rest.
                 span = span.Within(gap with { After = Position.Of(row) })!.Value;
                 return false;
             }

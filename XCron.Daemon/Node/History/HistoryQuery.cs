@@ -35,12 +35,13 @@ internal sealed record HistoryQuery : RunSelector
 
     public HistoryStatus Status { get; init; }
 
-    /// <summary>The prefix of the key.</summary>
+    /// <summary>The prefix of names to which the key of the caller is limited.</summary>
     public string Team { get; init; } = "";
 
     /// <summary>
-    /// The scheduled time, or the time of a delete or a dismissal that came before it. So a span of time has no rows
-    /// that were written before it began.
+    /// The time by which since and until select a row. It is the scheduled time, unless the row ended before that, as
+    /// when Friday's run is deleted on Monday. So no row has ended before its time, and a search since Wednesday can
+    /// skip the files that ended earlier.
     /// </summary>
     public static long TimeOf(long scheduledMs, long endedMs) => Math.Min(scheduledMs, endedMs);
 

@@ -94,6 +94,8 @@ internal sealed class HistoryReader(HistoryWriter writer, TimeSpan timeLimit, Ti
             query = query with { Until = Position.Min(query.Until, span.Until) };
             if (query.Until <= span.After)
                 continue;
+
+            // Read the file only if its times can match.
             if (span.UntilMs >= query.BeginMs && span.OldestMs < Math.Min(query.UntilMs, query.EndedUntilMs))
                 page.Error = Read(file, query, Take) ?? page.Error;
 
@@ -115,6 +117,9 @@ internal sealed class HistoryReader(HistoryWriter writer, TimeSpan timeLimit, Ti
         bool Take(HistoryRow row)
         {
             var matches = query.Matches(row);
+
+            // A match beyond the limit begins the next page. If time runs out, that page begins with the next older
+            // row.
             if (matches && page.Rows.Count == limit)
                 page.Next = Position.Of(row);
             else if (matches)

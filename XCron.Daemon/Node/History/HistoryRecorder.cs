@@ -31,9 +31,13 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     // For the applier. Who has asked for the runs that have not ended yet.
     private readonly Dictionary<(TaskId Task, long Run), (Author Who, bool Cancels)> _asked = [];
     private readonly Queue<(TaskId Task, long Run)> _askedInOrder = new();
+
+    // For the applier. The position of the latest row of the command that is being applied, and its author.
     private Position _command;
     private Author? _author;
-    private bool _renewsSelf;
+
+    // A renewal of this process is behind all that earlier processes have applied, so the replay has ended there.
+    private bool _hasAppliedOwnRenewal;
 
     // Invariant: the buffer has all rows of (_after, _until], and the first of them was made after _sinceMs.
     private Position _after;
@@ -120,18 +124,21 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         _author = author;
     }
 
-    public void SessionRenewed(LiveSession session) => _renewsSelf |= session.Session == self;
+    public void SessionRenewed(LiveSession session) => _hasAppliedOwnRenewal |= session.Session == self;
 
     public void CommandEnded()
     {
         lock (_gate)
         {
             Reach(_command with { Ordinal = int.MaxValue });
-            _isCurrent = _renewsSelf;
+            _isCurrent = _hasAppliedOwnRenewal;
         }
     }
 
-    /// <summary>The files must cover Raft's own entries too. After a start, they would look like a gap.</summary>
+    /// <summary>
+    /// Extends the span to the last entry of the snapshot, which may be one of Raft's own and no command. Otherwise a
+    /// start from this snapshot would find a gap between the files and the snapshot.
+    /// </summary>
     public void SnapshotBegins(LogIndex index, Term term)
     {
         lock (_gate)
@@ -163,6 +170,8 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
             RunStatus.Cancelled => HistoryStatus.Cancelled,
         };
         var wasAsked = _asked.Remove((before.Id, run.Sequence), out var asked);
+
+        // The row names who has asked for the run. It names who has asked to cancel it only if it ended as cancelled.
         var isAsked = wasAsked && (!asked.Cancels || status == HistoryStatus.Cancelled);
         Add(before, run, status, _author ?? (isAsked ? asked.Who : null));
     }
@@ -196,6 +205,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
 
     private void AddAbandoned(TaskRecord task, OpenRun run, HistoryStatus status)
     {
+        // A run that waits shows its last attempt. An attempt under way has no result, so it shows as cancelled.
         var last = (run.IsUnderWay ? null : run.LastAttempt) ?? run.EndedAs(RunStatus.Cancelled, ActedMs);
         var abandoned = last with { EndMs = ActedMs, Work = WorkRules.OfAbandoned(run) };
         Add(task, WorkRules.End(run, abandoned), status, _author);
@@ -204,6 +214,8 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
     private void AddDismissed(TaskRecord task, ChangeEntry times)
     {
         var timeMs = Math.Max(times.ScheduledMs, times.UntilMs);
+
+        // With UntilMs, a range of times was dismissed, and the row names no run.
         var run = times.UntilMs != 0 ? null : new RecordAccount(task).Runs.Find(one => one.ScheduledMs == timeMs);
         var dismissed = Unsent(timeMs, run?.Sequence ?? 0) with { MissedUntilMs = times.UntilMs };
         Add(task, dismissed, HistoryStatus.Dismissed, _author);
@@ -234,6 +246,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         }
     }
 
+    /// <summary>Extends the span of the buffer. If that was empty, a new span begins now.</summary>
     private void Reach(Position position)
     {
         if (_after == _until)
@@ -252,7 +265,7 @@ internal sealed class HistoryRecorder(OwnerSession self, TimeProvider time) : IS
         _waiting.Enqueue(new(span, _rows.Take()));
         _after = _until;
 
-        // After a start, the oldest rows are those that the files already have.
+        // Drop the oldest. While a start replays the log, that loses least, because the files usually have those rows.
         while (_waitingBytes > MaxWaitingBytes || _waiting.Count > MaxWaitingPieces)
         {
             var dropped = _waiting.Dequeue();

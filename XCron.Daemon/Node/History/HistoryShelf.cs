@@ -20,7 +20,9 @@ internal sealed class HistoryShelf(
     /// <summary>Age removes at most a day per hour of uptime, so a wrong clock does not erase the history.</summary>
     private const int MaxExpiryRate = 24;
 
-    /// <summary>More than disk_nearly_full needs to begin or to end.</summary>
+    /// <summary>
+    /// The history leaves this share of the disk free, so it never causes or prolongs disk_nearly_full.
+    /// </summary>
     private const double FreeDiskShare = 0.13;
 
     /// <summary>On a disk that others have filled, the newest rows are worth this much.</summary>
@@ -33,8 +35,14 @@ internal sealed class HistoryShelf(
 
     // Files that no longer count, and what to do with each when no other program holds it any more.
     private readonly Dictionary<string, Action<string>> _leaving = new(StringComparer.Ordinal);
-    private string _written = "";
+
+    // The file that got the latest piece, or "" if none has got one since the last Tidy.
+    private string _lastWritten = "";
+
+    // max_bytes, or less if the disk is short of space.
     private long _allowedBytes = options.MaxBytes;
+
+    // How much history may be deleted for its age now. It grows with the uptime, by MaxExpiryRate.
     private long _expiryCreditMs;
     private long _tidied = time.GetTimestamp();
     private bool _isLoaded;
@@ -64,11 +72,13 @@ internal sealed class HistoryShelf(
         if (!_isLoaded)
             Tidy();
 
-        // A start applies old entries again. With the margin, those that have expired do not come back.
+        // A start applies old entries again, and their rows can fill gaps. Gaps that have expired, or will within a
+        // period, are left out, so that deleted rows do not come back.
         foreach (var (gap, endMs) in FindWanted(KeptSinceMs + PeriodMs))
         {
             if (piece.Within(gap) is { Span: var span } part)
             {
+                // The piece has the times of the replay, but its rows are no newer than the end of the gap.
                 span = span with { SinceMs = Math.Min(span.SinceMs, endMs), UntilMs = Math.Min(span.UntilMs, endMs) };
                 Put(part with { Span = span });
             }
@@ -91,7 +101,10 @@ internal sealed class HistoryShelf(
         Expire(List());
     }
 
-    /// <summary>The gaps that end after this time, and whose rows would fit. The newest comes first.</summary>
+    /// <summary>
+    /// The gaps that end after this time. The newest comes first. The gap before the oldest file, whose After is the
+    /// default, is wanted only if older rows would fit.
+    /// </summary>
     public IEnumerable<(Gap Gap, long UntilMs)> FindWanted(long sinceMs) =>
         _coverage.Gaps.Where(one => one.UntilMs > sinceMs && (one.Gap.After != default || _condition.HasRoom));
 
@@ -113,6 +126,8 @@ internal sealed class HistoryShelf(
     public void Tidy()
     {
         var listed = List();
+
+        // Somebody else has deleted these files.
         foreach (var gone in _coverage.Files.ExceptBy(listed.Select(static one => one.Name), static file => file.Name))
         {
             Delete(gone.Name);
@@ -126,10 +141,12 @@ internal sealed class HistoryShelf(
         _condition = _condition with { HasUnread = error is not null };
 
         Expire(listed);
-        _open.RemoveWhere(name => name != _written && name != _coverage.Files[0].Name);
+
+        // Only the newest file and the one that has just got a piece stay open. The others are sealed.
+        _open.RemoveWhere(name => name != _lastWritten && name != _coverage.Files[0].Name);
         foreach (var file in _coverage.Files.Where(file => !file.IsSealed && !_open.Contains(file.Name)))
             error = Try(file.Name, () => Replace(file.Name, store.Seal(file))) ?? error;
-        _written = "";
+        _lastWritten = "";
         _condition = _condition with { Error = error };
     }
 
@@ -151,21 +168,24 @@ internal sealed class HistoryShelf(
     private void Put(HistoryPiece piece)
     {
         var span = piece.Span;
+
+        // Add the piece to a file that it touches. Otherwise it begins a new one.
         var earlier = _coverage.Files.FirstOrDefault(file => file.Span.Until == span.After);
         var later = _coverage.Files.FirstOrDefault(file => file.Span.After == span.Until);
         if (Array.Find([earlier, later], file => file is not null && HasRoom(file, span)) is { } chosen)
         {
             // If somebody has locked the file or keeps reading it, the history goes on in a new one.
-            if (Try(chosen.Name, () => Replace(_written = chosen.Name, store.Add(chosen, piece))) is null)
+            if (Try(chosen.Name, () => Replace(_lastWritten = chosen.Name, store.Add(chosen, piece))) is null)
                 return;
             _open.Remove(chosen.Name);
         }
 
-        // The clock can be behind now. The time must still hold for the earlier rows when they are gone.
+        // SinceMs promises that no earlier row has ended later. This clock may have been set back, so take the times of
+        // the earlier files into account. They cannot be asked once they are deleted.
         var sinceMs = _coverage.Files.Where(file => file.Span.Until <= span.After)
             .Select(static file => file.Span.UntilMs).Append(span.SinceMs).Max();
         var created = store.Create(cluster, piece with { Span = span with { SinceMs = sinceMs } });
-        Replace(_written = created.Name, created);
+        Replace(_lastWritten = created.Name, created);
         _open.Add(created.Name);
         Tidy();
     }
@@ -183,6 +203,9 @@ internal sealed class HistoryShelf(
 
         var bytes = listed.Sum(static one => one.Bytes);
         var (totalBytes, freeBytes) = store.MeasureDisk();
+
+        // The history may take its own bytes and the free ones, less the share that must stay free. Even on a full
+        // disk, it keeps a little.
         var keptBytes = Math.Min(MaxKeptOnFullDiskBytes, Math.Min(totalBytes / 100, (bytes + freeBytes) / MinFiles));
         _allowedBytes = Math.Min(
             options.MaxBytes, Math.Max(keptBytes, bytes + freeBytes - (long)(FreeDiskShare * totalBytes)));
@@ -197,7 +220,8 @@ internal sealed class HistoryShelf(
 
         foreach (var (name, untilMs, lengthMs) in OldestFirst())
         {
-            // A file that is being copied shrinks when it is closed, so it may use the room of the newest until then.
+            // Delete the oldest files while they have expired or the history is too large. An open file here is being
+            // filled from another node. It shrinks when it is closed, so it may use the room of the newest until then.
             var isOld = untilMs < KeptSinceMs && lengthMs <= _expiryCreditMs;
             if (bytes <= (_open.Contains(name) ? _allowedBytes : limitBytes) && !isOld)
                 break;
@@ -218,6 +242,10 @@ internal sealed class HistoryShelf(
         };
     }
 
+    /// <summary>
+    /// All files but the newest. LengthMs is the time up to the end of the next file, at most a day. That much history
+    /// expires with the file.
+    /// </summary>
     private Stack<(string Name, long UntilMs, long LengthMs)> OldestFirst()
     {
         // A file that was written while the clock was ahead is as old as the next one. One from a clock that was behind

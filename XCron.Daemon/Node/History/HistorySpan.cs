@@ -54,7 +54,7 @@ internal readonly record struct HistorySpan(Position After, Position Until, long
     /// <summary>When an import last brought tasks whose earlier runs are not in this log, or 0.</summary>
     public long ImportedMs { get; init; }
 
-    /// <summary>A row that has ended later, and is not behind the span, is in it.</summary>
+    /// <summary>The span has every row that has ended after this time, up to its position Until.</summary>
     public long CompleteSinceMs => Math.Max(SinceMs, ImportedMs);
 
     /// <summary>For two spans that touch.</summary>
@@ -71,6 +71,7 @@ internal readonly record struct HistorySpan(Position After, Position Until, long
     {
         After = Position.Max(After, gap.After),
         Until = Position.Min(Until, gap.Until),
+        // If the beginning is cut off, the rows that are now before the span can have ended as late as UntilMs.
         SinceMs = After < gap.After ? UntilMs : SinceMs,
     };
 }

@@ -47,7 +47,10 @@ internal sealed class HistoryWriter(
     /// <inheritdoc cref="HistoryShelf.KeptSinceMs"/>
     public long KeptSinceMs => _shelf?.KeptSinceMs ?? 0;
 
-    /// <summary>How far back the oldest row can be, up to keep. Null until the files are read.</summary>
+    /// <summary>
+    /// How far back the oldest row can be, up to keep. It is keep if the files begin where the log begins. Null until
+    /// the files are read.
+    /// </summary>
     public TimeSpan? Reach => Coverage.Spans is not [.., var oldest] ? null
         : oldest.After == default ? options.Keep
         : TimeSpan.FromMilliseconds(Math.Clamp(NowMs - oldest.SinceMs, 0, options.Keep.TotalMilliseconds));
@@ -113,7 +116,9 @@ internal sealed class HistoryWriter(
         if (isCopying)
             return new() { Kind = FindingKinds.HistoryCopying };
 
-        // What is missing before the oldest row has usually expired, or is from before 0.7.
+        // After recent damage, every gap is reported. Otherwise only recent ones are, and not the gap before the oldest
+        // row, whose After is the default. What is missing there has usually expired, or is from before 0.7. It counts
+        // only if the recorder has dropped those rows.
         var isDamaged = condition.DamagedAt is { } at && time.GetElapsedTime(at) < GapNotice;
         var sinceMs = (time.GetUtcNow() - GapNotice).ToUnixTimeMilliseconds();
         return Coverage.Gaps
@@ -161,7 +166,8 @@ internal sealed class HistoryWriter(
                 shelf.SetAside(name, why);
         }
 
-        // While writes fail, no small pieces are made, of which only so many can wait.
+        // Write the pieces that wait before closing a new one. If writes fail, the first call throws. Otherwise each
+        // failed turn would add a small piece, and only so many pieces can wait.
         WriteWaiting(Recorder.Applied.Until);
         WriteWaiting(Recorder.Close());
         Volatile.Write(ref _writtenAt, time.GetTimestamp());

@@ -50,6 +50,8 @@ internal sealed class RowBuffer
         row.WriteNumber(HistoryRow.TermFieldNumber, (ulong)position.Term);
         row.WriteNumber(HistoryRow.EntryFieldNumber, (ulong)position.Entry);
         row.WriteNumber(HistoryRow.OrdinalFieldNumber, (ulong)position.Ordinal);
+
+        // The row has no URL if the task has got another one since the run was sent.
         WriteTask(ref row, task, hasUrl: !run.IsUrlChanged);
         row.WriteNumber(HistoryRow.RunFieldNumber, (ulong)run.Sequence);
         row.WriteNumber(HistoryRow.StatusFieldNumber, (ulong)status);

@@ -45,7 +45,9 @@ internal static class SqliteRows
     /// <summary>Leaves room for older rows, which a copy adds later.</summary>
     private const long FirstNumber = 1 << 20;
 
-    /// <summary>A power of two that is later than any real time.</summary>
+    /// <summary>
+    /// Later than any real time. It is a power of two, so several times can be checked at once by OR.
+    /// </summary>
     private const ulong MaxTimeMs = 1UL << 48;
 
     private static readonly string InsertSql =
@@ -70,6 +72,8 @@ internal static class SqliteRows
             {
                 // A newer node can send fields for which there is no column.
                 var tag = row.ReadTag();
+
+                // A tag of Protobuf has the number of its field above three bits for the type.
                 if (tag >> 3 > Fields)
                     row.Skip(tag);
                 else if ((tag & 7) == WireTag.Varint)
@@ -100,7 +104,10 @@ internal static class SqliteRows
             yield return RowOf(database, select, buffer ??= new byte[RowBuffer.MaxRowBytes]);
     }
 
-    /// <summary>Users' text is never a pattern.</summary>
+    /// <summary>
+    /// The conditions may select too many rows, because the caller checks each with <see cref="HistoryQuery.Matches"/>.
+    /// A % or _ in the text of a user is never a wildcard.
+    /// </summary>
     private static IEnumerable<(string Sql, object[] Values)> ConditionsOf(HistoryQuery query)
     {
         object hash = (long)RowBuffer.HashOf(Encoding.UTF8.GetBytes(query.Name));
@@ -113,7 +120,8 @@ internal static class SqliteRows
                     [query.TaskId, hash]);
         }
 
-        // The second condition lets SQLite use the index of the statuses.
+        // SQLite uses the partial index by_status only if the query repeats its condition, "status > 1". A unary +
+        // keeps it from using that index, because the index of one task is better.
         if (query.Status != HistoryStatus.Unspecified)
         {
             var isIndexed = query.Status != HistoryStatus.Ok && !isOfOneTask;
@@ -122,6 +130,8 @@ internal static class SqliteRows
 
         if (query.Run != 0)
             yield return ("run = ?", [query.Run]);
+
+        // Only one-time tasks have a family or match a pattern.
         if (((query.Family ?? query.Match) is null ? query.Type : TaskType.OneShot) is { } type)
             yield return ("type = ?", [(long)type]);
         if (query.Queue is { } queue)

@@ -116,7 +116,9 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
         return added with { Bytes = added.Bytes + logBytes };
     });
 
-    /// <summary>A commit with a full sync also syncs the earlier ones.</summary>
+    /// <summary>
+    /// Setting user_version to its own value forces a commit. A commit with a full sync also syncs the earlier ones.
+    /// </summary>
     public void Sync(HistoryFile file) => Write(file, database =>
     {
         database.Execute($"PRAGMA synchronous = FULL; PRAGMA user_version = {Format}; PRAGMA synchronous = NORMAL;");
@@ -128,7 +130,8 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
         database.Execute(
             $"PRAGMA synchronous = FULL; BEGIN IMMEDIATE; {SqliteRows.Indexes} UPDATE span SET sealed = 1; COMMIT;");
 
-        // Then it is one file, which people can copy. This fails while somebody reads, and is not needed.
+        // Without its write-ahead log it is one file, which people can copy. This fails while somebody reads, and is
+        // not needed.
         database.TryExecute("PRAGMA journal_mode = DELETE");
         var described = Describe(database, file.Name);
         CloseWriter(file.Name);
@@ -140,7 +143,7 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
         using var database = new SqliteDatabase(PathOf(file.Name));
         database.Execute("PRAGMA cache_size = -256; PRAGMA temp_store = MEMORY; BEGIN;");
 
-        // The file can have grown since.
+        // The file can have grown since the caller saw it, but its span never shrinks.
         var current = Describe(database, file.Name);
         if (current.Span.After > file.Span.After || current.Span.Until < file.Span.Until)
             throw database.Damage("it was replaced by another file");
@@ -172,6 +175,8 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
     {
         if (database.ReadNumbers("SELECT * FROM span") is not { Length: 13 } row)
             throw database.Damage("its span is missing");
+
+        // The columns are those of SpanSchema, in its order.
         var cluster = new Guid([.. BitConverter.GetBytes(row[0]), .. BitConverter.GetBytes(row[1])]);
         var span = new HistorySpan(
             new(row[2], row[3], (int)row[4]), new(row[5], row[6], (int)row[7]), row[8], row[9], row[10]);

@@ -139,8 +139,8 @@ internal sealed record DueQuery
         // The cursor of a future run holds its due time as a negative EndMs.
         var previousPageEndMs = -(After?.EndMs ?? 0);
 
-        // Tasks that share an interval differ by up to one step, so include times that are just too early for the first
-        // task.
+        // The times are computed for one task, and shifted for the others. Those with the same interval can be up to a
+        // step later, so a time that is just too early for this task can be in the period for another.
         var sinceMs = Math.Max(SinceMs, previousPageEndMs) - DueTable.StepMs;
         var later = new List<long>();
         schedule.SkipTo(sinceMs);
@@ -189,6 +189,8 @@ internal sealed class SharedSchedule(ScheduleKey key, long firstMs, long nowMs)
     public long CountTo(long moment)
     {
         var count = _schedule?.Count(CurrentMs, key.EndAtMs == 0 ? moment : Math.Min(moment, key.EndAtMs)) ?? 0;
+
+        // _runsLeft still includes the current time, which is not counted here.
         count = Math.Max(0, Math.Min(count, _runsLeft - 1));
         SkipTo(moment);
         return count;
@@ -242,6 +244,8 @@ internal readonly record struct ScheduleKey(ReadOnlyMemory<byte> Terms, long Nex
     public static ScheduleKey? Of(in TaskFrame task, byte[] terms, CalendarTable calendars)
     {
         var definition = task.Definition.Bytes;
+
+        // The type, the expression and the time zone come first in a definition. So the terms end with the time zone.
         var termsBytes = 0;
         var endAtMs = 0L;
         var runsLeft = long.MaxValue;

@@ -56,6 +56,8 @@ internal sealed class DueCount(ITaskReader tasks, TimeProvider time, TimeSpan ah
             }
 
             _current?.CountRepeatsUntil(fromMs + (stepMs * due.Length));
+
+            // Each call adds its own time, so this covers a count that takes several calls.
             _reuseUntil += (time.GetTimestamp() - started) * ReuseFactor;
             (_current ?? _next!).AddTo(fromMs, stepMs, nowMs, due, overdue);
             return _current is not null;

@@ -29,7 +29,9 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
         if (_entries.Count >= maxGroups && _addedSinceMerge > maxGroups / 10)
             Merge();
 
-        // The query of a URL can have a token, and merged families are named in alerts.
+        // The family of a task without a name comes from its URL. Merged families are named in alerts, and a query can
+        // have a token, so use the URL without it. That is no longer the exact family, so clients must select it as a
+        // pattern.
         var dropsQuery = grouping == Grouping.Merged && task.Utf8Name.IsEmpty && task.Utf8Url.ContainsAny("?#"u8);
         var bytes = dropsQuery || grouping == Grouping.ByEndpoint
             ? EndpointUrl.Write(task.Utf8Url, _bytes)
@@ -51,6 +53,8 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
     private Entry? Add(string family, EncodedDefinition task)
     {
         var guesses = grouping == Grouping.Merged ? IdGuess.AllOf(family, task.Name, task.Url) : [];
+
+        // A new family joins the merged group at once if one of its guesses has already merged others.
         if (_confirmed.Count > 0 && guesses.FirstOrDefault(_confirmed.Contains).Pattern is { } pattern)
             return _entries[pattern];
         if (_entries.Count >= maxGroups)
@@ -74,7 +78,10 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
         var familiesByGuess = _entries.ToLookup(pair => BestGuessOf(pair.Value), static pair => pair.Key);
         foreach (var candidates in familiesByGuess.Where(static candidates => candidates.Key != default))
         {
-            var families = candidates.Where(family => _entries[family].Guesses.Length > 0).ToList();
+            // A family may have become the pattern of an earlier guess in this loop. It then stays as it is.
+            var families = candidates.Where(family => _entries[family].MayBeMerged).ToList();
+
+            // Many guesses can have the same pattern, so the number of entries does not limit _confirmed.
             if (families.Count >= 2 && _confirmed.Count != maxGroups)
                 MergeInto(candidates.Key, families);
         }
@@ -106,6 +113,8 @@ internal sealed class FamilyGroups<TGroup>(Grouping grouping, int maxGroups)
 
         /// <summary>The guesses for the first task of the family. Empty once the entry is a merged one.</summary>
         public IdGuess[] Guesses { get; set; } = [];
+
+        public bool MayBeMerged => Guesses.Length > 0;
     }
 }
 

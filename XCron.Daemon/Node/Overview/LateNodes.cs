@@ -17,6 +17,8 @@ internal sealed class LateNodes
 {
     private readonly ITaskReader _tasks;
     private readonly long _nowMs;
+
+    // A run that has been unsent since this time or longer is late.
     private readonly long _lateByMs;
     private readonly HashSet<ulong> _lateNodes;
     private readonly HashSet<TaskId> _withoutSlot = [];

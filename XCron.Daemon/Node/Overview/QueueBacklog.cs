@@ -18,6 +18,8 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
     /// <summary>A forecast beyond a year says nothing.</summary>
     private const double MaxForecastMs = 365 * 86_400_000.0;
 
+    // The recent rate of the queue, and from how many first attempts and successful retries it was measured. Null if
+    // the queue is paused, or the rate is not known.
     private readonly (long Steps, double PerSecond)? _rate = queue.Limits.IsPaused ? null : progress.Read(nowMs);
     private readonly List<FoundTask> _tasks = [];
 
@@ -63,7 +65,10 @@ internal sealed class QueueBacklog(TaskQueue queue, QueueProgress progress, long
         }
     }
 
-    /// <summary>Whether the slots are mostly spent on attempts that fail, and runs_retrying says so.</summary>
+    /// <summary>
+    /// Whether the slots are mostly spent on attempts that fail, and runs_retrying says so. That is assumed if a run
+    /// has been failing for late_after, and the failing runs are at least half as many as the recent steps.
+    /// </summary>
     public bool IsServiceFailing => _lateRetrying > 0 && 2 * _retrying >= (_rate?.Steps ?? 0);
 
     /// <summary>Whether the forecast has said for long enough that runs will miss their deadline.</summary>

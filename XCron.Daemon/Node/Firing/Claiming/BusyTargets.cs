@@ -19,6 +19,8 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
     private const int NotesPerThreshold = 10;
 
     private readonly long _thresholdMs = (long)options.MisfireThreshold.TotalMilliseconds;
+
+    // Since when due runs of this session have waited, by host and queue. The queue is "" for tasks without one.
     private readonly Dictionary<(uint Host, string Queue), long> _heldSinceMs = [];
 
     /// <summary>
@@ -45,11 +47,15 @@ internal sealed class BusyTargets(ITaskReader tasks, FiringOptions options)
         return tasks.Version.Has(Rule.StoredTargetWaits) ? notes : null;
     }
 
-    /// <summary>When an earlier owner would have claimed a task if its target had been free; otherwise 0.</summary>
+    /// <summary>
+    /// When an earlier owner would have claimed a task if its target had been free. 0 if no note shows such a wait.
+    /// </summary>
     /// <remarks><paramref name="seenMs"/> is when this owner would have claimed it.</remarks>
     public long HeldSinceMs(TaskRecord task, long seenMs)
     {
         var host = TargetId.OfUrl(task.Definition.Utf8Url).Host;
+
+        // A queued time could not start before the previous run had ended.
         var dueMs = task.QueuedDueMs != 0 ? Math.Max(task.QueuedDueMs, task.LastRun?.EndMs ?? 0) : task.NextRunMs;
         return Find(host, task.Queue?.Name ?? "", seenMs) is { } wait && wait.SinceMs < seenMs
             ? Math.Max(wait.SinceMs, dueMs)

@@ -54,6 +54,8 @@ internal sealed class ClaimBatcher(
     private readonly BusyTargets _busy = new(tasks, options);
     private readonly ScheduleCache _schedules = new();
     private readonly List<DueTask> _taken = [];
+
+    // The tasks that go back to the timing loop: _releases at once, and _claimed when their command has ended.
     private readonly List<ClaimRelease> _releases = [];
     private readonly CommandWindow _underWay = new(time, random);
     private readonly LogThrottle _warnings = new(time);
@@ -200,6 +202,8 @@ internal sealed class ClaimBatcher(
         var claim = calendar is not null && !calendar.HasPlanned(record)
             ? new ClaimRun(calendar.Replan(record, nowMs)) { ExpireAtMs = options.ExpireAtMs(nowMs) }
             : PlanAsIfNotHeld(task, turn, nowMs);
+
+        // A claim that skips a late time is checked again, because the run may only have waited for its target.
         if (claim is not null && SkipsLateTime(claim))
             claim = PlanAsEarlierOwner(task, turn, nowMs) ?? claim;
         if (claim is not null && HasWaitedUntilDeadline(record, claim, turn, nowMs))
@@ -286,6 +290,9 @@ internal sealed class ClaimBatcher(
     private async Task ProposeAsync(ClaimRuns command, List<ClaimRelease> claimed)
     {
         Interlocked.Add(ref _proposed, claimed.Count);
+
+        // Without a majority, workers cannot report either. So leave out the expiries, and give the long jobs more
+        // time.
         if (command.Claims.Any(IsExpiry) && !await HasMajorityAsync())
         {
             Outage.EndsNow();
@@ -320,6 +327,7 @@ internal sealed class ClaimBatcher(
     /// <summary>
     /// Checks for a majority before a long job is expired. A session may still send for a moment after the majority is
     /// lost. An expiry from that moment would be applied after the outage, before the reports that the outage held up.
+    /// A slow answer counts as none, because it may have waited for the end of an outage.
     /// </summary>
     private async Task<bool> HasMajorityAsync()
     {

@@ -16,8 +16,10 @@ internal sealed class ClaimGaps(TimeProvider time)
 
     private readonly Lock _gate = new();
 
-    // A correction is as long as the jump, so a gap is dropped when it is older than it is long. Few remain.
+    // Few remain, because Note drops the gaps into which no correction can lead any more.
     private readonly List<(long FromMs, long ToMs)> _gaps = [];
+
+    // The time that was noted last. A new gap begins there.
     private long _lastMs = time.GetUtcNow().ToUnixTimeMilliseconds();
     private bool _hasSeenClaim;
 
@@ -25,8 +27,9 @@ internal sealed class ClaimGaps(TimeProvider time)
     {
         lock (_gate)
         {
-            // The first claim can be older than this process, even if its time lies in the future: this clock may be
-            // the wrong one. The period between the start of the process and such a claim is not a gap.
+            // Before the first claim, _lastMs is only a reading of this clock, and the log may have older claims to
+            // replay. Or this clock shows Sunday by mistake, and the first claim is from Monday. That is no gap,
+            // because the claims of Sunday were only not seen. In both cases, begin at the first claim.
             if (!_hasSeenClaim && (claimedMs < _lastMs || IsFarAhead(claimedMs)))
                 _lastMs = claimedMs;
             _hasSeenClaim = true;
@@ -39,12 +42,17 @@ internal sealed class ClaimGaps(TimeProvider time)
     {
         lock (_gate)
         {
-            // Ignore a clock that is behind. The step from its time to the next right claim would look like a jump.
+            // A time that goes back, but into no gap, comes from a clock that is behind. Ignore it, or the step from
+            // there to the next right claim would look like a jump.
             if (_lastMs - unixMs >= MinMs && !Contain(unixMs))
                 return;
             for (var index = _gaps.Count - 1; index >= 0; index--)
             {
                 var (fromMs, toMs) = _gaps[index];
+
+                // A correction goes back as far as the clock has jumped. After a jump from Monday to Tuesday, that is
+                // one day. Once the clock is past Wednesday, a day back no longer leads into the gap, so it is dropped.
+                // A time within a gap shows that claims have reached it, so only the rest stays a gap.
                 var isTooOld = unixMs - toMs > toMs - fromMs;
                 if (isTooOld)
                     _gaps.RemoveAt(index);

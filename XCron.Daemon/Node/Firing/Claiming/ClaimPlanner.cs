@@ -47,11 +47,13 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         Ending(record, ClaimAction.EndRetries, runSequence: 0, nowMs);
 
     /// <summary>
-    /// A failed one-time task that nobody has retried or dismissed is not removed until failed_retention.
+    /// Turns the sweep into a claim that keeps the task until failed_retention, if it is a failed one-time task that
+    /// nobody has retried or dismissed.
     /// </summary>
     private void KeepIfFailed(ClaimRun sweep, TaskRecord record, long nowMs)
     {
-        if (record.KeptUntilMs != 0 || !record.IsUnrepairedOneTime)
+        var wasKeptAlready = record.KeptUntilMs != 0;
+        if (wasKeptAlready || !record.IsUnrepairedOneTime)
             return;
         var untilMs = options.KeptUntilMs(record.OpenFailure!.EndMs);
         if (untilMs <= nowMs)
@@ -79,13 +81,17 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         if (!isPaused && runs.IdleBackfill is { } backfill && ScheduleGoesBefore(backfill, record, terms, nowMs))
             return PlanIdle(record, terms, schedule, nowMs);
 
-        // A manual run is not dropped for the next due time, so it starts before that.
+        // A run that has not begun is a manual run or the run of a follower. It is not dropped for the next due time,
+        // so it starts before that. The action Retry also starts such a first attempt.
         var mayBeginRun = runs.CountUnderWay() < (terms.Overlap == Overlap.Allow ? OpenRuns.MaxCount : 1);
-        if (mayBeginRun && runs.FindNextToBegin(isPaused) is { } asked)
+        if (mayBeginRun && runs.FindNextToBegin(isPaused) is { } notBegun)
         {
-            // A busy follower always has a new run, so a retry that was due before it must go first.
-            var retry = asked.IsByHand ? null : runs.FindDueRetry(Math.Min(nowMs, asked.RetryAtMs - 1), isPaused);
-            return Claim(record, ClaimAction.Retry, (retry ?? asked).Sequence);
+            // A follower can get new runs all the time. Its retries would starve, unless a retry that was due before
+            // the new run goes first.
+            var retry = notBegun.IsByHand
+                ? null
+                : runs.FindDueRetry(Math.Min(nowMs, notBegun.RetryAtMs - 1), isPaused);
+            return Claim(record, ClaimAction.Retry, (retry ?? notBegun).Sequence);
         }
 
         if (IsDue(record, nowMs) && PlanDue(record, runs, terms, schedule, nowMs) is { } claim)
@@ -123,7 +129,10 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         return Ending(record, ClaimAction.GiveUp, lost.Sequence, nowMs);
     }
 
-    /// <summary>An idle follower finishes exactly at its end_at, so a waiting run gets no more time either.</summary>
+    /// <summary>
+    /// Skips the run of a follower that still waits when its end_at has passed. A follower without runs finishes
+    /// exactly at its end_at, so a waiting run gets no more time either.
+    /// </summary>
     private ClaimRun? SkipWaitingAfterEnd(TaskRecord record, in ScheduleTerms terms, long nowMs, ClusterVersion version)
     {
         var hasEnded = terms.EndAtMs != 0 && terms.EndAtMs < nowMs;
@@ -212,6 +221,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
         var wasMissed = record.NextRunMs <= FirstClaimedMs(runs);
         if (record.QueuedDueMs != 0)
         {
+            // Only one time can be queued. The next one stays due, or is skipped because it overlaps.
             return wasMissed || terms.Overlap == Overlap.Allow
                 ? null
                 : _due.SkipOverlapped(Claim(record, ClaimAction.SkipDue), record, terms, schedule, nowMs);
@@ -219,7 +229,7 @@ internal sealed class ClaimPlanner(OwnerSession self, FiringOptions options)
 
         if (underWay == 0)
         {
-            // A run is no longer retried when the next one is due.
+            // The open runs only wait. This start ends those that wait for a retry.
             return _due.PlanDue(Claim(record, ClaimAction.Start), record, terms, schedule, nowMs);
         }
 

@@ -20,8 +20,8 @@ namespace XCron.Daemon.Node.Firing.Claiming;
 /// <remarks>
 /// Each task is moved by an update that applies only to the revision that was read, and a second pass finds nothing to
 /// do. So after a crash, the next owner simply checks again. When a task reaches a due time that ran early,
-/// <see cref="DuePlanner.NextRunAfter"/> leaves it out. If the task has forgotten that run, it is sent with the same
-/// id.
+/// <see cref="DuePlanner.NextRunAfter"/> leaves it out. If that run is no longer in the task's history, it is sent
+/// again, with the same id.
 /// </remarks>
 internal sealed class DueRewind(
     ITaskReader tasks, IReplica replica, Func<bool> maySend, OwnerSession self, TimeProvider time, ILogger logger)
@@ -44,7 +44,10 @@ internal sealed class DueRewind(
         _signal.Set();
     }
 
-    /// <summary>A node whose clock is ahead can put any task's ledger ahead, without claiming a run.</summary>
+    /// <summary>
+    /// A node has judged the deadlines of watched tasks. If its clock is ahead, it has put their ledgers ahead without
+    /// claiming a run. Seen from here, that is like a clock that showed its time and was then set back.
+    /// </summary>
     public void DeadlinesJudged(long judgedMs)
     {
         if (judgedMs - NowMs >= ClaimGaps.MinMs)
@@ -75,6 +78,7 @@ internal sealed class DueRewind(
     /// <returns>Whether nothing is left to do.</returns>
     public async Task<bool> RunOnceAsync(CancellationToken stopping)
     {
+        // Only a clock that was ahead and is corrected shows a time in a gap.
         if (!Gaps.Contain(NowMs))
             return true;
 
@@ -118,11 +122,13 @@ internal sealed class DueRewind(
 
     private UpdateTask? UpdateOf(TaskRecord record, long nowMs)
     {
+        // A task with in_order that has really sent each time up to Saturday stays there. It would send them again.
         var update = ClockRules.HasUsedEachTime(record, nowMs) ? null : MoveBack(record, nowMs);
         if (!record.IsWatched || !tasks.Version.Has(Rule.LedgersFollowClocks))
             return update;
 
-        // A ledger can be ahead of the clock even if the next due time is right.
+        // A ledger can be ahead of the clock even if the next due time is right. CorrectedMs makes the state correct
+        // it, so an update that changes nothing else is enough.
         if (update is null && ClockRules.Rewind(record, tasks.Find, nowMs + ClaimGaps.MinMs).Any())
             update = UnchangedUpdate(record);
         update?.CorrectedMs = nowMs;
@@ -145,7 +151,8 @@ internal sealed class DueRewind(
         if (record.NextDueMs <= nowMs || schedule is not (CrontabSchedule or IntervalSchedule))
             return null;
 
-        // A run that a calendar moves can come again with another id, so a task with such runs must not forget them.
+        // A run that a calendar moves can come again with another id, so a task with such runs does not go back. Nor
+        // does a task whose calendar or time zone this node lacks.
         var calendar = CalendarPlanner.Of(record, tasks.Calendars);
         if (record.Definition.Calendar is { } work && (work.MovesRuns || calendar is null))
             return null;
@@ -157,10 +164,12 @@ internal sealed class DueRewind(
         var due = DuePlanner.DueTimesOf(record, terms, calendar?.Schedule ?? _schedules.Find(terms, startMs));
         var (dueMs, delayMs) = DuePlanner.NextRunAfter(record, due, nowMs);
 
-        // A change of the calendar can also bring an earlier time. ClaimBatcher handles that, and keeps missed times.
+        // Compare with the next due time by the current calendar. If only a change of the calendar brings an earlier
+        // time, ClaimBatcher plans the task again, and keeps its missed times.
         var plannedMs = (calendar?.AsReplanned(record, nowMs) ?? record).NextDueMs;
 
-        // A clock that is a few seconds behind must not give a new interval a run at its start.
+        // Move only if the task waits beyond a time that is more than MinMs away. A new interval starts at 9:00:00, and
+        // this clock shows 8:59:57. Without the margin, the task would be moved back to a run at 9:00:00.
         var laterMs = DuePlanner.NextRunAfter(record, due, nowMs + ClaimGaps.MinMs).DueMs;
         if (laterMs == 0 || laterMs >= plannedMs)
             return null;

@@ -32,8 +32,9 @@ internal sealed class EarlySweep(
         var own = Oldest(bytes).Where(task => owners.Of(task.Shard) == self).GroupBy(static task => task.Worth);
         foreach (var some in own.SelectMany(static kind => kind.Chunk(MaxClaims)))
         {
-            // The claim is only granted if the tasks have expired at the time in the command. So use the time at which
-            // all of them have expired. Failures have expired already, and status says when they were removed.
+            // The log grants a sweep only if the task has expired at the time in the command. So the command pretends
+            // that it is the time at which the last of these tasks expires. Old failures are past that time already,
+            // and get the real time, because status says when they were removed.
             var areFailures = some[0].Worth == Worth.OldFailure;
             var atMs = areFailures ? time.GetUtcNow().ToUnixTimeMilliseconds() : some[^1].ExpireAtMs;
             var command = TaskCommands.EncodeClaims(self, atMs, some.Select(static task => new ClaimRun
@@ -56,6 +57,8 @@ internal sealed class EarlySweep(
     {
         var newestFirst = new PriorityQueue<Finished, (int, long)>();
         var nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+
+        // A task that expires after this time has finished less than NameKeptMs ago.
         var namesExpireMs = options.ExpireAtMs(nowMs - NameKeptMs);
         using var scan = new TaskScan(tasks);
         while (scan.MoveNext())
@@ -67,6 +70,9 @@ internal sealed class EarlySweep(
             // The heap gives out the task first that we would most like to keep, so the rank is negated.
             var worth = WorthOf(frame);
             var rank = (-(int)worth, -frame.ExpireAtMs);
+
+            // bytes is what is still to be freed. With enough chosen, a task is needed only if it should go before one
+            // of them.
             var hasEnough = bytes <= 0;
             if (hasEnough && newestFirst.TryPeek(out _, out var last) && rank.CompareTo(last) <= 0)
                 continue;

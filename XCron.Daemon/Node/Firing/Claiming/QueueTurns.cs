@@ -48,6 +48,9 @@ internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider
     {
         var running = queue.Running;
         var open = limiter.Open;
+
+        // The log counts the attempts of the tasks that are in the queue now. The limiter counts those that this
+        // session claimed in it, even if their tasks have been moved or deleted since.
         areHeldByFormerTasks = open > running;
         var slots = queue.Limits.MaxConcurrent;
         return slots > 0 ? (int)Math.Max(0, slots - Math.Max(running, open) - _turns) : int.MaxValue;
@@ -59,7 +62,7 @@ internal sealed class QueueTurns(string name, QueueLimiter limiter, TimeProvider
     /// </summary>
     public int ShareOfRetries(TaskQueue queue, ReadyQueue? others)
     {
-        // Retries save up only for as many turns as others can get at once.
+        // Cap the lead of the others. Otherwise, a long time without retries would let retries take all turns later.
         var slots = queue.Limits.MaxConcurrent;
         var perSecond = (long)queue.Limits.MaxPerSecond;
         _othersAhead = Math.Min(_othersAhead, OthersPerRetry + (slots > 0 ? slots : perSecond));

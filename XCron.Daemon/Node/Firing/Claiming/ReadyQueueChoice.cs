@@ -46,6 +46,8 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
     public ReadyQueue? Find(ReadyQueues readyQueues, EncodedDefinition definition, TaskQueue? queue, in Wait wait)
     {
         var ready = Choose(readyQueues, definition, queue, wait);
+
+        // The first task enters its ready queue some seconds before its time, which leaves time to prepare for https.
         if (ready is { Count: 0, Key.NeedsSlot: true } && IsHttps(Endpoints.UrlOf(definition)))
             order.ExpectHttps();
         return ready;
@@ -65,6 +67,8 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
             return WithoutLane(readyQueues, ReadyKey.OfQueue(turns!, wait.NeedsSlot));
         if (wait.NeedsSlot)
             return OfEndpoint(readyQueues, definition, turns, wait);
+
+        // A claim that needs no slot needs no lane either. One ready queue serves all paths of its target.
         var target = new EndpointId(TargetId.Of(definition, order.Endpoints.Accounts), 0);
         return WithoutLane(readyQueues, new ReadyKey(turns, target, NeedsSlot: false, wait.Kind));
     }

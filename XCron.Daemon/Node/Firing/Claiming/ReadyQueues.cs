@@ -121,6 +121,9 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
     public void RemoveAll(Func<long, bool> isRemoved)
     {
         List<long> keys = [];
+
+        // The wheel shares these entries. Its timers have the id as their key, and tasks in ready queues have ~id,
+        // which is negative.
         entries.Find(key => key < 0 && isRemoved(~key) && ReadyQueueOf(entries.Find(key)).Key.Queue is null, keys);
         foreach (var key in keys)
             Remove(~key);
@@ -132,7 +135,8 @@ internal sealed class ReadyQueues(WheelEntries entries, Endpoints endpoints)
     /// <summary>The index of a due task, chosen by chance. The ready queue must have one.</summary>
     public int DrawDue(ReadyQueue ready, Random random)
     {
-        // A parent in the heap is due no later than its child, and the root is due.
+        // If the drawn task is not due yet, climb to its parents in the heap. They are due no later, and the root is
+        // due.
         var index = random.Next(ready.Count);
         while (entries[ready[index]].DueMs > _nowMs)
             index = (index - 1) / 2;

@@ -33,15 +33,15 @@ internal sealed class StartupHold(TimeSpan patience, ITaskReader tasks, TimeProv
             return;
 
         var dueMs = Math.Max(task.NextRunMs, task.CreateTimeMs);
-        var isFirstMissed = dueMs < Math.Min(nowMs, _firstMissedMs);
+        var isEarliestMissed = dueMs < Math.Min(nowMs, _firstMissedMs);
         var showsOutage = !_hasSeenOutage && nowMs - dueMs >= LongOutageMs;
-        if (!isFirstMissed && !showsOutage)
+        if (!isEarliestMissed && !showsOutage)
             return;
 
         if (IsHeldBack(task, queue))
             return;
 
-        if (isFirstMissed)
+        if (isEarliestMissed)
             Volatile.Write(ref _firstMissedMs, dueMs);
         _hasSeenOutage |= showsOutage;
         if (showsOutage && Lasts)

@@ -24,7 +24,7 @@ internal sealed class TargetWindow(int slots)
     private int _size = 2 * slots;
     private bool _isFull;
 
-    // The shortest recent time from a turn to the end of its claim.
+    // The shortest recent time from a turn to the end of its claim. The first value is so high that it limits nothing.
     private long _fastestMs = MaxSize;
     private long _fastestUntilMs;
 
@@ -59,11 +59,13 @@ internal sealed class TargetWindow(int slots)
     /// <param name="nowMs">The wall clock.</param>
     public int Take(int wanted, int open, int turns, bool isAlone, long nowMs)
     {
-        // The attempts that have only just been granted could not keep the target busy.
+        // Whether the target ran short of attempts while the last claims were written. Those that have only just been
+        // granted came too late to keep it busy, so they do not count.
         var hadFreeSlots = open - _returned < slots;
         _returned = 0;
         if (_isFull)
         {
+            // If most of a full window is attempts, the target holds the due tasks up. If most is claims, the log does.
             var waitsForTarget = open > turns;
             if (waitsForTarget && HeldSinceMs == 0)
                 HeldSinceMs = nowMs;

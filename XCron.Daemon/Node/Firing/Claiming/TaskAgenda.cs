@@ -196,6 +196,8 @@ internal sealed class TaskAgenda
         // would arm the task at once. This timer is for the case that no change comes.
         var againMs = expiryMs > _nowMs ? Math.Min(release.NotBeforeMs, expiryMs) : release.NotBeforeMs;
         _wheel.Set(id, _clock.OfWall(Math.Max(againMs, _nowMs + 1)));
+
+        // If a claim was needed, the task counts as overdue until its next try.
         if (!release.IsWaiting)
             _refused[id] = claiming.ReadyQueue.Key.Kind.CanBeLate() ? claiming.SinceMs : _nowMs;
     }
@@ -319,12 +321,15 @@ internal sealed class TaskAgenda
         {
             if (task.RetriesForTime && expiryMs <= _nowMs)
                 dueMs = sinceMs;
+
+            // A first attempt that was still waiting when its timer expired has missed its deadline.
             var kind = hasWaited ? ReadyKind.TooLate : ReadyKind.Plain;
             Enter(id, _choice.Find(_readyQueues, task.Definition, queue: null, new(kind, NeedsSlot: false)), dueMs);
             return;
         }
 
-        // Retries with a budget are sorted by the ends of their own waits, also in a named queue.
+        // In a named queue, a due run takes the position of its own time. Retries with a budget do not: they are sorted
+        // by the times of their retries.
         var wait = ReadyQueueChoice.WaitOf(task, _self, NeedsSlot(task), claimMs);
         if (task.Queue is not null && wakeMs <= _nowMs && !wait.Kind.UsesBudget())
             dueMs = Math.Min(_nowMs, FirstDueMs(task, wakeMs));
@@ -346,7 +351,10 @@ internal sealed class TaskAgenda
         return task.Ordering.DismissalStopsSending && task.Skips(task.NextDueMs) && task.NextRunMs <= claimMs;
     }
 
-    /// <summary>Leaves a task idle, or puts it on the wheel. Returns false if its time is too near for that.</summary>
+    /// <summary>
+    /// Leaves a task idle if its wake time is 0, or else puts it on the wheel. Returns false if its time is so near
+    /// that it belongs in its ready queue.
+    /// </summary>
     private bool TryPutOff(long id, long wakeMs)
     {
         // The mask rounds down to a multiple of SortTogetherMs, which is a power of two.
@@ -368,7 +376,10 @@ internal sealed class TaskAgenda
         return ready is not null;
     }
 
-    /// <summary>In a queue, a run that was held up keeps the position of its own time.</summary>
+    /// <summary>
+    /// The time by which a run is sorted in its queue. A queued time, and an attempt that was given back, keep the
+    /// position of the time at which they were first due.
+    /// </summary>
     private static long FirstDueMs(TaskRecord task, long wakeMs)
     {
         var dueMs = task.QueuedDueMs != 0 ? task.QueuedDueMs : wakeMs;

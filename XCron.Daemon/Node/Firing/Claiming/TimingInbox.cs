@@ -79,6 +79,7 @@ internal sealed class TimingInbox(OwnerSession self) : ICapacityListener, IDispo
     {
         lock (_gate)
         {
+            // With too many holders, null stands for all of them.
             _filling.Holders.Add(_filling.Holders.Count < MaxTasks ? holder : null);
             Wake();
         }

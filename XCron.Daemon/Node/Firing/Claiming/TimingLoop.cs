@@ -104,6 +104,8 @@ internal sealed class TimingLoop(
     public int RunOnce()
     {
         _nowMs = time.GetUtcNow().ToUnixTimeMilliseconds();
+
+        // Workers may have been unable to report while this process was paused, so their long jobs get more time.
         if (_nowMs - OversleptMs > _nextTurnMs)
             Outage.EndsNow();
         _nextTurnMs = _nowMs;
@@ -267,8 +269,8 @@ internal sealed class TimingLoop(
         var record = task.ToRecord(queue);
         Change(record.Id.Value, record);
 
-        // Observers are not called for a claim that was granted in a snapshot. The shard may have a new owner, which
-        // leaves the run to this session while it is alive.
+        // If a claim of this session arrived within a snapshot, no observer has heard of it, so offer its attempt here.
+        // Do so even if the shard has a new owner, because that leaves the run to this session while it is alive.
         foreach (var run in record.Runs)
         {
             if (run.ClaimedBy == self)

@@ -29,7 +29,7 @@ internal sealed class TurnOrder(
     private const int RetriesPollMs = 50;
 
     /// <summary>
-    /// Retries in a queue with limits keep 1/14 of their window, about an eighth of the host's slots.
+    /// Retries in a queue with limits keep 1/14 of their window. With 64 slots at the host, that is 8 of 112.
     /// </summary>
     private const int SharesPerWindow = 14;
 
@@ -84,6 +84,9 @@ internal sealed class TurnOrder(
             }
 
             var ready = ring.Dequeue();
+
+            // It may fill the command up to half. Beyond that, it gets only enough to have Few tasks in claims. Of a
+            // group of retries, only the front takes turns, for all of them.
             var share = Math.Max(Few - ready.Turns, (options.MaxClaimsPerCommand / 2) - unclaimed);
             var hasTurn = ready.Due > 0 && (ready.Group is null || ready.Group.Front == ready);
             var count = hasTurn ? TakeTurns(readyQueues, ready, (int)Math.Clamp(share, 0, fitting), room) : 0;
@@ -178,7 +181,8 @@ internal sealed class TurnOrder(
         var bySlots = turns.FreeSlots(queue, out var areHeldByFormerTasks);
         WaitsForSlots |= bySlots < due;
 
-        // No window limits a queue with many targets. So it may take only as much memory as it leaves for the others.
+        // No TargetWindow limits a queue, which can have many targets. So it may take only as much memory as it leaves
+        // free: with room for 1,000 more runs and 600 of its own under way, it gets 400.
         var byMemory = (int)Math.Clamp(Math.Max(Few, room) - turns.UnderWay, 0, int.MaxValue);
         if (byMemory < due || (bySlots < due && areHeldByFormerTasks))
             Wait(PollMs);
@@ -251,6 +255,8 @@ internal sealed class TurnOrder(
     private int AllowedByTarget(ReadyQueue ready, Lane lane, int count, bool isAlone)
     {
         var lowMark = ready.Window?.LowMark ?? options.MaxPerHost;
+
+        // The endpoint wakes the loop when its attempts and the tasks in claims together have fallen to the low mark.
         var open = Endpoints.OpenOf(lane, wakeAt: lowMark - ready.Turns);
         var allFit = open + ready.Turns + ready.Due <= options.MaxPerHost;
         if (ready.Window is null && allFit)

@@ -290,7 +290,10 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
 
     public void CalendarChanged(string name) => _timingInbox.Rearm(_tasks.Calendars.TasksOf(name));
 
-    /// <summary>A node that owned only the old queue must check the task too.</summary>
+    /// <summary>
+    /// A task has changed its queue. The inbox ignores a record of another session, so pass none: the former owner then
+    /// looks the task up, and forgets it.
+    /// </summary>
     public void TaskMoved(TaskId id) => _timingInbox.TaskChanged(id, null);
 
     public void AttemptGranted(OwnerSession session, TaskRecord record)
@@ -339,6 +342,9 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
 
     public void VersionRaised() => _rewind.VersionRaised();
 
+    /// <summary>
+    /// Workers could not report to tasks that are only now imported, so their long jobs get more time.
+    /// </summary>
     public void Restoring() => Timing.Outage.EndsNow();
 
     public void StateReplacing() => _timingInbox.ExpectReload();
@@ -358,7 +364,8 @@ internal sealed class FiringPipeline : IStateObserver, IDisposable, IAsyncDispos
         if (!isCatchingUp || mayHaveWaitedForQueue)
             return;
 
-        // A run that has waited for a pause or for another run is not late because of the outage.
+        // A run that has waited for a pause or for another run is not late because of the outage. So no lateness counts
+        // from before FirstMissedMs, the earliest overdue time that nothing held back.
         var dueMs = Math.Max(Math.Max(run.NotBeforeMs, record.CreateTimeMs), Timing.FirstMissedMs);
         var lateMs = _startMs - dueMs;
         if (lateMs > Volatile.Read(ref _lateAtStartMs))

@@ -87,6 +87,8 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         if (tasks.Find(id) is not { } record || MoveOf(record) is not { } move)
             return true;
         var outcome = await replica.ProposeAsync(TaskCommands.EncodeUpdate(move));
+
+        // Changed means that the task got another revision meanwhile, so the update was refused.
         return outcome is ProposeOutcome.Applied { Result.Code: not ResultCode.Changed };
     }
 
@@ -103,6 +105,7 @@ internal sealed class ZoneUpdates(ITaskReader tasks, IReplica replica, TimeProvi
         if (fitsNewRules)
             return null;
 
+        // The old rules give the local time that was meant, such as 9:00. Find when the new rules reach that time.
         var planned = record.NextDueMs / 1000;
         var sameLocalTime = change.Zone.FirstReached(planned + change.Old.At(planned).Offset);
         var due = new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);

@@ -177,8 +177,8 @@ internal sealed class AttemptDispatcher(
 
     private void AddWaiting(in AttemptTicket ticket, int definitionBytes)
     {
-        // An attempt needs about twice the size of its definition, because the connection needs buffers. It takes an
-        // extra slot for each share of the memory that it fills.
+        // An attempt needs about twice the size of its definition, because the connection needs buffers. Each slot
+        // stands for an equal share of the memory. With shares of 1 MB, a definition of 1.5 MB takes 3 extra slots.
         var slots = ticket.QueueSlots > 0 ? options.Slots.All : options.MaxConcurrent;
         var extraSlots = 2L * definitionBytes * slots / options.MaxConcurrentBytes;
         lock (_gate)
@@ -204,6 +204,7 @@ internal sealed class AttemptDispatcher(
         {
             switch (check.Check(ticket, out var record))
             {
+                // This machine could not send it, and the task has a new owner, which may do better.
                 case SendVerdict.Clear when ticket.LackedResource && !check.IsOwned(record!):
                     _ending.Add((ticket, new SendOutcome.GivenBack()));
                     break;

@@ -135,10 +135,12 @@ internal sealed class AttemptMaker(
         ? new(KindOf(made, isJob: permit.Record.Run!.Job is not null), permit.Definition.TimeoutMs)
         : default;
 
+    /// <summary>What an answer says about the health of the service, for its budgets and brakes.</summary>
     private static ReplyKind KindOf(SendOutcome.Made made, bool isJob) => made.Answer switch
     {
         { IsOk: true } => isJob ? ReplyKind.JobTaken : ReplyKind.Success,
         { ErrorType: "timeout" } or { HasHungUp: true } => ReplyKind.Timeout,
+        // A response that forbids a retry fails the run, but shows that the service works.
         { IsFinal: true, IsInDoubt: false, HttpStatus: not 0 } => ReplyKind.Success,
         { HttpStatus: 502 or 504 } => ReplyKind.GatewayError,
         { HttpStatus: 0 or 429 or 503 } => ReplyKind.Refusal,
@@ -149,7 +151,8 @@ internal sealed class AttemptMaker(
     {
         // If its queue held the run back, the lateness counts from its turn. With if_past, it counts from the create.
         var run = record.Run!;
-        var followsOnlyClock = record.Queue is null && run.AfterRun.Length == 0;
+        var followsOtherRun = run.AfterRun.Length > 0;
+        var followsOnlyClock = record.Queue is null && !followsOtherRun;
         var dueMs = followsOnlyClock ? run.ScheduledMs + run.DelayMs : run.ClaimedMs;
         if (run.Attempt == 1)
             metrics.Lateness((made.StartMs - Math.Max(dueMs, record.CreateTimeMs)) / 1000.0);

@@ -86,6 +86,7 @@ internal sealed class AttemptResults(ITaskReader tasks, RetryPolicy retries, Fir
             result.InDoubt = answer.HttpStatus == 0 && made.WasWritten;
         }
 
+        // 410 Gone pauses a periodic task.
         result.Pause = answer.IsGone && definition.Type == TaskType.Periodic;
 
         // An update during the attempt may have given the task retry.for, or taken it away.

@@ -147,7 +147,10 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         return next;
     }
 
-    /// <summary>Retries are claimed again shortly before a burst ends, and must not delay its last runs.</summary>
+    /// <summary>
+    /// Whether a first attempt to the same endpoint has waited longer than the next retry. When a burst nears its end,
+    /// retries are claimed again, and they must not delay the first attempts that are left.
+    /// </summary>
     private bool WouldOvertakeFirstAttempt(LaneAttempts retries)
     {
         var retry = retries.Waiting.Peek();
@@ -214,8 +217,8 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
             if (lane.HasRetries && rivalRetries >= lane.SlotsForRetries(slots))
                 return false;
 
-            // Retries can hold more than their quarter if they began before the first timeout. That excess does not
-            // count against other lanes.
+            // Hanging lanes share half of the slots, and hanging retries a quarter. Retries can hold more if they began
+            // before the first timeout. That excess does not count against other lanes.
             var hanging = HangingOthers + Math.Min(HangingRetries, slots / 4);
             return !lane.Hangs || hanging < Math.Max(1, slots / 2);
         }

@@ -43,7 +43,8 @@ internal sealed class LoggedOutcomes(ITaskReader tasks, OwnerSession self, Firin
         if (run.Status != RunStatus.Failed || !endsWithAttempt || !task.RetriesForTime)
             return false;
 
-        // Use the time limit of the next attempt. A first attempt or a retry by hand may have no limit of its own.
+        // Ask until when a further attempt could have begun. For a first attempt or a retry by hand, RetrySinceMs is
+        // still 0, and retry.for would count from the start of this attempt.
         var sinceMs = open.RetrySinceMs != 0 ? open.RetrySinceMs : run.StartMs;
         return RetryWindow.LastStartMs(task, open, sinceMs) - run.EndMs > RoomForRetryMs;
     }

@@ -47,8 +47,9 @@ internal sealed class RetryPolicy(Random random)
     }
 
     /// <summary>
-    /// Each attempt whose worker has not reported may have done the work. So their number is limited, even for a run
-    /// in order, which is otherwise retried for ever.
+    /// With must_report, an attempt fails as unreported if it gets a 2xx other than 202 and no report. Each such
+    /// attempt may have done the work. So their number is limited, even with in_order, which otherwise retries for
+    /// ever.
     /// </summary>
     private static bool IsLastUnreported(TaskDefinition definition, OpenRun run, CallbackAnswer answer)
     {
@@ -81,7 +82,8 @@ internal sealed class RetryPolicy(Random random)
         var due = new DueTimes(schedule, record.Id.Value, terms.StartAtMs, terms.EndAtMs, terms.JitterMs);
         var nextMs = due.NextRunAfter(run.ScheduledMs).DueMs;
 
-        // A run of the future was sent by a clock that was ahead.
+        // Look for a row of a later due time. One whose time has not come does not count: a clock that was ahead sent
+        // it.
         return nextMs != 0
             && new RecordAccount(record).Rows.Exists(one => one.ScheduledMs >= nextMs && one.ScheduledMs <= nowMs);
     }

@@ -65,7 +65,8 @@ internal sealed class SendCheck(
         };
         var outcome = await replica.ProposeAsync(TaskCommands.EncodeFinish(self, [sending]));
 
-        // The code counts the accepted entries. The write took some time, so check again.
+        // The code of the result is the number of attempts that the state has accepted, here 1 or 0. The write took
+        // some time, so check again.
         return outcome is ProposeOutcome.Applied { Result.Code: 1 } && Check(ticket, out _) == SendVerdict.Clear;
     }
 }

@@ -68,7 +68,8 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
 
     /// <summary>
     /// Returns an unused token. Unless the attempt is postponed, it stops counting towards the limits of its queue at
-    /// once. If it counted until a slow disk has recorded it, the queue would give back all its other attempts too.
+    /// once, and not when its result is recorded. Otherwise an attempt that is given back would keep the queue
+    /// overbooked while a slow disk writes, and <see cref="CheckQueue"/> would give back all the others too.
     /// </summary>
     public void Close(SendOutcome outcome)
     {
@@ -76,7 +77,8 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
             throw new InvalidOperationException("A permit is closed only once.");
         _isClosed = true;
 
-        // The token of a request that was refused for the rate is spent too. Otherwise the next one is refused as well.
+        // A request that was refused for the rate spends its token too. If the next one got that token, it would also
+        // come too early, and be refused.
         var isSpent = outcome is SendOutcome.Made or SendOutcome.CutOff || _rate == RateVerdict.Refused;
         if (!isSpent)
             _tokenFrom?.ReturnToken();

@@ -67,6 +67,9 @@ internal sealed class TargetSlots(SlotLimits limits, Endpoints endpoints)
             target = _ring.Dequeue();
             Debug.Assert(target is { IsInRing: true, Waiting: > 0 });
             target.IsInRing = false;
+
+            // Its first attempt may take any free slot. For more, it must hold fewer than are free, not counting the
+            // reserved quarter.
             var isWithinShare = target.InFlight == 0 || target.OnOwnSlots < _free - limits.Kept;
             var hasOwnSlot = _free > 0 && isWithinShare;
             if (target.TryTake(endpoints, hasOwnSlot, hasQueueSlot: _freeForQueues > 0, out ticket))

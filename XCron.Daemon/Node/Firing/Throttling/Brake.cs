@@ -73,6 +73,8 @@ internal sealed class Brake(int maxAtOnce)
         _newestSuccess = Math.Max(_newestSuccess, request.Number);
         _fastestMs = Math.Min(_fastestMs, tookMs);
 
+        // The request has waited in a queue if it was slow, and the service is not always that slow. Any success raises
+        // the limit by one, unless it has waited and come close to its timeout.
         var isSlow = tookMs > timeoutMs / 4.0 && IsMuchSlowerThanFastest(tookMs);
         var hasWaited = isSlow && !_steady.Explains(request, tookMs, isBraked: LimitsAt(nowMs));
         if (!hasWaited || tookMs < ShareOfTimeout * timeoutMs)

@@ -107,6 +107,7 @@ internal sealed class CallbackEndpoint
             _worksUntilMs = nowMs + WorksForMs;
         }
 
+        // The service is overloaded behind its gateway, so the retries lose what they have saved.
         if (reply.Kind == ReplyKind.GatewayError && _gateway.GaveUp(request, nowMs))
         {
             foreach (var retries in _retries.Values)

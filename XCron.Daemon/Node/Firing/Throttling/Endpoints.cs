@@ -32,8 +32,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     // How many endpoints of each target have users, without the shared one. Invariant: no number is 0.
     private readonly Dictionary<TargetId, int> _used = [];
 
-    // The tasks that are being claimed from the ready queue of a shared endpoint. Their paths may have found room
-    // since.
+    // The tasks that are being claimed from the ready queue of a shared endpoint. Their attempts must count there too,
+    // even if their paths have found room for an endpoint of their own since.
     private readonly HashSet<long> _sharedTurns = [];
 
     /// <summary>Is notified when an endpoint has room or a budget for claims that were held back.</summary>
@@ -204,7 +204,8 @@ internal sealed class Endpoints(int maxPerHost, TimeProvider time)
     {
         var definition = task.Definition;
 
-        // If a long job ended with a final response to its request, End has already earned for it.
+        // A long job earns here if it has succeeded, or if its worker has given up. A failure with an HTTP status was
+        // the final response to its request, and End has already earned for that.
         var earns = open.Job is not null && isOwned && (run.Status == RunStatus.Ok || run.HttpStatus == 0);
         var wasSlow = open.Job is null && run.EndMs - run.StartMs > Brake.ShareOfTimeout * definition.TimeoutMs;
         if (!earns && !wasSlow)

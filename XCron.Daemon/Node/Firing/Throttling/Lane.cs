@@ -37,7 +37,8 @@ internal sealed class Lane(CallbackEndpoint endpoint, LaneKind kind, Retries? re
     {
         if (!task.RetriesForTime || run.IsHastened)
             return LaneKind.Plain;
-        if (run.RetrySinceMs == 0)
+        var isFirstAttempt = run.RetrySinceMs == 0;
+        if (isFirstAttempt)
             return LaneKind.First;
         return atMs < LastAttempt.DueMs(task, run) ? LaneKind.Retry : LaneKind.Last;
     }

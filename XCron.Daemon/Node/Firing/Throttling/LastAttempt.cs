@@ -32,6 +32,8 @@ internal static class LastAttempt
         var endMs = RetryWindow.LastStartMs(task, run, sinceMs);
         var endsAtDeadline = endMs < sinceMs + definition.RetryForMs;
         var tenthMs = (endsAtDeadline ? definition.DeadlineMs : definition.RetryForMs) / 10;
+
+        // An attempt that has begun within the final tenth was the last one.
         if (latestStartMs >= endMs - tenthMs)
             return None;
 

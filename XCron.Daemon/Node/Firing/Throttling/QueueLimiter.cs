@@ -21,11 +21,16 @@ internal sealed class QueueLimiter(TimeProvider time)
     /// <summary>Turns are given for this many seconds at a time, so that one command can claim several runs.</summary>
     private const double TurnSeconds = 0.02;
 
-    /// <summary>A burst covers claims that are faster than this.</summary>
+    /// <summary>
+    /// While claims are faster than this, the tokens of a burst bridge them, and no runs are claimed ahead.
+    /// </summary>
     private const double SlowClaimSeconds = 0.1;
 
-    /// <summary>A claim waits for one to two flushes, so the next one can be slower than the last two.</summary>
-    private const double Margin = 1.5;
+    /// <summary>
+    /// Runs are claimed ahead by this many times the duration of a claim. A claim waits for one to two flushes, so the
+    /// next one can be slower than the last two.
+    /// </summary>
+    private const double ClaimTimeMargin = 1.5;
 
     private const double MaxAheadSeconds = 5;
 
@@ -33,13 +38,14 @@ internal sealed class QueueLimiter(TimeProvider time)
     private double _perSecond;
     private double _tokens;
     private long _asOf;
-    private long _since;
+    private long _ownedSince;
 
     // Claimed, and not yet sent.
     private int _unsent;
 
-    // How many unsent attempts wait for a slow host: one for each token that overflowed the bucket while they waited.
-    // They reserve no tokens, so they do not delay runs for other hosts. Invariant: at most _unsent, after Accrue.
+    // How many unsent attempts seem to wait for a slow host. If the bucket overflows while attempts are unsent, they
+    // have not come for their tokens, so each token that overflows marks one of them as stuck. These reserve no tokens,
+    // so they do not delay runs for other hosts. Invariant: at most _unsent, after Accrue.
     private double _stuck;
 
     // How many more requests were written than the rate allows so far.
@@ -50,7 +56,8 @@ internal sealed class QueueLimiter(TimeProvider time)
 
     private double _lastClaimSeconds;
 
-    // For how many seconds of the rate runs are claimed ahead, now and at most since nothing was unsent.
+    // On a slow disk, runs are claimed for tokens that will exist only in _aheadSeconds. _mostAheadSeconds is its
+    // highest value since nothing was unsent, because the attempts that are under way were claimed by that.
     private double _aheadSeconds;
     private double _mostAheadSeconds;
 
@@ -59,7 +66,8 @@ internal sealed class QueueLimiter(TimeProvider time)
 
     public RetrySlots RetrySlots { get; } = new(time);
 
-    // At low rates, half an interval. Otherwise, one slow connection would cost the next run its turn.
+    // In requests. At low rates, a request may be half an interval early. Otherwise, one slow connection would bring
+    // its request too close to the next, which would be refused.
     private double MostWrittenAhead => Math.Max(0.5, _perSecond * WrittenAheadSeconds);
 
     // The tokens that are kept for claimed attempts. Read under the lock.
@@ -84,9 +92,9 @@ internal sealed class QueueLimiter(TimeProvider time)
             }
 
             // The bucket begins empty for a new owner, and for a queue that had no limit until now.
-            if (_since != since || _perSecond == 0)
+            if (_ownedSince != since || _perSecond == 0)
             {
-                _since = since;
+                _ownedSince = since;
                 _asOf = Math.Max(since, _asOf);
                 _tokens = 0;
                 _perSecond = perSecond;
@@ -124,7 +132,7 @@ internal sealed class QueueLimiter(TimeProvider time)
         lock (_lock)
         {
             var usual = Math.Min(took.TotalSeconds, _lastClaimSeconds);
-            _aheadSeconds = usual < SlowClaimSeconds ? 0 : Math.Min(usual * Margin, MaxAheadSeconds);
+            _aheadSeconds = usual < SlowClaimSeconds ? 0 : Math.Min(usual * ClaimTimeMargin, MaxAheadSeconds);
             _lastClaimSeconds = took.TotalSeconds;
         }
     }

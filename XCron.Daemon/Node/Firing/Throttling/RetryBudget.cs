@@ -108,8 +108,8 @@ internal sealed class RetryBudget
 
     /// <summary>
     /// The service has taken a retry, which has failed and so earns nothing. In return, one later retry that the
-    /// service cannot take is cheap. Otherwise, bad items and a bad instance together would use up what good items
-    /// earn.
+    /// service cannot take is cheap. Suppose that some runs always fail, and one instance of the service refuses all
+    /// requests. Those runs would pay for each refusal and never earn, and use up what the other runs earn.
     /// </summary>
     public void NoteFailure() => _excuses = Math.Min(_excuses + 1, MaxExcuses);
 

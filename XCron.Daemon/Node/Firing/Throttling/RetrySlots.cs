@@ -10,7 +10,7 @@ internal sealed class RetrySlots(TimeProvider time)
     /// <summary>A quicker failure frees its slot so soon that it delays no other run.</summary>
     public const long SlowMs = 200;
 
-    /// <summary>A slow failure costs one slot. So a backlog keeps them all while a fifth of it succeeds.</summary>
+    /// <summary>A slow failure costs one slot. So retries keep their slots while one in five succeeds.</summary>
     private const int PerSuccess = 4;
 
     private const long MinMemoryMs = 10_000;
@@ -18,7 +18,11 @@ internal sealed class RetrySlots(TimeProvider time)
     private readonly Lock _lock = new();
     private readonly long _start = time.GetTimestamp();
     private int _earned;
+
+    // Until then, a slow failure is recent, and retries get only their quarter while first attempts wait.
     private double _failsSlowlyUntilMs;
+
+    // Until then, retries leave a single slot to first attempts: three times as long as the last slow retry took.
     private double _restsUntilMs;
 
     private double NowMs => time.GetElapsedTime(_start).TotalMilliseconds;
