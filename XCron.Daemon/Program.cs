@@ -21,9 +21,10 @@ if (OperatingSystem.IsWindows() && WindowsServiceHelpers.IsWindowsService())
     return 0;
 }
 
-// Linux drops a signal for which process 1 has no handler, and a node sets its own only when it has opened its data.
+// In a container, xcron can be process 1, and Linux drops a signal for which process 1 has no handler. A node sets its
+// handler only after it has opened its data. Without this one, a SIGTERM during the start would be lost.
 using var terminated = new CancellationTokenSource();
-using var asFirst = Environment.ProcessId != 1 ? null : PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
+using var sigterm = Environment.ProcessId != 1 ? null : PosixSignalRegistration.Create(PosixSignal.SIGTERM, signal =>
 {
     signal.Cancel = true;
     terminated.Cancel();

@@ -78,6 +78,7 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
         if (zone is null)
             return null;
 
+        // The first time of that day wins: a settled time, then a run, then a debt, and last a time that is to come.
         var (firstMs, lastMs) = DayOf(timeMs);
         return Settled.Between(firstMs, lastMs)
             .Concat(KnownByDay[firstMs].Where(static time => !IsExtra(time)).Select(static time => time.ScheduledMs))
@@ -115,6 +116,7 @@ internal sealed class BusinessDays(TaskAccount account, Zone? zone)
     /// </summary>
     public static bool IsExtra(TimeAccount time)
     {
+        // Only the times of a schedule become debts.
         if (time.Debt is not null)
             return false;
         return time.Latest?.Marks.HasFlag(RunMarks.OffSchedule) == true || !IsOfCron(time.ScheduledMs);

@@ -55,9 +55,9 @@ internal sealed class CalendarPlanner
         if (calendars.Find(work.Name) is not { } calendar)
             return null;
 
-        // An interval such as "every 2 hours" needs any of its due times to count from. Its marks are due times, with
-        // one exception: a replan that drops a waiting time sets UsedMark to just before that time. QueuedMark is then
-        // higher, and is a due time.
+        // An interval such as "every 2 hours" needs any of its due times to count from. A task without a next due time
+        // has only its marks, which for an interval are due times. The highest is used, because UsedMark alone can be 1
+        // ms before a due time (see DropQueued). QueuedMark is then that due time.
         var anchorMs = task.NextDueMs != 0
             ? task.NextDueMs
             : Math.Max(plan.FirstMark, Math.Max(plan.UsedMark, plan.QueuedMark));
@@ -77,6 +77,7 @@ internal sealed class CalendarPlanner
         if (HasPlanned(task))
             return task;
 
+        // NextOwedMs is reset, because the times that were named by the old calendar may no longer be the due times.
         var claim = Replan(task, nowMs);
         return task with
         {
@@ -121,8 +122,9 @@ internal sealed class CalendarPlanner
         var mark = Schedule.MarkOf(dueMs);
         return new CalendarPlan
         {
-            // A lower mark means that the task is finishing a day whose runs were merged with those of a later day. The
-            // times that follow may be used already, so the hash 0 makes the owner plan again.
+            // A mark can be lower than the used one. Tuesday was a day off, so Monday's first run also stood for
+            // Tuesday's and used Tuesday's mark. Then Tuesday became a working day, and the rest of Monday has Monday's
+            // marks again. The next due time may be a used time of Tuesday, so the hash 0 makes the owner plan again.
             CalendarHash = mark < plan.UsedMark ? 0 : plan.CalendarHash,
             UsedMark = Math.Max(mark, plan.UsedMark),
             UsedMs = Math.Max(dueMs, plan.UsedMs),
@@ -149,7 +151,8 @@ internal sealed class CalendarPlanner
             TaskId = task.Id.Value, Revision = task.Revision, Action = ClaimAction.Replan, Plan = plan,
         };
 
-        // The task has used no time by this plan yet, so the plan needs a start.
+        // A plan that has used no time yet needs a start, after which its due times count. If the task is overdue, the
+        // start is just before that due time, so that the run is not lost.
         if (plan is { StartMs: 0, UsedMark: 0 })
             plan.StartMs = task.NextDueMs != 0 ? Math.Min(AtNewHour(task) - 1, nowMs) : nowMs;
 
@@ -171,13 +174,17 @@ internal sealed class CalendarPlanner
             claim.NextDueMs = task.NextDueMs;
 
         claim.NextDelayMs = claim.NextDueMs == task.NextDueMs ? task.NextDelayMs : due.DelayMs(claim.NextDueMs);
+
+        // A plan has a start only until it uses its first time. So long, it remembers the earliest first run that was
+        // ever planned. See FirstUnused.
         if (plan.StartMs != 0 && claim.NextDueMs != 0)
             plan.FirstMark = EarlierNonZero(plan.FirstMark, Schedule.MarkOf(claim.NextDueMs));
         return claim;
     }
 
     /// <summary>
-    /// Returns the task without its waiting time, and changes the new plan so that this time is unused.
+    /// Returns the task without its queued time, and changes the new plan so that this time is unused. For that, the
+    /// used mark goes back to just below the mark of the queued time.
     /// </summary>
     private static TaskRecord DropQueued(TaskRecord task, CalendarPlan plan)
     {
@@ -272,7 +279,8 @@ internal sealed class CalendarPlanner
         var usedMs = claim.Plan.UsedMs;
         var account = new RecordAccount(task);
 
-        // A time that was skipped while the clock was ahead is still to come.
+        // A row without a sequence is a skip. A skip at or after the next due time was made while the clock was ahead.
+        // Its time is still to come, so it is not a known run.
         var rows = account.Rows
             .Where(row => row.Sequence != 0 || task.NextDueMs == 0 || row.ScheduledMs < task.NextDueMs);
         List<long> known = [task.QueuedDueMs, .. rows.Select(static run => run.ScheduledMs)];
@@ -284,6 +292,7 @@ internal sealed class CalendarPlanner
             && (nextMs <= account.ForgottenUntilMs || known.Exists(timeMs => timeMs >= nextMs && IsDue(timeMs)));
         if (mayReachKnownRun)
         {
+            // Going on from nextMs could reach a time that has had a run, so the schedule goes on after all used times.
             var losesItsRun = !known.Contains(nextMs) && !IsSameDay(nextMs, usedMs);
             if (losesItsRun)
             {
@@ -295,7 +304,7 @@ internal sealed class CalendarPlanner
             nextMs = due.NextAfter(usedMs);
         }
 
-        // Somebody may have made up by hand for a day that was wrongly a day off.
+        // A later time can have had a run too. Somebody may have run Tuesday by hand while it was wrongly a day off.
         while (nextMs != 0 && known.Contains(nextMs))
             nextMs = due.NextAfter(nextMs);
         return nextMs;

@@ -31,11 +31,14 @@ internal static class DebtPlanner
             return claim;
         if (claim.Action is ClaimAction.Start or ClaimAction.StartBeside or ClaimAction.Queue or ClaimAction.SkipDue)
         {
+            // With in_order, later times wait behind the claimed one and are owed too, so all times up to now count.
             var untilMs = task.Ordering.ListsOldestDebts ? nowMs : Math.Max(claim.ScheduledMs, claim.MissedUntilMs);
             claim.Owed = NamePassed(task, DuePlanner.DueTimesOf(task, terms, schedule), untilMs, claim.MissedUntilMs);
         }
         else if (claim.Action == ClaimAction.Replan)
         {
+            // A new calendar changes the due times. So the debts that have had no run are dropped, and the times of the
+            // new plan are named instead.
             var kept = ledger with { NextOwedMs = 0, Debts = KeptByReplan(task, ledger) };
             var replanned = task with { NextDueMs = claim.NextDueMs, Ledger = kept };
             claim.Owed = Name(replanned, DuePlanner.DueTimesOf(task, terms, schedule), nowMs) ?? new OwedTimes();
@@ -63,6 +66,7 @@ internal static class DebtPlanner
         if (firstMs == 0 || firstMs > untilMs)
             return null;
 
+        // With only_latest, a later success counts for all earlier times, so the times in between need no debts.
         if (due is null || firstMs == untilMs || ledger.Terms.OnlyLatest)
             return NameFirstAndLast(due, firstMs, untilMs);
 
@@ -86,7 +90,8 @@ internal static class DebtPlanner
     {
         var owed = Name(task, due, untilMs);
         var timeMs = task.NextDueMs;
-        if (timeMs > skippedMs || !task.Skips(timeMs))
+        var skipBeginsWithDismissed = timeMs <= skippedMs && task.Skips(timeMs);
+        if (!skipBeginsWithDismissed)
             return owed;
 
         var dismissed = new OwedTimes();
@@ -155,15 +160,16 @@ internal static class DebtPlanner
         ledger.Debts.RemoveAll(debt => DebtRules.IsReplanned(task, debt));
 
     /// <summary>
-    /// For a task in order, the oldest times matter, and the others wait in the schedule. So each command lists as many
-    /// more times as the ledger has room for. Of the rest, it counts those whose done_within has passed.
+    /// With in_order, the ledger lists the oldest times, because they run first. So this names the times after those
+    /// that are listed, as far as the ledger has room. Of the rest, it only counts those whose done_within has passed.
     /// </summary>
     private static OwedTimes NameOldest(TaskRecord task, Ledger ledger, DueTimes due, long nowMs)
     {
         var isNextListed = task.NextDueMs <= ledger.SettledUntilMs || ledger.Find(task.NextDueMs) is not null;
-        var last = ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && debt.ScheduledMs <= nowMs);
+        var lastListed =
+            ledger.Debts.LastOrDefault(debt => debt.State != DebtState.Dismissed && debt.ScheduledMs <= nowMs);
         var timeMs = isNextListed
-            ? due.NextAfter(Math.Max(task.NextDueMs, Math.Max(ledger.SettledUntilMs, last.ScheduledMs)))
+            ? due.NextAfter(Math.Max(task.NextDueMs, Math.Max(ledger.SettledUntilMs, lastListed.ScheduledMs)))
             : task.NextDueMs;
         var owed = new OwedTimes();
 

@@ -39,6 +39,8 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
                 : claim;
         }
 
+        // latestMs is the latest time that is due by now. A time that is sent however late it is ignores the times
+        // after it, so FireOnce below chooses that very time, and nothing is missed.
         var due = DueTimesOf(record, terms, schedule);
         var sendsEveryTime = IsSentHoweverLate(record, record.NextDueMs);
         var latestMs = sendsEveryTime ? record.NextDueMs : due.LatestBegun(record.NextDueMs, nowMs);
@@ -49,6 +51,8 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         if (misfire == Misfire.Skip && nowMs - record.NextRunMs > _thresholdMs)
             return SkipUpTo(claim, record, due, latestMs, SkipReason.Misfire, nowMs);
 
+        // Such a task would run only its latest time. If a task that it replaced in a restore has run that time, the
+        // older times are not needed any more.
         var runsOnlyLatest = !sendsEveryTime && misfire is (Misfire.FireOnce or Misfire.Skip);
         if (runsOnlyLatest && IsLatestTaken(record, schedule!, latestMs, nowMs))
             return SkipUpTo(claim, record, due, latestMs, SkipReason.Superseded, nowMs);
@@ -73,7 +77,8 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         claim.DelayMs = DelayOf(claim.ScheduledMs, record, due);
         if (!sendsEveryTime && IsPastDeadline(claim.ScheduledMs + claim.DelayMs, terms, nowMs))
         {
-            // Later due times may still be in time. With fire_all, they follow after this one.
+            // With fire_all, later due times may still be within their deadline. So the skip covers only the times that
+            // are past it, and the next claim goes on with the others.
             var lostMs = terms.Misfire == Misfire.FireAll
                 ? due.LatestBegun(claim.ScheduledMs, nowMs - terms.DeadlineMs - 1)
                 : claim.ScheduledMs;
@@ -144,8 +149,8 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
         if (run.IsByHand || schedule is null)
             return (0, 0);
 
-        // The replacement comes after the next due time too. That time can be claimed as the last of max_runs before
-        // the drop is recorded.
+        // The replacement must come after the next due time as well. Before the drop is recorded, another claim can
+        // take that time as the last of max_runs, and it must not be due a second time.
         var due = DueTimesOf(record, terms, schedule);
         return due.NextRunAfter(Math.Max(new RecordAccount(record).LastDueMs, record.NextDueMs));
     }
@@ -183,7 +188,8 @@ internal sealed class DuePlanner(TimeSpan misfireThreshold, Func<long, long> exp
     }
 
     /// <summary>
-    /// The first comparison only saves a search of the history, because a run's sequence is its due time.
+    /// Whether the task remembers a run for this time. The number of a time's first run is that time, so a time above
+    /// the highest number has had none. That comparison saves the search of the history.
     /// </summary>
     private static bool HasRunAlready(TaskRecord record, long dueMs) =>
         dueMs <= record.RunSequence && new RecordAccount(record).Remembers(dueMs);

@@ -40,6 +40,7 @@ internal static class EarlyRuns
     /// <summary>The next run as if none had been sent early. 0 if the task has no due times.</summary>
     public static (long DueMs, long DelayMs) NextRunAfter(TaskRecord task, CalendarTable calendars, long nowMs)
     {
+        // A task with @delay has no fixed times, so its delay counts from now.
         var delayMs = task.Definition.DelayMs;
         if (delayMs != 0)
             return (nowMs + delayMs, 0);

@@ -38,8 +38,8 @@ internal sealed class ScheduleCache
     /// <summary>Like <see cref="CalendarPlanner.Of"/>.</summary>
     public CalendarPlanner? FindPlanner(TaskRecord task, in ScheduleTerms terms, CalendarTable calendars)
     {
-        var work = task.Definition.Calendar;
-        var key = (terms.Format, terms.Timezone, work, calendars.Of(task)?.Hash);
+        var calendarTerms = task.Definition.Calendar;
+        var key = (terms.Format, terms.Timezone, calendarTerms, calendars.Of(task)?.Hash);
         if (_planners.TryGetValue(key, out var planner))
             return planner;
         if (_planners.Count >= MaxSchedules)
@@ -73,7 +73,8 @@ internal sealed class ScheduleCache
     private static ISchedule? Parse(in ScheduleTerms terms, long startMs) =>
         (ScheduleParser.Parse(terms.Format, terms.Timezone, startMs) as ScheduleParse.Parsed)?.Schedule switch
         {
-            // No later due time is known until the run has ended.
+            // With @delay, the time after the next due time (startMs) depends on when that run ends. So the schedule is
+            // cut off there. The end is at least 1, because 0 would mean no end.
             DelaySchedule delay => new WindowedSchedule(delay, 0, Math.Max(1, startMs)),
             var other => other,
         };

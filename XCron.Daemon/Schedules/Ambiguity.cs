@@ -27,7 +27,10 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
         return found with { Readings = [.. found.Readings.Select(one => one with { Format = prefix + one.Format })] };
     }
 
-    /// <summary>Only such words can be <see cref="Verdict.RefusedIfNew"/>.</summary>
+    /// <summary>
+    /// AWS has no seconds, so its two day fields stand where xcron has the hour and the month. A "?" there shows that
+    /// the words were written for AWS. Only such words can be <see cref="Verdict.RefusedIfNew"/>.
+    /// </summary>
     private static bool LookLikeAws(string[] words) =>
         words.Length == 6 && (words[CrontabLine.Hour] == "?" || words[CrontabLine.Month] == "?");
 
@@ -36,6 +39,8 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
         var words = new Wording(
             "{0}", "{1}",
             reading.Fields.Describe(Language.English).TrimEnd('.'), reading.Fields.Describe(Language.Chinese));
+
+        // The first reading is xcron's own, if xcron has one. It is not presented so if no task can have the words.
         return index == 0 && Verdict != Verdict.Refused && reading.Dialect != Dialect.Aws
             ? ScheduleRefusals.OwnReading(words, reading.Format)
             : ScheduleRefusals.OtherReading(words, reading.Dialect.Name, reading.Format);
@@ -57,6 +62,7 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
 
         if (LookLikeAws(words))
         {
+            // 0.2 accepted such words unless they have new syntax, so stored tasks can have them.
             return Found(
                 own.HasNewSyntax ? Verdict.Refused : Verdict.RefusedIfNew,
                 ScheduleRefusals.ProbablyAws(words[CrontabLine.Hour] == "?", ScheduleRefusals.AwsOrder),
@@ -65,7 +71,8 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
 
         if (own.HasNewSyntax && own.HasNumberedWeekday)
         {
-            // Whoever writes * for Quartz's ? may still count the days as Quartz does.
+            // L, W, # or a year suggest Quartz, where weekday 2 is Monday. Quartz needs a "?" for the day of the month,
+            // but an author who writes "*" there may still mean its numbers.
             var asQuartz = words[CrontabLine.DayOfMonth] == "*" ? With(words, CrontabLine.DayOfMonth, "?") : words;
             return Found(Verdict.Refused, ScheduleRefusals.NumberedWeekday, OtherReadings(asQuartz, own));
         }
@@ -115,6 +122,7 @@ internal sealed record Ambiguity(Verdict Verdict, Wording Cause, IReadOnlyList<R
         string[][] forms = [words, With(words, CrontabLine.DayOfWeek, WeekdayNames(own.Fields)), words[1..6]];
         return new Reading(Dialect.Cron, string.Join(' ', forms.FirstOrDefault(IsClear, words)), own.Fields);
 
+        // Whether the form has xcron's times, and no other reading.
         bool IsClear(string[] form) =>
             CrontabLine.Read(form, Dialect.Cron, out _) is { } line && line.Fields.HasTimesOf(own.Fields)
             && (form.Length == 5

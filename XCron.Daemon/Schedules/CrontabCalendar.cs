@@ -12,6 +12,8 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
     public const long None = long.MinValue;
 
     private const int SecondsPerDay = 86_400;
+
+    // The DayNumber of 1 January 1970.
     private const int EpochDay = 719_162;
 
     // The calendar, including weekdays, repeats after 400 years. A time that is not found by then does not exist.
@@ -26,14 +28,16 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
     // month in its upper half and the days in its lower half, so threads can share it without a lock.
     private readonly ulong[] _knownMonths = rule is null ? [] : new ulong[4];
 
+    // The first and the last matching second of a day.
     private readonly int _firstOfDay = (BitOperations.TrailingZeroCount(fields.Hours) * 60
         + BitOperations.TrailingZeroCount(fields.Minutes)) * 60 + BitOperations.TrailingZeroCount(fields.Seconds);
 
     private readonly int _lastOfDay = (BitOperations.Log2(fields.Hours) * 60
         + BitOperations.Log2(fields.Minutes)) * 60 + BitOperations.Log2(fields.Seconds);
 
-    // No day from this day on matches. Without this field, a line whose years are over would repeat its search of 400
-    // years for each run of the other lines. Any thread can write the field, because every value written is correct.
+    // No day from this day on matches. A schedule can have several lines, of which one is only for past years. Without
+    // this field, that line would search 400 years for every run. Any thread can write the field, because every value
+    // written is correct.
     private int _endDay = int.MaxValue;
 
     public CrontabFields Fields => fields;
@@ -120,6 +124,8 @@ internal sealed class CrontabCalendar(CrontabFields fields, WorkRule? rule = nul
         {
             var (year, month, dayOfMonth) = DateOnly.FromDayNumber(day + EpochDay);
             var next = Math.Min(end, day - dayOfMonth + 1 + DateTime.DaysInMonth(year, month));
+
+            // Counts the bits of the days from day to before next, which are all in one month.
             count += BitOperations.PopCount(DaysOf(year, month) >> dayOfMonth & ((1UL << (next - day)) - 1));
             day = next;
         }

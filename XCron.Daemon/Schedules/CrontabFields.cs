@@ -59,6 +59,7 @@ internal sealed class CrontabFields
             ofWeek |= Signs.OfWeek(firstWeekday, length);
         }
 
+        // The mask has the bits from 1 to length, which are the days that the month has.
         return (DayMatchesBoth ? ofMonth & ofWeek : ofMonth | ofWeek) & ((2UL << length) - 2);
     }
 
@@ -66,6 +67,8 @@ internal sealed class CrontabFields
     public static ulong OnWeekdays(ulong weekdays, DayOfWeek firstWeekday)
     {
         const ulong FiveWeeks = 1 | 1UL << 7 | 1UL << 14 | 1UL << 21 | 1UL << 28;
+
+        // Rotate the weekdays so that bit 0 is the first day of the month. The product repeats that week five times.
         var week = (weekdays >> (int)firstWeekday | weekdays << (7 - (int)firstWeekday)) & AllDaysOfWeek;
         return (week * FiveWeeks) << 1;
     }
@@ -131,6 +134,8 @@ internal readonly record struct DaySigns
     public ulong OfWeek(DayOfWeek firstWeekday, int length)
     {
         const ulong Week = CrontabFields.AllDaysOfWeek;
+
+        // "dL" is weekday d among the last seven days of the month, and "d#n" is d among the nth seven days.
         var days = CrontabFields.OnWeekdays(Last, firstWeekday) & Week << (length - 6);
         for (var week = 0; week < 5; week++)
             days |= CrontabFields.OnWeekdays(Nth >> 7 * week & Week, firstWeekday) & Week << (7 * week + 1);

@@ -43,6 +43,7 @@ internal sealed record CrontabLine(CrontabFields Fields, string[] Words, bool Ha
             return null;
         }
 
+        // Exactly one of the two day fields must be "?".
         if (dialect.IsLikeQuartz && (words[DayOfMonth] == "?") == (words[DayOfWeek] == "?"))
         {
             refusal = ScheduleParse.Refuse(

@@ -76,16 +76,22 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
         var onClock = times.OnClock;
         var shown = clock.LatestShown(moment - 1);
         var count = 0L;
+
+        // Each pass counts one segment, which is a period with one offset. first, end and unseen are local times, and
+        // shown is the latest local time that the clock has shown before the segment.
         while (moment <= last)
         {
             var segment = clock.At(moment);
             var first = moment + segment.Offset;
             var end = Math.Min(segment.End, last + 1) + segment.Offset;
 
-            // Times that the clock skips run once together, right after the gap. Times that it repeats count again
-            // only for lines that follow the clock.
+            // If the clock has jumped from 02:00 to 03:00, the times in that gap are due once together, at 03:00. That
+            // adds a due time unless 03:00 is due anyway.
             if (times.Count(all & ~onClock, shown + 1, first) > 0 && times.Count(all, first, first + 1) == 0)
                 count++;
+
+            // If the clock was set back, it repeats the times before unseen. They count again only for lines that
+            // follow the clock.
             var unseen = Math.Clamp(shown + 1, first, end);
             count += times.Count(onClock, first, unseen) + times.Count(all, unseen, end);
             shown = Math.Max(shown, end - 1);
@@ -124,8 +130,9 @@ internal sealed class CrontabSchedule(CrontabUnion times, Zone zone) : ISchedule
             if (wall < segment.WallEnd)
                 return wall - segment.Offset;
 
-            // There is no match between here and that local time. If the end of the segment is so far away that the
-            // clock cannot be set back to before this point, skip everything up to it.
+            // The next match is beyond this segment, so go on with the next one. If no change of the offset can set the
+            // clock back to before from, no match can come earlier than wall. The search then jumps to the earliest
+            // moment at which any clock can show wall.
             moment = segment.End;
             if (moment - ZoneClock.LargestOffset >= from)
                 moment = Math.Max(moment, wall - ZoneClock.LargestOffset);

@@ -117,20 +117,20 @@ internal sealed class CrontabUnion
     private int TimesBefore(int lines, int secondOfDay)
     {
         var count = 0;
-        var linesBefore = 0;
+        var linesOfPreviousHour = 0;
         var perHour = 0;
         for (var hour = 0; lines != 0 && hour * 3600 < secondOfDay; hour++)
         {
-            var inHour = 0;
+            var linesOfHour = 0;
             for (var line = 0; line < _calendars.Length; line++)
-                inHour |= Has(_calendars[line].Fields.Hours, hour) ? lines & 1 << line : 0;
+                linesOfHour |= Has(_calendars[line].Fields.Hours, hour) ? lines & 1 << line : 0;
 
-            // Mostly an hour is like the one before it.
+            // An hour with the same lines as the hour before has the same count, unless only a part of it counts.
             var seconds = Math.Min(3600, secondOfDay - hour * 3600);
-            if (inHour != linesBefore || seconds < 3600)
+            if (linesOfHour != linesOfPreviousHour || seconds < 3600)
             {
-                linesBefore = inHour;
-                perHour = TimesInHourBefore(inHour, seconds);
+                linesOfPreviousHour = linesOfHour;
+                perHour = TimesInHourBefore(linesOfHour, seconds);
             }
 
             count += perHour;

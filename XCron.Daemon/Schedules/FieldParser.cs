@@ -151,12 +151,16 @@ internal ref struct FieldParser
         if (hasStep && !ignoresStep)
         {
             step = writtenStep;
+
+            // "5/15" means from 5 to the end of the field.
             if (!isRange)
                 last = IsSpringWeekday ? _spec.High : Math.Max(first, _spec.LastDistinct);
         }
 
         if (Refusal is not null)
             return;
+
+        // In Quartz, a range can run past the highest value: the hours 22-2 are added as 22 to 26, which wrap around.
         if (first <= last)
             Add(first, last, step);
         else if (_dialect.IsLikeQuartz && _spec != FieldSpec.Year)
@@ -182,7 +186,7 @@ internal ref struct FieldParser
 
     private int Value(out bool isName)
     {
-        // The L of "friL" is not part of the name.
+        // The L of "friL" is not part of the name. The pattern is a name of three letters, followed by L.
         var isLast = _spec.IsDayOfWeek && _rest is [>= 'A', _, _, 'L' or 'l', ..];
         var text = Word(isLast ? 3 : int.MaxValue);
         isName = !text.IsEmpty && char.IsAsciiLetter(text[0]);

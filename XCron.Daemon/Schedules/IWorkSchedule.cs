@@ -54,17 +54,20 @@ internal sealed class WorkCrontabSchedule : IWorkSchedule
 
     public string Describe(Language language) => _schedule.Describe(language);
 
-    // A time that the clock skips is due later than its local time, possibly on the next day.
     public long MarkOf(long dueUnixMs)
     {
         const long LowestMark = 1;
+
+        // The mark is made from the local time in the expression, which is the last match at or before the due time.
+        // The two differ if the clock skips that local time: 02:30 is then due at 03:00.
         var wall = _times.AtOrBefore(_zone.Clock.LatestShown(dueUnixMs / 1000));
         return wall >= 0 ? MarkOfWall(wall) : LowestMark;
     }
 
     public long FirstUnused(long mark, long lastDueUnixMs)
     {
-        // Begin on a day with runs that is not after the marked one.
+        // Walk through the local times until one has a higher mark. MarkOfWall explains the two parts of a mark. The
+        // walk begins at the midnight of a day with runs that is not after the marked day.
         var markedDay = Math.DivRem(mark, SecondsPerDay, out var markedSecond);
         var start = _rule.Positions.Count == 0
             ? markedDay

@@ -24,16 +24,17 @@ internal static class IntervalParser
         for (var rest = duration; !rest.IsEmpty;)
         {
             var digits = rest.IndexOfAnyExcept(Digits);
-            var unit = digits < 1 ? 0 : UnitMs(rest[digits..]);
-            if (unit == 0 || digits > MaxDigits
+            var unitMs = digits < 1 ? 0 : UnitMs(rest[digits..]);
+            if (unitMs == 0 || digits > MaxDigits
                 || !decimal.TryParse(rest[..digits], NumberStyles.AllowDecimalPoint, CultureInfo.InvariantCulture,
                     out var number))
             {
                 return Refuse(macro, duration, ScheduleRefusals.IntervalUnreadable(HowToWrite(macro)));
             }
 
-            milliseconds += number * unit;
-            rest = rest[(digits + (unit == 1 ? 2 : 1))..];
+            milliseconds += number * unitMs;
+            var unitLetters = unitMs == 1 ? 2 : 1; // Only ms has two letters.
+            rest = rest[(digits + unitLetters)..];
         }
 
         return duration.IsEmpty

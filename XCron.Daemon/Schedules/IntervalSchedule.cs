@@ -55,7 +55,8 @@ internal sealed class IntervalSchedule(long startUnixMs, long intervalMs) : ISch
     /// <summary>Returns a duration in words, such as "1 hour and 30 minutes".</summary>
     public static string InWords(long durationMs, Language language)
     {
-        // "24 hours" does not promise the same time of day, as "1 day" would.
+        // Less than two days is said in hours. "Every day" would promise the same time of day, which an interval of 24
+        // hours does not keep when summer time begins.
         const long DayMs = 86_400_000;
         var weeks = durationMs % (7 * DayMs) == 0 ? durationMs / (7 * DayMs) : 0;
         var days = durationMs >= 2 * DayMs ? durationMs / DayMs : 0;

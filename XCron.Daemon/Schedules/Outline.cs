@@ -96,6 +96,10 @@ internal sealed class Outline
     public static bool AreSaidByDays(IEnumerable<CrontabFields> lines, WorkRule rule) =>
         lines.All(fields => new Outline(fields).IsSaidByDays(rule));
 
+    /// <summary>
+    /// Returns the rhythm of the finest field that has several values, or null if there is none. For example, "*/15
+    /// 9-17 * * *" is every 15 minutes from 09:00 to 17:45.
+    /// </summary>
     private Rhythm? FindRhythm()
     {
         List<(int First, int Last)> eachHour = [.. Hours.Select(static hour => (hour, hour))];
@@ -124,6 +128,10 @@ internal sealed class Outline
         return ranges.TrueForAll(static range => range.Last > range.First) ? Over(ranges, 1, TimeUnit.Hour) : null;
     }
 
+    /// <summary>
+    /// Returns a rhythm within these ranges of hours. Null if the step is 0, which means uneven values, or if other
+    /// words are clearer.
+    /// </summary>
     private Rhythm? Over(List<(int First, int Last)> hours, int step, TimeUnit unit)
     {
         if (step == 0 || hours.Count > MaxWindows)
@@ -166,6 +174,10 @@ internal enum DayRule
     All,
     OfMonth,
     OfWeek,
+
+    /// <summary>A day must match the day of the month or the day of the week.</summary>
     Either,
+
+    /// <summary>A day must match both fields.</summary>
     Both,
 }

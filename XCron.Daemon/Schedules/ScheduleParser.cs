@@ -78,7 +78,10 @@ internal static partial class ScheduleParser
         return !TakeZonePrefix(ref rest).IsEmpty;
     }
 
-    /// <summary>Returns whether xcron 0.2 cannot read a valid format as a schedule. True for a single time.</summary>
+    /// <summary>
+    /// Returns whether xcron 0.2 cannot read a valid format as a schedule. The format of a one-time task, such as a
+    /// date, is no schedule, so the result for it is true.
+    /// </summary>
     public static bool HasNewSyntax(string format)
     {
         var rest = format.AsSpan().Trim(Spaces);
@@ -241,7 +244,8 @@ internal static partial class ScheduleParser
 
     private static ScheduleParse ScheduleOf(CrontabLine line, Zone zone, long startUnixMs)
     {
-        // A schedule with years ends. It must still be readable at its last due time, and after that.
+        // An expression is refused if it is never due. One with years is searched from 1970 and not from the start,
+        // because a stored task must still be readable after its last year.
         var schedule = new CrontabSchedule(line.LocalTimes, zone);
         if (schedule.NextAfter(line.Fields.Years is null ? startUnixMs : 0) != 0)
             return new Parsed(schedule, zone);

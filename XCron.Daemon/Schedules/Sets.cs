@@ -62,7 +62,10 @@ internal static class Sets
             _ => [$"{name(range.First)}{upTo}{name(range.Last)}"],
         });
 
-    /// <summary>Returns the weekdays from Monday on, with Sunday as 7 unless it begins a range as 0.</summary>
+    /// <summary>
+    /// Returns the weekdays in the order in which a description names them. Sunday comes last, as 7. It comes first, as
+    /// 0, only if it begins a range: the set has Sunday to Tuesday, and lacks Saturday.
+    /// </summary>
     public static List<int> Weekdays(ulong set)
     {
         const ulong SundayToTuesday = 0b111, Saturday = 1 << 6;

@@ -35,8 +35,9 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
             CrontabSchedule { Lines: var lines } when Positions.Count > 0 && !Outline.AreSaidByDays(lines, this) =>
                 ScheduleRefusals.DaysLimitedTwice,
 
-            // A task remembers only its last moved run. Runs from different days can overtake each other when they
-            // move, so a change of the calendar could then lose one.
+            // If runs move, all lines must have the same days. Otherwise Saturday's 18:00 and Sunday's 06:00 could both
+            // move to Monday, and swap their order. A task remembers only the mark of its last run, so a change of the
+            // calendar could then lose one of them.
             CrontabSchedule { Lines: var lines } when dayOff != DayOff.Skip && !lines.All(lines[0].HasDatesOf) =>
                 ScheduleRefusals.PartsWithOtherDays,
             CrontabSchedule => null,
@@ -102,6 +103,7 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
         return Positions.Count(position => DayAt(position, working) <= date.Day);
     }
 
+    /// <summary>Returns those working days of a month that the positions select, or all if there are none.</summary>
     private ulong Chosen(ulong working)
     {
         var days = Positions.Count == 0 ? working : 0;
@@ -110,10 +112,15 @@ internal sealed class WorkRule(WorkCalendar calendar, DayOff dayOff, IReadOnlyLi
         return days & working;
     }
 
-    /// <summary>Returns 0 for a position before the first working day, and 32 for one after the last.</summary>
+    /// <summary>
+    /// Returns the day of the month at a position among its working days. It is 0 for a position before the first
+    /// working day, and 32 for one after the last.
+    /// </summary>
     private static int DayAt(int position, ulong working)
     {
         var earlier = position > 0 ? position - 1 : BitOperations.PopCount(working) + position;
+
+        // Each pass removes the first of the remaining days.
         for (var i = 0; i < earlier; i++)
             working &= working - 1;
         return earlier < 0 ? 0 : Math.Min(32, BitOperations.TrailingZeroCount(working));

@@ -64,8 +64,9 @@ internal sealed partial class Zone
     }
 
     /// <summary>
-    /// The zone that a machine has if /etc/localtime links to this zone's file. That is another zone if its rules were
-    /// mounted over the file of UTC, and null if no known zone has these rules.
+    /// Returns the real zone of a machine whose /etc/localtime links to this zone's file. Usually that is this zone.
+    /// But a container can have the host's rules, such as Berlin's, mounted over its file of UTC. The result is then
+    /// the zone with those rules, or null if no known zone has them.
     /// </summary>
     public string? NameOnMachine() =>
         FixedOffsetOf(Timezone) is { } offset && Load(Timezone, _directory) is var (_, rules)

@@ -51,6 +51,9 @@ internal sealed class ZoneClock(Func<long, int> offsetAt)
     {
         var segment = At(unixSeconds);
         var latest = unixSeconds + segment.Offset;
+
+        // If the clock was set back recently, an earlier segment has shown a later time. No change is larger than
+        // twice the largest offset, so older segments cannot have.
         while (segment.Start > unixSeconds - 2 * LargestOffset)
         {
             segment = At(segment.Start - 1);
@@ -60,6 +63,7 @@ internal sealed class ZoneClock(Func<long, int> offsetAt)
         return latest;
     }
 
+    /// <summary>Probes the offset once a day, and finds the exact second of each change by bisection.</summary>
     private ZoneSegment[] SegmentsOf(int block)
     {
         List<ZoneSegment> segments = [];

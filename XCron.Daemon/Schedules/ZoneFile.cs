@@ -20,7 +20,8 @@ internal sealed class ZoneFile(long[] changes, int[] offsets, ZoneRule? rule)
     {
         if (BlockBytes(file, timeBytes: 4) is not { } firstBytes)
             return null;
-        if (file[4] == 0)
+        var isVersion1 = file[4] == 0;
+        if (isVersion1)
             return ReadBlock(file, timeBytes: 4, rule: null);
 
         // From version 2 on, a second block with longer times follows, and then the rule between two line ends.
@@ -56,6 +57,8 @@ internal sealed class ZoneFile(long[] changes, int[] offsets, ZoneRule? rule)
 
     private static ZoneFile? ReadBlock(ReadOnlySpan<byte> block, int timeBytes, ZoneRule? rule)
     {
+        // The header is followed by the time of each change, then by one byte for each change with the number of its
+        // type, and then by the types. A type begins with its offset. Type 0 holds before the first change.
         var changes = new long[CountOf(block, Counted.Changes)];
         var times = block[HeaderBytes..];
         var typeNumbers = times[(changes.Length * timeBytes)..];

@@ -39,6 +39,7 @@ internal sealed class QueueBacklogs
     public WorkingRetries FindWorkingRetries(long nowMs, TimeSpan lateAfter) =>
         new(_tasks, queue => ProgressOf(queue).LastRetrySuccessMs, nowMs, (long)lateAfter.TotalMilliseconds);
 
+    /// <summary>Counts a first attempt towards the rate of its queue. See <see cref="QueueProgress"/>.</summary>
     public void AttemptGranted(TaskRecord task)
     {
         if (task is not { Queue: { } queue, Run: { Attempt: 1 } run })
@@ -47,11 +48,14 @@ internal sealed class QueueBacklogs
         ProgressOf(queue).NoteStep(run.ClaimedMs, sinceMs, queue.Running);
     }
 
+    /// <summary>Counts a retry that has succeeded towards the rate of its queue.</summary>
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
         if (before.Queue is not { } queue || run is not { Status: RunStatus.Ok, Attempt: > 1 })
             return;
         var progress = ProgressOf(queue);
+
+        // With waitedSinceMs 0, a retry is never taken as a sign that the queue was idle.
         progress.NoteStep(run.EndMs, waitedSinceMs: 0, queue.Running);
         progress.LastRetrySuccessMs = run.EndMs;
     }
@@ -89,12 +93,11 @@ internal sealed class QueueBacklogs
             ReadTasks(backlogs, query, nowMs);
 
         _verdicts = backlogs.ToDictionary(static one => one.Key, one => Judge(one.Value, query.LateAfter));
-        return
-        [
-            .. backlogs.Values.Where(static one => one.OldestMs != long.MaxValue)
-                .OrderBy(static one => one.Name, StringComparer.Ordinal),
-        ];
+        return [.. backlogs.Values.Where(HasWantedRun).OrderBy(static one => one.Name, StringComparer.Ordinal)];
     }
+
+    /// <summary>Whether the backlog has a run of a task that the query selects.</summary>
+    private static bool HasWantedRun(QueueBacklog backlog) => backlog.OldestMs != long.MaxValue;
 
     private void ReadTasks(Dictionary<string, QueueBacklog> backlogs, BacklogQuery query, long nowMs)
     {
@@ -129,6 +132,9 @@ internal sealed class QueueBacklogs
     private Verdict Judge(QueueBacklog backlog, TimeSpan lateAfter)
     {
         var verdict = _verdicts.GetValueOrDefault(backlog.Name) ?? FirstVerdictOn(backlog.Name);
+
+        // The forecast counts the runs that will miss their deadline. While the rate of the queue is unknown, there is
+        // no forecast, and the verdict stays.
         var atRisk = backlog.CountAtRisk();
         var isAtRisk = atRisk is null ? verdict.IsRunningOut : atRisk.Value.All > 0;
         var differsSince = verdict.DiffersSince ?? _time.GetTimestamp();
@@ -137,7 +143,8 @@ internal sealed class QueueBacklogs
             ? verdict with { IsRunningOut = isAtRisk, DiffersSince = null }
             : verdict with { DiffersSince = differsSince };
 
-        // The verdict is about the whole queue, but the query may be only about the runs of one team.
+        // The verdict is about the whole queue, but the query may want only the runs of one team. That team is not
+        // warned if its own runs have no deadline, or if only the runs of others are at risk.
         var concernsOnlyOthers = !backlog.HasDeadlines || atRisk is { All: > 0, Wanted: 0 };
         backlog.IsRunningOut = verdict.IsRunningOut && !concernsOnlyOthers;
         backlog.HasLasted = verdict.WasReported || _time.GetElapsedTime(verdict.FirstSeen) >= lateAfter;

@@ -16,7 +16,7 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
 
     /// <summary>
     /// Slots often become free together, in waves. A sample stays open until it has a step for a quarter of the slots
-    /// in use, so that the samples together span several waves.
+    /// in use. With 100 slots in use, it gets at least 25 steps, so the 16 samples span about four waves or more.
     /// </summary>
     private const int SamplesPerWave = 4;
 
@@ -24,7 +24,7 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
 
     // The oldest sample comes first. Only the newest sample gets further steps.
     private readonly List<(long FirstMs, long Steps)> _samples = [];
-    private long _lastMs;
+    private long _lastStepMs;
 
     public QueueLimits Limits => limits;
 
@@ -46,12 +46,13 @@ internal sealed class QueueProgress(QueueLimits limits, long resumedMs)
         {
             var isInNewest = _samples is [.., var newest] && atMs - newest.FirstMs < MinSampleMs;
 
-            // A queue that had nothing to do has not shown how fast it can be.
-            var wasIdle = waitedSinceMs > _lastMs && !isInNewest;
-            var isClockSetBack = atMs < _lastMs - (MaxSamples * MinSampleMs);
+            // If this run became ready only after the previous step, the queue had nothing to do in between. That gap
+            // says nothing about how fast the queue can be, so the measurement starts again.
+            var wasIdle = waitedSinceMs > _lastStepMs && !isInNewest;
+            var isClockSetBack = atMs < _lastStepMs - (MaxSamples * MinSampleMs);
             if (wasIdle || isClockSetBack)
                 _samples.Clear();
-            _lastMs = atMs;
+            _lastStepMs = atMs;
             var growsNewest = _samples.Count > 0 && (isInNewest || _samples[^1].Steps < running / SamplesPerWave);
             if (growsNewest)
                 _samples[^1] = (_samples[^1].FirstMs, _samples[^1].Steps + 1);

@@ -28,7 +28,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     /// <summary>A run that starts later than this after its scheduled time counts as late.</summary>
     private const long OnTimeMs = 1000;
 
-    private readonly UncertainSettledRuns _inDoubt = new(tasks);
+    private readonly UncertainSettledRuns _uncertain = new(tasks);
     private readonly Lock _lock = new();
 
     // The lock guards all fields below. Hold it only for a short time, because every applied change needs it.
@@ -73,7 +73,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public void RunEnded(TaskRecord before, FinishedRun run)
     {
         Backlogs.RunEnded(before, run);
-        _inDoubt.RunEnded(before, run);
+        _uncertain.RunEnded(before, run);
         var ended = TaskRun.Of(before, run).Shorten(MaxCharacters);
         var isLate = HasStartedLate(before, run);
         lock (_lock)
@@ -121,8 +121,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         // A task that was just created is in none of the lists.
         if (record is { Revision: 1, IsNew: true })
             return;
+
+        // The record is null if the task was deleted.
         if (record is null)
-            _inDoubt.Remove(id);
+            _uncertain.Remove(id);
         lock (_lock)
         {
             NoteOpen(id, record);
@@ -142,7 +144,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public void StateReplaced()
     {
         Backlogs.QueuesChanged();
-        _inDoubt.Clear();
+        _uncertain.Clear();
         int generation;
         lock (_lock)
         {
@@ -208,7 +210,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     public UndoneFamily[] FindUndone(UndoneQuery query)
     {
         lock (_lock)
-            _undone ??= new(tasks, CandidatesFor, _inDoubt, Backlogs, Time);
+            _undone ??= new(tasks, CandidatesFor, _uncertain, Backlogs, Time);
         return _undone.Find(query);
     }
 
@@ -251,13 +253,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             failed = [.. _failed];
         }
 
-        // A run may have ended between the two reads.
+        // A run may have ended between the two reads. It is then in both results, and only its end is returned.
         var open = runs.ToLookup(static run => (run.Task, run.Open!.Sequence));
         var ended = latest.SelectMany(end => open[(end.Task, end.Ended!.Sequence)].Where(run => Ends(end, run)))
             .ToHashSet<TaskRun>(ReferenceEqualityComparer.Instance);
         runs.RemoveAll(ended.Contains);
 
-        // A failed run is in both lists while it is one of the latest runs.
+        // A failed run is in both lists while it is one of the latest runs. Both lists then hold the same object.
         var known = failed.Length == 0 ? [] : latest.ToHashSet<TaskRun>(ReferenceEqualityComparer.Instance);
         runs.AddRange(latest);
         runs.AddRange(failed.Where(run => !known.Contains(run)));
@@ -389,7 +391,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
             NoteCurrentState(record);
         var account = new RecordAccount(record);
         var history = account.Rows;
-        _inDoubt.Seed(account);
+        _uncertain.Seed(account);
         stored.SkipCount += record.MissedCount;
         if (record.MissedCount > 0 && history.Find(RunEnding.IsSkipAtDeadline) is { } expiry)
             NoteExpiry(record, expiry);
@@ -404,6 +406,10 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         }
     }
 
+    /// <summary>
+    /// Offers a run from a history to the list of the latest runs. A failed run is in the list of failures only if the
+    /// log of failures has it, and otherwise counts as forgotten there.
+    /// </summary>
     private void ListRun(TaskRecord record, FinishedRun run, StoredRuns stored)
     {
         var cursor = new RunCursor(run.EndMs, run.ScheduledMs, record.Id, run.Sequence);
@@ -432,7 +438,8 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         _latestScheduledMs = Math.Max(_latestScheduledMs, stored.LatestScheduledMs);
         _failedForgottenUntilMs = Math.Max(_failedForgottenUntilMs, stored.FailedForgottenUntilMs);
 
-        // Only the counters show that deleted tasks have had runs. If runs are missing, they can be from any time.
+        // The counters of the cluster also include the runs of deleted tasks. If they count more than the histories
+        // have shown, runs are missing, and these can be from any time up to now.
         var nowMs = Time.GetUtcNow().ToUnixTimeMilliseconds();
         var hasAll = stored.RunCount >= counters.RunsOk + counters.RunsFailed + counters.RunsCancelled
             && stored.SkipCount >= counters.RunsSkipped;
@@ -450,6 +457,7 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
         if (delayMs <= OnTimeMs + task.Definition.Terms.JitterMs)
             return false;
 
+        // A run that has waited for its queue, or for the run of its predecessor (AfterRun), is not late.
         var hasWaitedOnPurpose = task.Queue is not null || run.AfterRun.Length > 0;
         return !hasWaitedOnPurpose && !WasStartedByHand(run, history);
     }
@@ -458,9 +466,13 @@ internal sealed class RecentRuns(ITaskReader tasks) : IStateObserver, IRecentRun
     private static bool WasStartedByHand(FinishedRun run, List<FinishedRun> history) =>
         history.Exists(other => other.EndMs < run.StartMs && other.ScheduledMs >= run.ScheduledMs);
 
-    /// <summary>Uses the current state, because the task may have changed since the view was taken.</summary>
+    /// <summary>
+    /// Notes whether a task has open runs or is failing. It reads the task again, because the task may have changed
+    /// since the seeding froze the state.
+    /// </summary>
     private void NoteCurrentState(TaskRecord seen)
     {
+        // The rows are newest first, so this is the oldest failure since the last success.
         var firstFailure = new RecordAccount(seen).Rows
             .TakeWhile(static run => run.Status != RunStatus.Ok)
             .LastOrDefault(static run => run.Status == RunStatus.Failed);

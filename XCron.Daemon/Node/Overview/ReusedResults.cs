@@ -8,6 +8,8 @@ internal sealed class ReusedResults<TQuery, TResult>(Func<TQuery, TResult> searc
     where TQuery : notnull
 {
     private const int MaxResults = 256;
+
+    /// <summary>A search that took 100 ms is used until 2 seconds after it began, which makes the 5 %.</summary>
     private const int ReuseFactor = 20;
 
     /// <summary>The result of a search that takes no longer than this is not kept.</summary>

@@ -84,7 +84,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     /// <summary>Reports a time that is not settled.</summary>
     public TaskTime Of(TaskRecord task, TimeAccount time)
     {
-        // A failed run that the ledger does not list has its status only in the history.
+        // CauseOf needs a debt. If the ledger does not list the time, a stand-in gets the status of its last result.
         var debt = time.Debt ?? new Debt(time.ScheduledMs, 0) { Status = time.Result?.Status };
         return Of(task, time, tasks.Order.CauseOf(task, debt));
     }
@@ -94,7 +94,9 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
 
     public BackfillProgress ProgressOf(TaskRecord first, Backfill backfill)
     {
+        // Times has the times that the backfill has yet to finish. The first of them is the current one.
         var isActive = backfill.Times.Count > 0;
+        var repeatsDoneTimes = backfill.FirstSequence != 0;
         var step = isActive
             ? tasks.Order.WithFollowers(first).Find(task => task.Id.Value == backfill.Steps[backfill.Step].TaskId)
             : null;
@@ -115,7 +117,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             Since = new Moment(backfill.SinceMs),
             Until = new Moment(backfill.UntilMs),
             Timezone = ZoneOf(first).Timezone,
-            Again = backfill.FirstSequence != 0,
+            Again = repeatsDoneTimes,
             Plan = BackfillPlan.Of(backfill).ToString(),
             Total = backfill.Total,
             Done = backfill.Done,
@@ -230,6 +232,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         else if (advised.Action == NextActions.FixService && OutcomeIfAsked() == RepairOutcome.Hastens)
             yield return new() { Action = OtherActions.TryNow, Command = retry };
 
+        // With in_order, a dismissal ends the open run. So none is offered while a node or a worker has the run.
         var isAtWork = task.Ordering.DismissalStopsSending
             && time.Latest?.Open is { CanExpire: true } or { State: RunState.Claimed };
         if (cause != DebtCause.Running && !isAtWork && time.Standing != Standing.Dismissed)
@@ -241,10 +244,15 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
     private static string ResumeOf(TaskRecord task) =>
         $"xcron resume {CommandLines.TargetOf(task.Definition.Name, task.Id.ToString())}";
 
-    /// <summary>A command names its run, so it means the same whenever it is typed.</summary>
+    /// <summary>
+    /// Returns the command lines for a time. Each names its run or its time, so it still means the same run if somebody
+    /// types it a day later.
+    /// </summary>
     private (string Retry, string Dismiss) CommandsOf(TaskRecord task, TimeAccount time)
     {
         var target = CommandLines.TargetOf(task.Definition.Name, task.Id.ToString());
+
+        // With in_order, dismissing a time that has had no attempt means that it is never sent.
         var isUntried = task.Ordering.DismissalStopsSending && time.Latest is null or { Attempt: 0 };
         var retry = time.Latest is { } run
             ? $"xcron retry {RunId.Format(task.Id, run.Sequence)}"
@@ -280,7 +288,8 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
         var needsNewBody = time.Latest?.Open is { } open && OrderRules.HasFormerBody(task, open)
             && tasks.Version.Has(Rule.RetriesTakeNewBodies);
 
-        // A task has room for only so many open runs. The runs that wait for a resume can take all of it.
+        // A task has room for only so many open runs. If the runs that a pause holds fill that room, a retry is
+        // possible only after a resume.
         var needsResume = cause == DebtCause.Paused
             || (outcome is RepairOutcome.NoRoom && task is { Phase: TaskPhase.Paused, IsPausedByPerson: false });
         var needsResumeAfterRestore =
@@ -292,7 +301,7 @@ internal sealed class RunReports(ITaskReader tasks, NamePrefix? team, Zone defau
             _ when caution is Cautions.PausedByPerson or Cautions.BodyForgotten => (NextActions.Inspect, show),
             _ when needsResume => (NextActions.Resume, ResumeOf(task)),
 
-            // With an outcome, xcron has given the time up.
+            // There is an outcome only if xcron has given the time up, so a person must repair it.
             _ when outcome is not null && !tasks.Version.Has(Rule.RetriesById) =>
                 (NextActions.Upgrade, "xcron node list"),
             _ when outcome is RepairOutcome.Opens => (NextActions.Retry, retry),

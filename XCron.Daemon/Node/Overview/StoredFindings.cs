@@ -16,7 +16,10 @@ namespace XCron.Daemon.Node.Overview;
 /// </summary>
 internal static class StoredFindings
 {
-    /// <summary>More than a message names, so that the address of a team finds its own tasks among them.</summary>
+    /// <summary>
+    /// How many tasks a stored finding lists. This is more than a message shows, so that a team whose tasks come late
+    /// in the list still finds them there.
+    /// </summary>
     private const int MaxTasks = 100;
 
     public static Finding ToFinding(this Incident incident)
@@ -77,6 +80,8 @@ internal static class StoredFindings
 
         var found = incident.ToFinding();
         var visible = found.ForTeams();
+
+        // Since AllProblemsAlert, a team learns about its own tasks from shares. Before, they are filtered out here.
         if (visible is null && !version.Has(Rule.AllProblemsAlert))
             visible = ShareIn07(found, team);
         return visible is null ? null : new(incident) { Detail = DetailOf(visible) };

@@ -21,8 +21,8 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
     // The latest run of each task that was cut off. It is kept here because a short history forgets it within the day.
     private readonly ConcurrentDictionary<TaskId, (long EndMs, bool WasPreviousCutOff)> _cutOff = new();
 
-    // When a run of each task last ended that is both failed and dismissed. Only the journal says whether the dismissal
-    // came before the failure.
+    // For each task, the end of its latest run that has failed and is marked as dismissed. Usually the run failed first
+    // and was dismissed afterwards, which is no trouble. Only the journal shows the other order.
     private readonly ConcurrentDictionary<TaskId, long> _dismissedFailures = new();
 
     public void RunEnded(TaskRecord before, FinishedRun run)
@@ -74,6 +74,9 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
                 entry.Value.EndMs,
                 IsProblem: !entry.Value.WasPreviousCutOff && tasks.Find(entry.Key) is { IsWatched: true }));
 
+    /// <summary>
+    /// Finds the runs that were dismissed, then sent again by a person, and have failed within the last day.
+    /// </summary>
     public Dictionary<TaskId, UndoneRun> FindFailedRetries(long nowMs)
     {
         Dictionary<TaskId, UndoneRun> found = [];
@@ -81,7 +84,7 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
         if (ids.Count == 0)
             return found;
 
-        // The summary of a call about many tasks has no task id.
+        // A call about many tasks has one summary in the journal. Its task id is 0, and it lists its tasks.
         var changes = tasks.Journal.Entries.Where(entry => entry.TaskId == 0 || ids.Contains(entry.TaskId))
             .Select(static entry => entry.Decode()).ToLookup(static change => change.TaskId);
         foreach (var task in ids.Select(id => tasks.Find(new TaskId(id))).OfType<TaskRecord>())
@@ -95,6 +98,8 @@ internal sealed class UncertainSettledRuns(ITaskReader tasks)
                 && nowMs - run.EndMs < ShownMs
                 && WasSentAfterDismissal(run, ownChanges)
                 && IsLatestOfItsTime(run, account));
+
+            // The rows are newest first, so the trouble began with the last of them.
             if (failed is [var latest, ..])
                 found[task.Id] = new(failed[^1].EndMs, IsProblem: true) { Count = failed.Count, Last = latest };
         }

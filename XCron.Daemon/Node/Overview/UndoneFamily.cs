@@ -65,13 +65,15 @@ internal sealed class UndoneFamily(bool isProblem)
 {
     private const int MaxNamedTasks = 100;
 
-    /// <summary>A retry that is overdue by more than this is taken to wait for the budget for retries.</summary>
+    /// <summary>If a retry is overdue by more than this, the budget for retries is taken to hold it back.</summary>
     private const long OnTimeMs = 2000;
 
     private readonly List<FoundTask> _tasks = [];
 
     // The best example is a run that a person can retry now. Among such runs, the latest is the best.
     private (bool HasEnded, bool CanBeSent, long EndMs) _exampleRank = (false, false, -1);
+
+    // The earliest RetryDueMs of the runs.
     private long _retryDueMs = long.MaxValue;
 
     /// <summary>Null for the rest: the entry that sums up all families beyond the limit of the list.</summary>
@@ -134,7 +136,10 @@ internal sealed class UndoneFamily(bool isProblem)
             Keep(task);
     }
 
-    /// <summary>A message names only the first tasks, so a task with a new note of a pause goes to the front.</summary>
+    /// <summary>
+    /// Adds a task to the list. A message shows only the first tasks, and people should see why tasks were paused. So a
+    /// task goes to the front if no listed task has the same note of a pause (its Detail).
+    /// </summary>
     private void Keep(FoundTask task)
     {
         var hasNewNote = task.Detail is not null && !_tasks.Exists(other => other.Detail == task.Detail);
@@ -155,10 +160,11 @@ internal sealed class UndoneFamily(bool isProblem)
 /// <summary>Sorts the runs of one search into families. Not thread-safe.</summary>
 internal sealed class UndoneFamilies(bool isByEndpoint)
 {
-    private const int MaxCounted = 1000;
+    /// <summary>How many groups a search keeps apart. The tasks of further groups are summed up as the rest.</summary>
+    private const int MaxGroups = 1000;
 
     private readonly FamilyGroups<ProblemAndNotice> _families =
-        new(isByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, MaxCounted);
+        new(isByEndpoint ? Grouping.ByEndpoint : Grouping.Merged, MaxGroups);
 
     private readonly List<(FamilyName Name, ProblemAndNotice Group)> _periodic = [];
     private readonly ProblemAndNotice _others = new();
@@ -186,13 +192,13 @@ internal sealed class UndoneFamilies(bool isByEndpoint)
             family.IsPattern = name.IsPattern;
         }
 
-        var maxNamed = isByEndpoint ? MaxCounted : Findings.MaxOfKind;
+        var maxListedFamilies = isByEndpoint ? MaxGroups : Findings.MaxOfKind;
         var others = _others.Of(isProblem);
         var oldestFirst = all.Select(one => one.Group.Of(isProblem)).Where(static one => one.Count > 0)
             .OrderBy(static one => one.SinceMs).ThenBy(static one => one.Name, StringComparer.Ordinal).ToList();
-        foreach (var family in oldestFirst.Skip(maxNamed))
+        foreach (var family in oldestFirst.Skip(maxListedFamilies))
             others.Add(family, maxNamed: 1);
-        return oldestFirst.Take(maxNamed).Concat(others.Count == 0 ? [] : [others]);
+        return oldestFirst.Take(maxListedFamilies).Concat(others.Count == 0 ? [] : [others]);
     }
 
     /// <summary>Returns null if there is no room for a further group.</summary>
@@ -200,7 +206,7 @@ internal sealed class UndoneFamilies(bool isByEndpoint)
     {
         if (task.Definition.Type != TaskType.Periodic)
             return _families.Find(task.Definition);
-        if (_periodic.Count == MaxCounted)
+        if (_periodic.Count == MaxGroups)
             return null;
 
         _periodic.Add((new(task.Definition.Name, IsPattern: false), new()));
@@ -208,8 +214,10 @@ internal sealed class UndoneFamilies(bool isByEndpoint)
     }
 
     /// <summary>
-    /// The runs of one family that are a problem, and those that are only a notice. Both count when families are
-    /// merged. So the first late run of an outage already gets the name that the later runs will have.
+    /// The runs of one family, split into those that are a problem and those that are only a notice. They stay one
+    /// group while similar families are merged under a common name. In an outage, one run is late first, and many
+    /// similar runs are still notices. The problem then has the common name from the start, and is not renamed when the
+    /// others become late.
     /// </summary>
     private sealed class ProblemAndNotice : IFamilyGroup<ProblemAndNotice>
     {

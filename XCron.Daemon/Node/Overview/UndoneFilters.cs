@@ -59,6 +59,7 @@ internal static class UndoneFilters
             }
         }
 
+        // A filter is exact if it reaches as many tasks in the cluster as the family itself has for the action.
         foreach (var (family, count) in families.Zip(reached))
             family.HasExactFilter = count > 0 && count == family.Selected;
     }

@@ -24,7 +24,7 @@ internal sealed class UndoneRuns
 
     private readonly ITaskReader _tasks;
     private readonly Func<Undone, TaskId[]> _candidates;
-    private readonly UncertainSettledRuns _inDoubt;
+    private readonly UncertainSettledRuns _uncertain;
     private readonly QueueBacklogs _backlogs;
     private readonly TimeProvider _time;
     private readonly ReusedResults<UndoneQuery, UndoneFamily[]> _results;
@@ -32,12 +32,12 @@ internal sealed class UndoneRuns
     /// <param name="candidates">Returns the tasks that may have a failed run, or an expired run.</param>
     /// <param name="backlogs">Knows in which queues retries succeed.</param>
     public UndoneRuns(
-        ITaskReader tasks, Func<Undone, TaskId[]> candidates, UncertainSettledRuns inDoubt, QueueBacklogs backlogs,
-        TimeProvider time)
+        ITaskReader tasks, Func<Undone, TaskId[]> candidates, UncertainSettledRuns uncertain,
+        QueueBacklogs backlogs, TimeProvider time)
     {
         _tasks = tasks;
         _candidates = candidates;
-        _inDoubt = inDoubt;
+        _uncertain = uncertain;
         _backlogs = backlogs;
         _time = time;
         _results = new(Search, time);
@@ -55,7 +55,7 @@ internal sealed class UndoneRuns
         {
             Undone.Retrying => _tasks.Counters.Retrying > 0 || _tasks.TargetWaits.EndpointsHeldBy07(NowMs).Count > 0,
             Undone.Paused => _tasks.Counters is not { Paused: 0, Retrying: 0 }
-                || _tasks.Queues.All.Any(queue => IsPausedOutside(queue, query.Team)),
+                || _tasks.Queues.All.Any(queue => IsPausedAndHiddenFrom(queue, query.Team)),
             Undone.OnLateNode => LateNodes.IncidentsOf(_tasks).Any(),
             Undone.Failed or Undone.Expired or Undone.CutOff or Undone.FailedAgain => true,
         };
@@ -77,7 +77,7 @@ internal sealed class UndoneRuns
         return isRetryTimeHalfOver || isDeadlineHalfOver;
     }
 
-    private static bool IsPausedOutside(TaskQueue? queue, NamePrefix? team) =>
+    private static bool IsPausedAndHiddenFrom(TaskQueue? queue, NamePrefix? team) =>
         queue is { Limits.IsPaused: true } && team?.Covers(queue.Name) == false;
 
     private static bool WaitsForEndpoint(EncodedDefinition definition, HashSet<uint> endpoints) =>
@@ -120,6 +120,8 @@ internal sealed class UndoneRuns
 
         var deadlineMs = task.Definition.DeadlineMs;
         var isPast = deadlineMs != 0 && nowMs > failure.ScheduledMs + deadlineMs;
+
+        // With retry.for, a retry in bulk keeps to the deadline. Without it, the run could be sent too late.
         var needsDecision = (deadlineMs != 0 && !task.RetriesForTime) || task.IsPausedByPerson;
         var isInDoubt = task.Definition.IsSentAtMostOnce && failure.Work >= Work.Unknown;
         return new(failure.EndMs, IsProblem: true)
@@ -156,6 +158,8 @@ internal sealed class UndoneRuns
         }
 
         var all = families.Take();
+
+        // Status offers one action for a family of several one-time tasks, if its filter would reach no other task.
         var forBulkActions = Array.FindAll(
             all, static family => family is { Name: not null, IsPeriodic: false, Selected: > 1 });
         if (forBulkActions.Length > 0)
@@ -188,9 +192,9 @@ internal sealed class UndoneRuns
             case Undone.Expired:
                 return (_candidates(query.What), (in task) => JudgeExpired(task, nowMs));
             case Undone.CutOff:
-                return OfJudged(_inDoubt.FindCutOff(nowMs));
+                return OfJudged(_uncertain.FindCutOff(nowMs));
             case Undone.FailedAgain:
-                return OfJudged(_inDoubt.FindFailedRetries(nowMs));
+                return OfJudged(_uncertain.FindFailedRetries(nowMs));
             default:
                 throw new UnreachableException($"No search: {query.What}.");
         }
@@ -200,8 +204,8 @@ internal sealed class UndoneRuns
     }
 
     /// <summary>
-    /// During an upgrade, this also counts the first attempts that members with 0.7 hold back, because those do not
-    /// report them as late.
+    /// Finds a run whose attempts fail. During an upgrade, a member with 0.7 can hold back even the first attempts to
+    /// an endpoint, and does not report them as late. So a late run to such an endpoint counts too.
     /// </summary>
     private UndoneRun? JudgeRetrying(in TaskFrame task, long lateByMs, HashSet<uint> heldBy07, WorkingRetries working)
     {
@@ -210,13 +214,15 @@ internal sealed class UndoneRuns
 
         var (run, sinceMs) = FindWaiting(task);
         var isLate = sinceMs <= lateByMs;
-        if (run is not { IsFailing: true } || sinceMs == long.MaxValue)
+        var isWaiting = sinceMs != long.MaxValue;
+        if (run is not { IsFailing: true } || !isWaiting)
             return isLate && WaitsForEndpoint(task.Definition, heldBy07) ? new(sinceMs, IsProblem: true) : null;
 
         var usesBudget = run.NextAttemptMs != 0 && task.Definition.RetryForMs != 0;
         var retryDueMs = usesBudget ? run.NextAttemptMs : long.MaxValue;
 
-        // The first attempt alone can last longer than late_after, as when a worker dies. Its retry must get a chance.
+        // The wait counts from the start of the first attempt, which alone can last longer than late_after, as when a
+        // worker dies. If that attempt has only just failed, its retry gets a chance before the run is a problem.
         var hasJustFailed = run.LastAttempt is { } first && first.StartMs == sinceMs && first.EndMs > lateByMs;
         var isProblem = isLate && !hasJustFailed && !working.OnlyWaitsForItsTurn(task, run);
         return new(sinceMs, isProblem) { Last = run.LastAttempt, RetryDueMs = retryDueMs };
@@ -228,7 +234,7 @@ internal sealed class UndoneRuns
     /// </summary>
     private UndoneRun? JudgePaused(in TaskFrame task, long nowMs, NamePrefix? team)
     {
-        var isInForeignQueue = team is not null && IsPausedOutside(_tasks.Queues.Of(task.Definition), team);
+        var isInForeignQueue = team is not null && IsPausedAndHiddenFrom(_tasks.Queues.Of(task.Definition), team);
         if (task.Phase != TaskPhase.Paused && !isInForeignQueue)
             return null;
 
@@ -256,6 +262,8 @@ internal sealed class UndoneRuns
     private UndoneRun? JudgeExpired(in TaskFrame task, long nowMs)
     {
         var account = _tasks.AccountOf(task.ToRecord(queue: null));
+
+        // With retry.for, a run that has expired stays a problem. Otherwise it is a notice for a day.
         var isProblem = account.Task.RetriesForTime;
         var expired = account.Skips.FindAll(skip => RunEnding.IsSkipAtDeadline(skip)
             && (isProblem || nowMs - skip.EndMs < ExpiryIsShownMs)

@@ -39,10 +39,13 @@ internal readonly record struct WaitingRun(long SinceMs, long DeadlineMs = long.
         {
             if (!run.HasAttemptToCome || run.IsHeldBy(isPaused) || WaitsForOtherRun(task, run, order))
                 continue;
+
+            // A run without a time for its next attempt, such as one that was given back, waits since its claim.
             var sinceMs = run.RetryAtMs != 0 ? run.RetryAtMs : run.ClaimedMs;
             return new(Math.Max(sinceMs, freeSinceMs), IsRetry: run.IsFailing);
         }
 
+        // No open run waits. A due time can wait only if the task has no open run at all.
         if (isPaused || !task.Runs.IsEmpty)
             return null;
 

@@ -15,10 +15,15 @@ namespace XCron.Daemon.Node.Overview;
 internal sealed class WorkingRetries(
     ITaskReader tasks, Func<TaskQueue, long> lastSuccessMs, long nowMs, long lateAfterMs)
 {
-    // An open alert stays until its retries are done. Otherwise people would get the all-clear too early.
+    // If an endpoint has an open alert already, its waiting retries still count as failing. Otherwise the alert would
+    // end, and people would get the all-clear, before these retries are done.
     private readonly HashSet<string?> _endpointsWithAlert =
         [.. tasks.OpenIncidents.FindingsOf(FindingKinds.RunsRetrying).Select(static found => found.Endpoint)];
 
+    /// <summary>
+    /// Whether the retry is due in a queue with limits, and other retries in that queue have succeeded recently, after
+    /// this run last failed.
+    /// </summary>
     public bool OnlyWaitsForItsTurn(in TaskFrame task, OpenRun run)
     {
         if (tasks.Queues.Of(task.Definition) is not { Limits.AreNone: false } queue)

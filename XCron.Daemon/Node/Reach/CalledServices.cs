@@ -11,6 +11,7 @@ internal sealed class CalledServices(ITaskReader tasks, Suspects suspects, Firin
 {
     public const int MaxListed = 128;
 
+    /// <summary>Limits the memory of a scan. Services that are known or have responded are counted beyond it.</summary>
     private const int MaxCounted = 4096;
 
     /// <summary>A finished task counts for so long, because similar ones, or its retry, may follow.</summary>
@@ -22,6 +23,8 @@ internal sealed class CalledServices(ITaskReader tasks, Suspects suspects, Firin
     /// </summary>
     public Service[] List(IReadOnlySet<Service> known)
     {
+        // A task stores when it will be removed, which follows from when it finished. So a task that is removed
+        // earlier than this has been finished for longer than LingerMs.
         var expireAtMs = options.ExpireAtMs(time.GetUtcNow().ToUnixTimeMilliseconds() - LingerMs);
         Dictionary<Service, (bool HasResponded, int Tasks)> counts = [];
         Dictionary<TargetId, Service?> parsed = [];
@@ -49,17 +52,24 @@ internal sealed class CalledServices(ITaskReader tasks, Suspects suspects, Firin
         ];
     }
 
-    /// <summary>Parses each URL's beginning only once. A target alone does not tell the scheme and the token.</summary>
+    /// <summary>
+    /// Returns the service of a task. Parsing is slow, so the result is cached by target and scheme. The tasks of a
+    /// service account are not cached, because each of them may or may not use the token of the account.
+    /// </summary>
     private Service? ServiceOf(EncodedDefinition definition, TargetId target, Dictionary<TargetId, Service?> parsed)
     {
         try
         {
             var url = definition.Utf8Url;
+
+            // A target has no scheme. The position of the colon tells "http:" from "https:".
             var key = new TargetId(target.Hash + (ulong)url.IndexOf((byte)':'));
             if (parsed.TryGetValue(key, out var service))
                 return service;
 
             service = Service.Of(EncodedDefinition.Decode(definition.Bytes.ToArray()), options.Sender.Accounts);
+
+            // The target of a task differs from the target of its URL only if the task has a service account.
             if (parsed.Count < MaxCounted && target == TargetId.OfUrl(url))
                 parsed[key] = service;
             return service;

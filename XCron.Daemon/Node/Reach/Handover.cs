@@ -78,12 +78,17 @@ internal sealed class Handover(
 
     private bool CanCompare => IsOn && tasks.Ownership.Live.Length > 1 && tasks.Version.Has(Rule.Handovers);
 
+    /// <summary>Whether this node has takers, and has lost all its shards.</summary>
     private bool HasYielded => !Verdict.Takers.IsEmpty && !tasks.Ownership.Owners.Contains(self);
 
-    /// <summary>A request that was written counts too: a firewall also silences connections that are open.</summary>
+    /// <summary>
+    /// An attempt without a response makes its service a suspect. That holds even if the request was sent, because a
+    /// firewall can also block a connection that is open already.
+    /// </summary>
     public void AttemptEnded(TargetId target, TaskDefinition definition, CallbackAnswer answer)
     {
-        if (answer.HttpStatus != 0)
+        var hasResponse = answer.HttpStatus != 0;
+        if (hasResponse)
             Suspects.NoteResponse(target);
         else
             SuspectServiceOf(definition);
@@ -99,6 +104,10 @@ internal sealed class Handover(
         Suspects.Add(new Suspect(service, Suspects.HasResponded(target), Failures: 1));
     }
 
+    /// <summary>
+    /// Is asked when the last attempt of a run has not reached its service. Waits a few seconds at most for the check
+    /// of that service, and returns whether this node has yielded its shards, so that another node tries again.
+    /// </summary>
     public async Task<bool> HandsOverAsync(TaskDefinition definition, CancellationToken stopping)
     {
         if (!CanCompare || Service.Of(definition, options.Sender.Accounts) is not { } service)
@@ -195,6 +204,7 @@ internal sealed class Handover(
     {
         lock (_gate)
         {
+            // A node has taken part only if it gives a clear answer for each service that this node reaches.
             HashSet<NodeId> heard = [.. asked];
             foreach (var (service, sample) in samples)
             {
@@ -203,8 +213,9 @@ internal sealed class Handover(
                 if (!sample.Reaching.Contains(self.Node))
                     continue;
 
-                // A survey takes only one sample. A miss in it keeps a node from becoming a taker. A node that was
-                // surveyed before may have work already, so its miss counts only when a check has confirmed it.
+                // A survey takes only one sample, which can be wrong. For a node that is new to the survey, one miss is
+                // enough to keep it from becoming a taker. A node that was surveyed before may be a taker already, so
+                // its miss is left out here. It counts when the check of the suspect above has confirmed it.
                 _table.Note(service, sample with { Missing = sample.Missing.Except(_surveyed) });
                 heard.IntersectWith(sample.Reaching.Union(sample.Missing));
             }
@@ -214,6 +225,10 @@ internal sealed class Handover(
         }
     }
 
+    /// <summary>
+    /// Whether an attempt should go on waiting: the service has no recent check, or the check has found better nodes,
+    /// which may yet take the shards.
+    /// </summary>
     private bool IsUndecided(Service service)
     {
         lock (_gate)

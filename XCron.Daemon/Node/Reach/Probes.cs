@@ -46,6 +46,8 @@ internal sealed class Probes(
             HasFailed = hasFailed,
         };
         Member[] members = [.. LiveOthers()];
+
+        // The last result is that of this node.
         var errors = await Task.WhenAll(members.Select(member => AskAsync(member, request, stopping))
             .Append(ProbeAsync(service, hasFailed ? Limit / 5 : Limit, stopping)));
         IEnumerable<(NodeId Node, string? Error)> results =

@@ -9,8 +9,9 @@ namespace XCron.Daemon.Node.Reach;
 /// <summary>The loop that decides what to probe and when. <see cref="Handover"/> gets the results.</summary>
 /// <remarks>
 /// A <em>check</em> probes one service on all nodes: after a failed attempt, and again and again while the service is
-/// disputed. A <em>survey</em> probes all services that tasks call, and no node gets work before it has taken part in
-/// one. A process that finds the incident of its node open begins with a survey.
+/// <em>disputed</em>, which means that some nodes reach it and others do not. A <em>survey</em> probes all services
+/// that tasks call. This node hands its shards only to nodes that have taken part in a survey, because they might miss
+/// other services. If the node missed a service before its restart, it first checks all services and makes a survey.
 /// </remarks>
 internal sealed class ReachChecks(
     ITaskReader tasks,
@@ -21,12 +22,16 @@ internal sealed class ReachChecks(
     TimeSpan second,
     TimeProvider time)
 {
-    /// <summary>Checks of suspects at the same time. Twice as many for services that have responded before.</summary>
+    /// <summary>
+    /// How many suspects are checked at the same time. For services that have responded before, the limit is twice as
+    /// high. The checks of disputed services do not count.
+    /// </summary>
     private const int MaxChecks = 32;
 
-    // A check keeps its slot for so many seconds after its end, which limits the rate for each service and for all.
-    private const int CheckPause = 2;
-    private const int SurveyPause = 10;
+    // A check stays in _checks for so many seconds after its end. Until then, its service is not checked again, and it
+    // still counts towards MaxChecks.
+    private const int CheckPauseSeconds = 2;
+    private const int SurveyPauseSeconds = 10;
 
     private readonly Dictionary<Service, Task> _checks = [];
     private Task _survey = Task.CompletedTask;
@@ -92,7 +97,7 @@ internal sealed class ReachChecks(
     {
         await CheckAsync(suspect, stopping);
         handover.NoteCheck(suspect.Service, isRecent: true);
-        await Task.Delay(second * CheckPause, time, stopping);
+        await Task.Delay(second * CheckPauseSeconds, time, stopping);
         handover.NoteCheck(suspect.Service, isRecent: false);
     }
 
@@ -104,12 +109,14 @@ internal sealed class ReachChecks(
             handover.Note(service, await probes.ConfirmAsync(service, sample, stopping));
     }
 
-    /// <summary>The pause ends early if the work could move and only waits for a survey.</summary>
+    /// <summary>
+    /// The pause ends early if this node has no taker yet, but a live node would become one by taking part in a survey.
+    /// </summary>
     private async Task SurveyAndPauseAsync(CancellationToken stopping)
     {
         await Task.Yield(); // reading all tasks must not hold up the checks
         await SurveyAsync(stopping);
-        for (var waited = 0; waited < SurveyPause; waited++)
+        for (var waited = 0; waited < SurveyPauseSeconds; waited++)
         {
             await Task.Delay(second, time, stopping);
             if (handover.Verdict is { Takers: [] } verdict
@@ -132,6 +139,10 @@ internal sealed class ReachChecks(
         handover.NoteSurvey(asked, services.Zip(samples));
     }
 
+    /// <summary>
+    /// An attempt of another node has failed at a service that this node reaches. That node may be a taker of this one,
+    /// and would then no longer be a better node. So the service is checked.
+    /// </summary>
     private void RecheckTakers(Service service)
     {
         if (!handover.Verdict.Takers.IsEmpty)

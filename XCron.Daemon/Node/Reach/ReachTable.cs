@@ -15,7 +15,9 @@ namespace XCron.Daemon.Node.Reach;
 /// </remarks>
 internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time)
 {
-    /// <summary>More services that the same nodes miss would change no decision.</summary>
+    /// <summary>
+    /// How many services the table keeps that exactly the same nodes miss. More would change no verdict.
+    /// </summary>
     private const int MaxAlike = 8;
 
     // For how many seconds this node must reach a service again. Each relapse within the longest proof doubles it.
@@ -35,6 +37,8 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
     {
         if (!_all.TryGetValue(service, out var row))
             return !sample.AtFault.IsEmpty && HasRoomFor(sample);
+
+        // It is no news that this node reaches the service again, because the row's proof decides that.
         return !sample.AtFault.IsSubsetOf(row.Known.Missing)
             || !sample.Reaching.Remove(self).IsSubsetOf(row.Known.Reaching);
     }
@@ -50,23 +54,28 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
         }
 
         var known = row.Known;
-        var wasOwn = IsOwn(row);
+        var wasMissedHere = IsMissedHere(row);
         if (sample.Reaching.Contains(self))
             row.ReachedSince ??= time.GetTimestamp();
         else
             row.ReachedSince = null;
         var isProven = row.ReachedSince is { } since && time.GetElapsedTime(since) >= second * row.Proof;
-        var reaching = wasOwn && !isProven ? sample.Reaching.Remove(self) : sample.Reaching;
+        var reaching = wasMissedHere && !isProven ? sample.Reaching.Remove(self) : sample.Reaching;
         row.Known = new Sample(
             known.Reaching.Except(sample.AtFault).Union(reaching),
             known.Missing.Except(reaching).Union(sample.AtFault),
-            wasOwn ? known.OwnError : sample.OwnError);
-        if (wasOwn && isProven)
+            wasMissedHere ? known.OwnError : sample.OwnError);
+        if (wasMissedHere && isProven)
             _lastHealed = (service, row.Proof, time.GetTimestamp());
+
+        // This only drops the rows that no longer matter.
         Forget([]);
     }
 
-    /// <summary>Also forgets what others miss, unless this node is looking for somebody to take its work.</summary>
+    /// <summary>
+    /// Removes these services, and those that no node misses any more. Services that only other nodes miss matter only
+    /// for choosing takers, so they are removed too unless this node seeks takers.
+    /// </summary>
     public void Forget(IEnumerable<Service> services)
     {
         foreach (var service in services)
@@ -75,14 +84,13 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
         var seeksTakers = Verdict.Of(self, Rows, ImmutableHashSet<NodeId>.Empty).SeeksTakers;
         foreach (var (service, row) in _all)
         {
-            var matters = seeksTakers || IsOwn(row);
+            var matters = seeksTakers || IsMissedHere(row);
             if (row.Known.Missing.IsEmpty || !matters)
                 _all.Remove(service);
         }
     }
 
-    /// <summary>Whether this node is one of those that miss the service.</summary>
-    private bool IsOwn(Row row) => row.Known.Missing.Contains(self);
+    private bool IsMissedHere(Row row) => row.Known.Missing.Contains(self);
 
     private bool HasRoomFor(Sample sample) =>
         _all.Values.Count(other => other.Known.Missing.SetEquals(sample.Missing)) < MaxAlike;
@@ -94,10 +102,12 @@ internal sealed class ReachTable(NodeId self, TimeSpan second, TimeProvider time
 
     private sealed class Row
     {
+        /// <summary>In seconds.</summary>
         public required int Proof { get; init; }
 
         public Sample Known { get; set; } = Sample.None;
 
+        /// <summary>The timestamp since which this node has reached the service in every sample, or null.</summary>
         public long? ReachedSince { get; set; }
     }
 }

@@ -10,9 +10,11 @@ namespace XCron.Daemon.Node.Reach;
 /// </summary>
 internal sealed class Suspects
 {
+    /// <summary>Above this number, only real services are added, up to twice as many.</summary>
     private const int MaxWaiting = 1024;
 
-    // The hosts that have responded, by their hash. Any thread may replace an element.
+    // A cache of the hosts that have responded. Each element holds the hash of one host, and a later host can replace
+    // it. Threads use it without a lock.
     private readonly uint[] _responded = new uint[16_384];
     private readonly Lock _gate = new();
     private readonly Dictionary<Service, Suspect> _waiting = [];
@@ -45,7 +47,8 @@ internal sealed class Suspects
             if (_waiting.Values.Where(canProbe).MaxBy(static one => (one.IsReal, one.Failures)) is not { } next)
                 return null;
 
-            // Makes room. A service that keeps failing comes back.
+            // A full list drops its least urgent suspects, to make room for new ones. If a dropped service keeps
+            // failing, its next attempt adds it again.
             if (_waiting.Count >= MaxWaiting)
             {
                 var least = _waiting.Values.OrderBy(static one => (one.IsReal, one.Failures)).Take(MaxWaiting / 2);

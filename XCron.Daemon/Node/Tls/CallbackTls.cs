@@ -12,16 +12,17 @@ namespace XCron.Daemon.Node.Tls;
 internal sealed class CallbackTls
 {
     private readonly RereadFiles<CallbackCredentials> _credentials;
-    private readonly Func<string, string, CallbackTls> _with;
+    private readonly Func<string, string, CallbackTls> _createWithCertificate;
 
-    // Replaced by a reload while the watch of the certificates reads it.
+    // A reload of the settings replaces the list, while the timer that warns of expiring certificates may read it.
     private volatile IReadOnlyList<(string Setting, Lazy<CallbackTls> Tls)> _partners = [];
 
     /// <exception cref="CertificateFileException">The files are wrong.</exception>
     public CallbackTls(CallbackTlsFiles files, ILoggerFactory loggers, TimeProvider time)
     {
         var logger = loggers.CreateLogger(TlsTrace.Category);
-        _with = (certificate, key) => new(files with { Certificate = certificate, Key = key }, loggers, time);
+        _createWithCertificate =
+            (certificate, key) => new(files with { Certificate = certificate, Key = key }, loggers, time);
         string?[] paths = [files.Certificate, files.Key, files.Authority];
         _credentials = new RereadFiles<CallbackCredentials>(
             [.. paths.OfType<string>()],
@@ -38,16 +39,19 @@ internal sealed class CallbackTls
         .. _partners.SelectMany(static partner => OwnOf(partner.Tls).Select(each => (partner.Setting, each))),
     ];
 
-    /// <summary>The certificates of credentials, so that <see cref="InUse"/> lists them too.</summary>
+    /// <summary>
+    /// The TLS of each [callback] credentials entry that has a client certificate of its own. They are known here only
+    /// so that <see cref="InUse"/> lists their certificates too.
+    /// </summary>
     public IReadOnlyList<(string Setting, Lazy<CallbackTls> Tls)> Partners
     {
         get => _partners;
         set => _partners = value;
     }
 
-    /// <summary>The same with another client certificate.</summary>
+    /// <summary>Returns a new instance that trusts the same roots, and presents another client certificate.</summary>
     /// <exception cref="CertificateFileException">The files are wrong.</exception>
-    public CallbackTls With(string certificate, string key) => _with(certificate, key);
+    public CallbackTls With(string certificate, string key) => _createWithCertificate(certificate, key);
 
     /// <summary>
     /// Performs the TLS handshake with a receiver. The returned stream owns the connection. After a failure, the
@@ -149,6 +153,8 @@ internal sealed record CallbackCredentials(KeyedCertificate? Own, PrivateAuthori
             return "there is none";
         if (errors.HasFlag(SslPolicyErrors.RemoteCertificateNameMismatch))
             return $"it is for {NamesOn(certificate)}, not for {host}";
+
+        // [callback] ca gets its turn only if the chain does not lead to a root of the machine.
         return Authority is null || CertificateChain.IsRooted(chain)
             ? CertificateChain.Objection(chain, Trusted)
             : Authority.Objection(certificate, chain.ChainPolicy.ExtraStore, isServer: true);

@@ -79,10 +79,10 @@ internal static class PemFile
 /// <remarks>Not disposed, because a handshake may still use it after it was replaced.</remarks>
 internal sealed class KeyedCertificate
 {
-    private KeyedCertificate(X509Certificate2 leaf, X509Certificate2Collection upwards)
+    private KeyedCertificate(X509Certificate2 leaf, X509Certificate2Collection intermediates)
     {
         Leaf = leaf;
-        Context = SslStreamCertificateContext.Create(leaf, upwards, offline: true);
+        Context = SslStreamCertificateContext.Create(leaf, intermediates, offline: true);
     }
 
     public X509Certificate2 Leaf { get; }
@@ -99,8 +99,10 @@ internal sealed class KeyedCertificate
     {
         var certificateText = PemFile.ReadText(certificatePath, TlsFile.Certificate);
         var keyText = PemFile.ReadText(keyPath, TlsFile.Key);
-        var upwards = PemFile.Certificates(certificateText, TlsFile.Certificate);
-        upwards.RemoveAt(0);
+        var intermediates = PemFile.Certificates(certificateText, TlsFile.Certificate);
+
+        // The first certificate of the file is the leaf.
+        intermediates.RemoveAt(0);
         if (keyText.Contains("ENCRYPTED", StringComparison.Ordinal))
             throw new CertificateFileException(TlsFile.Key, "must be a key without a passphrase, but is encrypted");
         if (!keyText.Contains("PRIVATE KEY-----", StringComparison.Ordinal))
@@ -111,7 +113,8 @@ internal sealed class KeyedCertificate
 
         try
         {
-            return new KeyedCertificate(Usable(X509Certificate2.CreateFromPem(certificateText, keyText)), upwards);
+            var leaf = Usable(X509Certificate2.CreateFromPem(certificateText, keyText));
+            return new KeyedCertificate(leaf, intermediates);
         }
         catch (Exception mismatch) when (mismatch is CryptographicException or ArgumentException)
         {
@@ -120,7 +123,10 @@ internal sealed class KeyedCertificate
         }
     }
 
-    /// <summary>Windows does not accept keys that exist only in memory.</summary>
+    /// <summary>
+    /// TLS on Windows does not accept a key that exists only in memory. Loading the certificate again from PKCS #12
+    /// stores the key.
+    /// </summary>
     private static X509Certificate2 Usable(X509Certificate2 certificate)
     {
         if (!OperatingSystem.IsWindows())

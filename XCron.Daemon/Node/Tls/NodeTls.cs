@@ -52,7 +52,8 @@ internal sealed class NodeTls : IDisposable
         FirstToEnd().Select(each => (each.Setting, TimeLeft(each.Certificate).TotalSeconds));
 
     /// <summary>
-    /// Returns when the certificates end that this node presents. A file of authorities can have old ones.
+    /// Returns when the certificates that this node presents expire. It leaves out the files of authorities, because
+    /// these can also contain expired certificates that nothing needs.
     /// </summary>
     public IEnumerable<(string Setting, long EndMs)> Presented() =>
         from each in FirstToEnd()
@@ -113,6 +114,7 @@ internal sealed class NodeTls : IDisposable
     private TimeSpan TimeLeft(X509Certificate2 certificate) =>
         certificate.NotAfter.ToUniversalTime() - _time.GetUtcNow().UtcDateTime;
 
+    /// <summary>For each setting, the certificate in its file that expires first.</summary>
     private IEnumerable<(string Setting, X509Certificate2 Certificate)> FirstToEnd()
     {
         IEnumerable<(string Setting, X509Certificate2 Certificate)> inUse =

@@ -16,13 +16,13 @@ internal sealed class PeerTls
 {
     private readonly RereadFiles<PeerCredentials> _credentials;
     private readonly ILogger _logger;
-    private readonly LogThrottle _seldom;
+    private readonly LogThrottle _throttle;
 
     /// <exception cref="CertificateFileException">The files are wrong.</exception>
     public PeerTls(PeerTlsFiles files, ILoggerFactory loggers, TimeProvider time)
     {
         _logger = loggers.CreateLogger(TlsTrace.Category);
-        _seldom = new LogThrottle(time);
+        _throttle = new LogThrottle(time);
         _credentials = new RereadFiles<PeerCredentials>(
             [files.Certificate, files.Key, files.Authority],
             () => PeerCredentials.Read(files),
@@ -67,7 +67,7 @@ internal sealed class PeerTls
     /// <summary>Logs that a peer tried to connect without TLS.</summary>
     public void ReportPlaintext(EndPoint? remote)
     {
-        if (_seldom.MaySay($"plain {HostOf(remote)}"))
+        if (_throttle.MaySay($"plain {HostOf(remote)}"))
             TlsTrace.CallerWithoutTls(_logger, HostOf(remote));
     }
 
@@ -76,8 +76,8 @@ internal sealed class PeerTls
         if (certificate is not X509Certificate2 shown)
             return false;
 
-        var objection = _credentials.Current.Authority.Objection(shown, Beside(chain), isServer: true);
-        if (objection is not null && _seldom.MaySay($"called {shown.Thumbprint}"))
+        var objection = _credentials.Current.Authority.Objection(shown, OthersSent(chain), isServer: true);
+        if (objection is not null && _throttle.MaySay($"called {shown.Thumbprint}"))
             TlsTrace.CalledRefused(_logger, Printable(shown.Subject), Printable(shown.Issuer), objection);
         return objection is null;
     }
@@ -86,23 +86,23 @@ internal sealed class PeerTls
     {
         if (certificate is not X509Certificate2 shown)
         {
-            if (_seldom.MaySay($"none {HostOf(remote)}"))
+            if (_throttle.MaySay($"none {HostOf(remote)}"))
                 TlsTrace.CallerWithoutCertificate(_logger, HostOf(remote));
             return false;
         }
 
-        var objection = _credentials.Current.Authority.Objection(shown, Beside(chain), isServer: false);
-        if (objection is not null && _seldom.MaySay($"caller {HostOf(remote)} {shown.Thumbprint}"))
+        var objection = _credentials.Current.Authority.Objection(shown, OthersSent(chain), isServer: false);
+        if (objection is not null && _throttle.MaySay($"caller {HostOf(remote)} {shown.Thumbprint}"))
         {
             TlsTrace.CallerRefused(
                 _logger, HostOf(remote), Printable(shown.Subject), Printable(shown.Issuer), objection);
         }
 
-
         return objection is null;
     }
 
-    private static X509Certificate2Collection Beside(X509Chain? chain) => chain?.ChainPolicy.ExtraStore ?? [];
+    /// <summary>The intermediate certificates that the other side has sent with its own.</summary>
+    private static X509Certificate2Collection OthersSent(X509Chain? chain) => chain?.ChainPolicy.ExtraStore ?? [];
 
     /// <summary>Returns the address without the port, which is different for each connection.</summary>
     private static string HostOf(EndPoint? remote) =>

@@ -49,6 +49,8 @@ internal sealed class MessageShape(int last, ulong[]? unused = null)
                 continue;
             }
 
+            // Only enums, messages and texts have a shape, and of these only an enum is not sent as bytes. The lowest
+            // three bits of a tag are its wire type.
             var isEnum = (tag & 7) != WireTag.Bytes;
             var isUnderstood = isEnum ? inner.Has(reader.ReadVarint()) : inner.Fits(reader.ReadBytes());
             if (!isUnderstood)

@@ -42,6 +42,8 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         var order = state.Order;
         if (!task.Ordering.WaitsForEarlierTimes || order.EarlierThan(task, nowMs + 1) is not { } first)
             return null;
+
+        // The oldest unsettled time holds nothing back if it is dismissed, and only its skip has yet to be recorded.
         if (first.Task!.IsAboutToSkip(first.ScheduledMs) && CountDue(first.Task, state, nowMs) == 0)
             return null;
 
@@ -52,8 +54,10 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
         var firstStep = order.FirstOf(task);
         var waiting = CountDue(firstStep, state, nowMs);
 
-        // The first unsettled time of the chain waits too, unless it is the root. It must not be counted twice.
-        if (!ReferenceEquals(root, first))
+        // The oldest unsettled time of the chain counts as waiting only if it is not the root itself. CountDue may have
+        // counted it already, so that is taken back.
+        var isFirstTheRoot = ReferenceEquals(root, first);
+        if (!isFirstTheRoot)
             waiting++;
         var isFirstAmongDue = first.Task.Id == firstStep.Id && firstStep.IsStillDue(first.ScheduledMs);
         if (isFirstAmongDue)
@@ -109,8 +113,9 @@ internal sealed record Backlog(Hold Root, TimeAccount? Time, long Waiting)
     }
 
     /// <summary>
-    /// The open run of an earlier step that this step waits for, or null. <see cref="Order.HoldOf"/> does not find it,
-    /// because it belongs to the same time.
+    /// The open run of an earlier step that this step waits for, or null. For example, Monday of a follower waits for
+    /// Monday's run of its predecessor. <see cref="Order.HoldOf"/> does not find that run, because it is for the same
+    /// time.
     /// </summary>
     private static Hold? RunBefore(TaskRecord task, long timeMs, ITaskReader state)
     {

@@ -32,7 +32,8 @@ internal static class DebtCauses
         if (cause != DebtCause.Late || !task.IsInOrder)
             return cause;
 
-        // An extra run goes first, so the time also waits between the attempts of that run.
+        // With in_order, an extra run, which is for a time outside the schedule, goes first. While that run is being
+        // retried, this time waits for it, even between its attempts.
         var nextRun = order.NextStart(task).Run;
         var waitsForExtraRun = nextRun is { IsRetrying: true } && nextRun.ScheduledMs != debt.ScheduledMs;
         return waitsForExtraRun ? DebtCause.EarlierRun : cause;

@@ -105,7 +105,9 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
         if (gapMs < MinDailyGapMs)
             return [];
 
-        // A run, a debt or a skip shows that the time was once in the schedule.
+        // There are two cases. A run, a debt or a skip shows that the time was once in the schedule: then a run of a
+        // newer schedule may have replaced it. Otherwise somebody asks for a time that the task never had: then a run
+        // of a former schedule may have done its work.
         var wasScheduled = time is not { Latest: null, Debt: null, Skip: null };
         var neighbours = TimesBetween(time.ScheduledMs - (2 * gapMs), nextMs, withDismissed: !wasScheduled)
             .Where(other => AreNeighbours(time.ScheduledMs, other.ScheduledMs));
@@ -233,7 +235,10 @@ internal sealed class NearbyRuns(ITaskReader tasks, TaskAccount account, long no
     private bool AreNeighbours(long oneMs, long otherMs) =>
         oneMs != otherMs && NextAfter(Math.Min(oneMs, otherMs)) >= Math.Max(oneMs, otherMs);
 
-    /// <summary>Whether the other run may be for the same period as a time that only a former schedule had.</summary>
+    /// <summary>
+    /// Whether the other run may be for the same period as a time that only a former schedule had. gapMs is the period
+    /// of the current schedule.
+    /// </summary>
     private bool MayReplace(TimeAccount other, TimeAccount time, long gapMs)
     {
         if (IsInCurrentSchedule(time.ScheduledMs))

@@ -31,9 +31,9 @@ internal abstract record Repair
     };
 
     /// <summary>
-    /// Whether calls about many runs leave the time out, because its work may be done. With max_attempts 1, the task
-    /// would rather have no callback than two, so unknown work is enough. For other tasks, the run id protects the
-    /// service, unless the caller gives the run a new id.
+    /// Whether calls about many runs leave the time out, because its work may be done. A task with max_attempts 1 would
+    /// rather have no callback than two, so it is left out even if its work is only unknown. For other tasks, the
+    /// service can recognise a duplicate by its run id. They are left out only if the run would get a new id.
     /// </summary>
     public static bool IsInDoubt(TaskRecord task, TimeAccount time, bool keepsId)
     {
@@ -41,7 +41,8 @@ internal abstract record Repair
         if (!task.Definition.IsSentAtMostOnce)
             return work == Work.InDoubt && !keepsId;
 
-        // A follower's run does not store the work of an earlier run that was forgotten, or lost in a restore.
+        // A follower may have had an earlier run for this time, which it has forgotten or lost in a restore. The latest
+        // run does not show that, but the work of the whole time does.
         var mayHaveFollowed = task.IsFollower && time.Work >= Work.Unknown;
         return work >= Work.Unknown || mayHaveFollowed;
     }
@@ -51,6 +52,8 @@ internal abstract record Repair
     {
         if (time.Latest?.Ended is not { } run)
             return time.Work;
+
+        // A run of 0.3 has stored no work, so its error must show it.
         return run.Work == Work.None && ErrorsOf03.IsInDoubt(run.Error) ? Work.InDoubt : run.Work;
     }
 

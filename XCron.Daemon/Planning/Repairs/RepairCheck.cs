@@ -27,6 +27,7 @@ namespace XCron.Daemon.Planning.Repairs;
 /// </remarks>
 internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long nowMs)
 {
+    /// <summary>Nothing is to be done: the time has succeeded, or has a run that the caller has not seen.</summary>
     private static readonly RepairVerdict Known = new(RepairOutcome.Known);
 
     private static readonly RepairVerdict Forgotten =
@@ -107,7 +108,10 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         return verdict.Error is null ? verdict with { Command = new() { Run = command } } : verdict;
     }
 
-    /// <summary>For runTask with again. A person has asked for the work a second time, so days do not count.</summary>
+    /// <summary>
+    /// For runTask with again. A person has asked for the work a second time, so it is no objection that its day has
+    /// had a run.
+    /// </summary>
     public RepairVerdict OfRepetition(RunTask command, RunAccount repeated)
     {
         if (IsLeftToEarlierStep(repeated.ScheduledMs))
@@ -151,12 +155,12 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
 
     private bool IsHeldBack(TimeAccount time) => tasks.Order.HoldOf(Task, time.ScheduledMs) is not null;
 
-    /// <summary>Whether a step before a task in order is still to do this time.</summary>
+    /// <summary>Whether the task has in_order, and an earlier step of its chain has yet to do this time.</summary>
     private bool IsLeftToEarlierStep(long timeMs) =>
         Task.IsInOrder && tasks.Order.WithPredecessors(Task).Skip(1).Any(step =>
-        step.NextDueMs == timeMs
-        || step.Runs.FindAt(timeMs) is { HasOwnBody: false }
-        || new RecordAccount(step).Owes(timeMs));
+            step.NextDueMs == timeMs
+            || step.Runs.FindAt(timeMs) is { HasOwnBody: false }
+            || new RecordAccount(step).Owes(timeMs));
 
     /// <summary>
     /// For a time that the log would send: collects the objections, and turns them into warnings or a refusal.
@@ -194,6 +198,8 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
         if (!time.IsUnsettled)
             yield break;
 
+        // These objections are only warnings for most calls in bulk. They stop one if nobody has named the task, and
+        // the task has in_order or runs after the failures of its predecessor.
         var followsFailure = Task.Definition.After?.When == AfterWhen.Fails;
         var stopsBulk = !ask.NamesTask && (Task.IsInOrder || followsFailure);
         if (Task.IsPausedByPerson)
@@ -241,7 +247,8 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
             return null;
 
         var deadlineMs = open is null ? DueMsOf(time) + Task.Definition.DeadlineMs : RetryWindow.DeadlineOf(Task, open);
-        var stopsBulk = Task.RetriesForTime || Task.KeptUntilMs != 0;
+        var isKeptFailedTask = Task.KeptUntilMs != 0;
+        var stopsBulk = Task.RetriesForTime || isKeptFailedTask;
         return nowMs > deadlineMs
             ? new(RepairOutcome.PastDeadline, RunWarnings.PastDeadline(FormatTime(deadlineMs)), stopsBulk)
             : null;
@@ -253,6 +260,7 @@ internal sealed class RepairCheck(ITaskReader tasks, TaskAccount account, long n
     /// </summary>
     private long DueMsOf(TimeAccount time)
     {
+        // Only a run that a predecessor has opened has an AfterRun.
         if (time.Latest?.Ended is not { AfterRun.Length: > 0 } run)
             return time.ScheduledMs;
 

@@ -60,8 +60,9 @@ internal sealed class RepairCommands(ITaskReader tasks, TaskAccount account, lon
         var task = account.Task;
         var command = new RunTask { Again = RunId.Format(task.Id, run.Sequence), HadOwnBody = run.HasOwnBody };
 
-        // The task may have forgotten the run, so the command says that nobody has repeated the run yet. The task was
-        // read before the log of failures, so the answer of that log is at least as new as the task.
+        // The applier must not repeat a run twice, but cannot check that if the history has dropped the run. So the
+        // command states that nobody has repeated the run yet, which the log of failures knows. That log is read after
+        // the task, so the statement is also true for the counts of the task below.
         if (run.ScheduledMs <= nowMs && tasks.Failures.IsUnrepeated(task.Id.Value, run.ScheduledMs, run.Sequence))
         {
             // UnrepeatedAt is a count, not a time: the run was still unrepeated when this many runs had ended or were

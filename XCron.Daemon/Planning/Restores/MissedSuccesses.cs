@@ -22,7 +22,10 @@ internal static class MissedSuccesses
 
     /// <summary>Returns the follower with these debts, and with one row in its history for all of them.</summary>
     /// <param name="follower">A restored task that runs after the successes of its predecessor.</param>
-    /// <param name="steps">Its predecessor in the cluster, which is watched, and the steps before that.</param>
+    /// <param name="steps">
+    /// The tasks before it in the cluster, nearest first. So the first is its predecessor, which is watched, and the
+    /// last has the schedule of the chain.
+    /// </param>
     /// <param name="due">The due times of the chain, or null.</param>
     /// <param name="backupMs">
     /// The follower knows of all runs that ended until this time. 0 if the time is unknown.
@@ -30,11 +33,12 @@ internal static class MissedSuccesses
     /// <param name="nowMs">The time of the restore.</param>
     public static TaskRecord Owe(TaskRecord follower, List<TaskRecord> steps, DueTimes? due, long backupMs, long nowMs)
     {
-        var own = TaskAccount.WithoutFailureLog(follower);
+        var followerAccount = TaskAccount.WithoutFailureLog(follower);
         var predecessor = TaskAccount.WithoutFailureLog(steps[0]);
-        var knownUntilMs = Math.Max(Math.Max(follower.CreateTimeMs, backupMs), own.ForgottenUntilMs);
+        var knownUntilMs = Math.Max(Math.Max(follower.CreateTimeMs, backupMs), followerAccount.ForgottenUntilMs);
 
-        // A run by hand outside the schedule gives no debt.
+        // The predecessor's runs since then give debts, except runs by hand outside the schedule. The times are checked
+        // against the schedule only if a step has had a run by hand.
         var hasExtraRuns = steps.Exists(static step => step.History is { ByHand: > 0 });
         var times = predecessor.Rows
             .Where(row => row.EndMs > knownUntilMs && !row.HasOwnBody && IsPassedOn(row, predecessor, follower))
@@ -42,12 +46,17 @@ internal static class MissedSuccesses
             .Where(timeMs => !hasExtraRuns || due is null || due.NextAfter(timeMs - 1) == timeMs)
             .ToList();
         var owed = new OwedTimes();
+
+        // The predecessor's history may no longer reach back to the backup.
         if (due is not null && predecessor.ForgottenUntilMs > knownUntilMs)
-            owed.Older = AddForgotten(times, own, steps, due, Math.Min(predecessor.ForgottenUntilMs, nowMs));
+        {
+            var forgottenUntilMs = Math.Min(predecessor.ForgottenUntilMs, nowMs);
+            owed.Older = AddForgotten(times, followerAccount, steps, due, forgottenUntilMs);
+        }
 
         var missed = times
             .Where(timeMs => FollowerRules.Takes(follower, timeMs) && !follower.IsTaken(timeMs))
-            .Where(timeMs => own.At(timeMs).HasNoTrace)
+            .Where(timeMs => followerAccount.At(timeMs).HasNoTrace)
             .ToHashSet();
         if (missed.Count == 0)
             return follower;
@@ -91,15 +100,18 @@ internal static class MissedSuccesses
     }
 
     /// <summary>
-    /// Adds the due times that the predecessor has forgotten, and that no earlier step owes. They count as settled.
-    /// Returns a summary of the older times for which a ledger has no room, or null.
+    /// Adds to the list the due times that the history of the predecessor has dropped, and that no step before the
+    /// follower owes. The predecessor is taken to have settled them, so the follower has missed them. Returns a summary
+    /// of the older times for which a ledger has no room, or null.
     /// </summary>
     private static SkippedTimes? AddForgotten(
-        List<long> times, TaskAccount own, List<TaskRecord> steps, DueTimes due, long untilMs)
+        List<long> times, TaskAccount followerAccount, List<TaskRecord> steps, DueTimes due, long untilMs)
     {
-        // The search begins after the follower's last run, and after every step of the chain had begun.
-        var followedTimes = own.Runs.Where(static run => run.AfterRun.Length > 0).Select(static run => run.ScheduledMs);
-        var startTimes = steps.Append(own.Task)
+        // The search begins after the last run that the predecessor has opened for the follower, and after every step
+        // of the chain had begun.
+        var followedTimes = followerAccount.Runs.Where(static run => run.AfterRun.Length > 0)
+            .Select(static run => run.ScheduledMs);
+        var startTimes = steps.Append(followerAccount.Task)
             .Select(static step => Math.Max(step.CreateTimeMs, step.Definition.Terms.StartAtMs - 1));
         var afterMs = followedTimes.Concat(startTimes).Max();
 

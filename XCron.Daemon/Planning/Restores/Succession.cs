@@ -22,21 +22,22 @@ namespace XCron.Daemon.Planning.Restores;
 internal sealed class Succession
 {
     /// <summary>
-    /// The most forgotten times for which two different schedules are compared. Later times count as run.
+    /// Limits how many single times are compared with the schedule of the restored task. Forgotten times beyond this
+    /// number all count as taken.
     /// </summary>
     private const int MaxCompared = 10_000;
 
-    private readonly TaskAccount _replaced;
+    private readonly TaskAccount _replacedAccount;
     private readonly Func<TaskRecord, DueTimes?> _dueTimesOf;
     private readonly long _nowMs;
     private readonly ClusterVersion _version;
-    private readonly List<TimeAccount> _times;
+    private readonly List<TimeAccount> _replacedTimes;
 
     /// <summary>
     /// The settled times of the replaced task. Null until the cluster has 0.7, because a command for older nodes cannot
     /// carry them.
     /// </summary>
-    private readonly SettledTimes? _settled;
+    private readonly SettledTimes? _replacedSettled;
 
     /// <param name="replaced">The task in the cluster. It must have no attempt under way.</param>
     /// <param name="chain">The replaced task and the steps before it.</param>
@@ -48,14 +49,15 @@ internal sealed class Succession
         TaskRecord replaced, IEnumerable<TaskRecord> chain, IFailedRuns listed, Func<TaskRecord, DueTimes?> dueTimesOf,
         long nowMs, ClusterVersion version)
     {
-        // The proposer computes the result, so it can use the rule for lasting dismissals even before the cluster has
-        // it.
+        // Only the proposer runs this code, and the command carries the finished record. So no other node needs to know
+        // the rule for lasting dismissals, and it can be used in any cluster version.
         _version = version.AtLeast(Rule.LastingDismissals);
 
         // A retry by the restored task would have another run id, so each run that has begun ends with its last
         // attempt.
         foreach (var run in replaced.Runs)
         {
+            // A run that a person has opened again can be untouched since then, and still have had attempts before.
             var hasBegun = !run.IsUntouched || run is { IsReopened: true, Attempt: > 0 };
             if (hasBegun)
             {
@@ -64,15 +66,15 @@ internal sealed class Succession
             }
         }
 
-        _replaced = new TaskAccount(DebtRules.Carry(replaced, _version), listed);
-        _times = [.. _replaced.Times.Select(_replaced.At)];
+        _replacedAccount = new TaskAccount(DebtRules.Carry(replaced, _version), listed);
+        _replacedTimes = [.. _replacedAccount.Times.Select(_replacedAccount.At)];
         _dueTimesOf = dueTimesOf;
         _nowMs = nowMs;
-        _settled = version.Has(Rule.SettledTimes) ? SettledRules.Of(replaced, chain) : null;
+        _replacedSettled = version.Has(Rule.SettledTimes) ? SettledRules.Of(replaced, chain) : null;
     }
 
     /// <summary>The times for which the replaced task remembers a run that has ended, oldest first.</summary>
-    public IEnumerable<TimeAccount> Ended => _times.Where(static time => time.Latest is { IsOpen: false });
+    public IEnumerable<TimeAccount> Ended => _replacedTimes.Where(static time => time.Latest is { IsOpen: false });
 
     public long RunCount => Replaced.RunCount;
 
@@ -80,52 +82,53 @@ internal sealed class Succession
     /// Whether the replaced task may have made up times from before its create, and has forgotten which.
     /// </summary>
     public bool MayLackMakeUps =>
-        Replaced is { History.ByHand: > 0, Settled: null } && _replaced.ForgottenUntilMs != 0;
+        Replaced is { History.ByHand: > 0, Settled: null } && _replacedAccount.ForgottenUntilMs != 0;
 
-    private TaskRecord Replaced => _replaced.Task;
+    private TaskRecord Replaced => _replacedAccount.Task;
 
     /// <summary>
     /// Returns the restored task with the taken times, settled times, debts and runs of the replaced task.
     /// </summary>
-    /// <param name="task">The restored task.</param>
+    /// <param name="restored">The restored task.</param>
     /// <param name="zone">
     /// The time zone of its chain if the chain runs at most once a day, otherwise null. See <see cref="BusinessDays"/>.
     /// </param>
-    public TaskRecord PassTo(TaskRecord task, Zone? zone)
+    public TaskRecord PassTo(TaskRecord restored, Zone? zone)
     {
-        var due = _dueTimesOf(task with { Taken = null });
-        var own = TaskAccount.WithoutFailureLog(task);
+        // The due times of the restored task, including those that are taken.
+        var due = _dueTimesOf(restored with { Taken = null });
+        var restoredAccount = TaskAccount.WithoutFailureLog(restored);
 
         // If the task runs once a day, the two tasks may do the work of the same day at different hours.
         List<long> otherHours = [];
         HashSet<long> duplicateDays = [];
-        if (SettledRules.AreKeptBy(task) && due is not null && zone is not null)
+        if (SettledRules.AreKeptBy(restored) && due is not null && zone is not null)
         {
             otherHours = OtherHours(due, zone);
-            duplicateDays = FindDuplicateDays(task, due, zone);
+            duplicateDays = FindDuplicateDays(restored, due, zone);
         }
 
-        task = task with { Taken = FindTaken(task, due, otherHours) };
-        task = SkipTakenTimes(task, task.IsFollower ? null : due);
-        task = TakeSettled(task, otherHours);
+        restored = restored with { Taken = FindTaken(restored, due, otherHours) };
+        restored = SkipTakenTimes(restored, restored.IsFollower ? null : due);
+        restored = TakeSettled(restored, otherHours);
 
-        // A time that the restored task has settled stays so.
+        // The times of the replaced task that are passed on. A time that the restored task has settled stays so.
         List<TimeAccount> times =
         [
-            .. _times.Where(time => !duplicateDays.Contains(time.ScheduledMs)
-                && own.At(time.ScheduledMs).Standing is not (Standing.Succeeded or Standing.Dismissed)),
+            .. _replacedTimes.Where(time => !duplicateDays.Contains(time.ScheduledMs)
+                && restoredAccount.At(time.ScheduledMs).Standing is not (Standing.Succeeded or Standing.Dismissed)),
         ];
-        task = TakeDebts(task, times.FindAll(static time => !time.HasOwnBody), due);
+        restored = TakeDebts(restored, times.FindAll(static time => !time.HasOwnBody), due);
         foreach (var body in Replaced.OwnBodies?.All ?? [])
-            task = task with { OwnBodies = OwnBodies.Add(task.OwnBodies, body, task.Runs) };
-        task = TakeRuns(task, times);
+            restored = restored with { OwnBodies = OwnBodies.Add(restored.OwnBodies, body, restored.Runs) };
+        restored = TakeRuns(restored, times);
 
-        var maxRuns = task.Definition.Terms.MaxRuns;
-        if (maxRuns == 0 || task.CountedRuns < maxRuns)
-            return task;
+        var maxRuns = restored.Definition.Terms.MaxRuns;
+        if (maxRuns == 0 || restored.CountedRuns < maxRuns)
+            return restored;
 
         // The runs of both tasks together have reached max_runs.
-        var withoutSchedule = task with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 };
+        var withoutSchedule = restored with { NextDueMs = 0, NextDelayMs = 0, QueuedDueMs = 0 };
         return DebtRules.EndSchedule(withoutSchedule, lastMs: 0, _nowMs, _version);
     }
 
@@ -146,21 +149,21 @@ internal sealed class Succession
             && one.Definition.Calendar == other.Definition.Calendar;
     }
 
-    private static TaskRecord SkipTakenTimes(TaskRecord task, DueTimes? due)
+    private static TaskRecord SkipTakenTimes(TaskRecord restored, DueTimes? due)
     {
-        var nextMs = task.NextDueMs;
-        while (due is not null && task.Taken?.Find(nextMs) is { } range)
+        var nextMs = restored.NextDueMs;
+        while (due is not null && restored.Taken?.Find(nextMs) is { } range)
             nextMs = due.NextAfter(range.LastMs);
-        return task with
+        return restored with
         {
             NextDueMs = nextMs,
-            NextDelayMs = nextMs == task.NextDueMs ? task.NextDelayMs : (int)due!.DelayMs(nextMs),
-            QueuedDueMs = task.IsTaken(task.QueuedDueMs) ? 0 : task.QueuedDueMs,
+            NextDelayMs = nextMs == restored.NextDueMs ? restored.NextDelayMs : (int)due!.DelayMs(nextMs),
+            QueuedDueMs = restored.IsTaken(restored.QueuedDueMs) ? 0 : restored.QueuedDueMs,
         };
     }
 
     /// <summary>The marks that a run of the replaced task has in the history of the restored task.</summary>
-    private static RunMarks MarksOf(TaskRecord task, TimeAccount time, FinishedRun run)
+    private static RunMarks MarksOf(TaskRecord restored, TimeAccount time, FinishedRun run)
     {
         var marks = run.Marks & (RunMarks.OwnBody | RunMarks.OffSchedule);
         if (run.Status == RunStatus.Ok)
@@ -169,7 +172,9 @@ internal sealed class Succession
         marks |= run.Marks & RunMarks.HadFailed;
         if (time.IsSettled)
             marks |= RunMarks.Dismissed;
-        if (task.Ledger is { } ledger && !ledger.Owes(run.ScheduledMs))
+
+        // Extra says that the run pays no debt. Without it, a time that the ledger does not list counts as not owed.
+        if (restored.Ledger is { } ledger && !ledger.Owes(run.ScheduledMs))
             marks |= RunMarks.Extra;
         return marks;
     }
@@ -194,9 +199,10 @@ internal sealed class Succession
     }
 
     /// <summary>
-    /// Whether the replaced task has used the time, so that the schedule of the restored task must not send it.
+    /// Whether the replaced task has run the time, or has passed it as dismissed. The schedule of the restored task
+    /// must not send such a time.
     /// </summary>
-    private bool IsUsed(TimeAccount time) => HasRun(time)
+    private bool IsUsedByReplaced(TimeAccount time) => HasRun(time)
         || time.Debt is { Status: RunStatus.Failed or RunStatus.Cancelled }
         || (time.Standing == Standing.Dismissed && !Replaced.IsStillDue(time.ScheduledMs));
 
@@ -206,14 +212,16 @@ internal sealed class Succession
     /// </summary>
     private List<long> OtherHours(DueTimes due, Zone zone)
     {
-        var used = _times.Where(time => !time.HasOwnBody && IsUsed(time) && !BusinessDays.IsExtra(time))
-            .Select(static time => time.ScheduledMs).Concat(_settled?.Between(1, _nowMs).Take(MaxCompared) ?? []);
+        var used = _replacedTimes
+            .Where(time => !time.HasOwnBody && IsUsedByReplaced(time) && !BusinessDays.IsExtra(time))
+            .Select(static time => time.ScheduledMs)
+            .Concat(_replacedSettled?.Between(1, _nowMs).Take(MaxCompared) ?? []);
         return
         [
             .. from times in used.Where(BusinessDays.IsOfCron).GroupBy(zone.DateOf)
-               let ownMs = due.NextAfter(zone.StartOf(times.Key) - 1)
-               where ownMs != 0 && ownMs <= zone.EndOf(times.Key) && !times.Contains(ownMs)
-               select ownMs,
+               let restoredMs = due.NextAfter(zone.StartOf(times.Key) - 1)
+               where restoredMs != 0 && restoredMs <= zone.EndOf(times.Key) && !times.Contains(restoredMs)
+               select restoredMs,
         ];
     }
 
@@ -221,12 +229,13 @@ internal sealed class Succession
     /// The unsettled times of the replaced task that would give their day a second debt, because the restored task has
     /// that day at another hour.
     /// </summary>
-    private HashSet<long> FindDuplicateDays(TaskRecord task, DueTimes due, Zone zone)
+    private HashSet<long> FindDuplicateDays(TaskRecord restored, DueTimes due, Zone zone)
     {
-        var own = TaskAccount.WithoutFailureLog(task with { Settled = SettledRules.Of(task, [task]) });
-        var days = new BusinessDays(own, zone);
+        var restoredAccount =
+            TaskAccount.WithoutFailureLog(restored with { Settled = SettledRules.Of(restored, [restored]) });
+        var days = new BusinessDays(restoredAccount, zone);
         HashSet<long> duplicates = [];
-        foreach (var time in _times)
+        foreach (var time in _replacedTimes)
         {
             if (!time.IsUnsettled || time.HasOwnBody || BusinessDays.IsExtra(time))
                 continue;
@@ -234,13 +243,14 @@ internal sealed class Succession
             // The restored task's time on that day is that of its run, or else a time that is still to come.
             var day = zone.DateOf(time.ScheduledMs);
             var dueMs = due.NextAfter(zone.StartOf(day) - 1);
-            var ownMs = days.FindRun(time.ScheduledMs)
-                ?? (dueMs <= zone.EndOf(day) && task.IsStillDue(dueMs) ? dueMs : 0);
-            if (ownMs == 0 || ownMs == time.ScheduledMs)
+            var restoredMs = days.FindRun(time.ScheduledMs)
+                ?? (dueMs <= zone.EndOf(day) && restored.IsStillDue(dueMs) ? dueMs : 0);
+            if (restoredMs == 0 || restoredMs == time.ScheduledMs)
                 continue;
 
             // If the replaced task has tried the day, its time stays, unless the restored task has settled the day.
-            if (!IsUsed(time) || own.At(ownMs).Standing is Standing.Succeeded or Standing.Dismissed)
+            if (!IsUsedByReplaced(time)
+                || restoredAccount.At(restoredMs).Standing is Standing.Succeeded or Standing.Dismissed)
                 duplicates.Add(time.ScheduledMs);
         }
 
@@ -251,37 +261,38 @@ internal sealed class Succession
     /// Adds the settled times of the replaced task. Also dismisses each time whose day the replaced task has used at
     /// another hour, because that run does the work of the day.
     /// </summary>
-    private TaskRecord TakeSettled(TaskRecord task, List<long> otherHours)
+    private TaskRecord TakeSettled(TaskRecord restored, List<long> otherHours)
     {
-        if (_settled is not null && SettledRules.AreKeptBy(task))
+        if (_replacedSettled is not null && SettledRules.AreKeptBy(restored))
         {
-            var times = SettledRules.Of(task, [task]).ToDraft();
-            times.TakeOver(_settled);
-            task = task with { Settled = times.Build() };
+            var times = SettledRules.Of(restored, [restored]).ToDraft();
+            times.TakeOver(_replacedSettled);
+            restored = restored with { Settled = times.Build() };
         }
 
-        foreach (var timeMs in otherHours.Where(timeMs => task.Ledger?.Owes(timeMs) == true))
+        foreach (var timeMs in otherHours.Where(timeMs => restored.Ledger?.Owes(timeMs) == true))
         {
-            var ledger = DebtRules.Dismiss(task.Ledger!, timeMs, _nowMs);
-            var runs = task.Runs.FindAt(timeMs) is { IsWithWorker: false } open
-                ? task.Runs.Without(open.Sequence)
-                : task.Runs;
-            task = MarkRules.Dismiss(task with { Ledger = ledger, Runs = runs }, timeMs, timeMs);
+            var ledger = DebtRules.Dismiss(restored.Ledger!, timeMs, _nowMs);
+            var runs = restored.Runs.FindAt(timeMs) is { IsWithWorker: false } open
+                ? restored.Runs.Without(open.Sequence)
+                : restored.Runs;
+            restored = MarkRules.Dismiss(restored with { Ledger = ledger, Runs = runs }, timeMs, timeMs);
         }
 
-        return task;
+        return restored;
     }
 
     /// <summary>
     /// The times that the restored task must not send, including those from earlier restores. Null if there are none.
     /// </summary>
-    private TakenTimes? FindTaken(TaskRecord task, DueTimes? due, List<long> otherHours)
+    private TakenTimes? FindTaken(TaskRecord restored, DueTimes? due, List<long> otherHours)
     {
-        var times = _times.Where(time => !time.HasOwnBody && IsUsed(time)).Select(static time => time.ScheduledMs);
-        var ranges = (task.Taken?.Ranges ?? []).Concat(Replaced.Taken?.Ranges ?? [])
+        var times = _replacedTimes.Where(time => !time.HasOwnBody && IsUsedByReplaced(time))
+            .Select(static time => time.ScheduledMs);
+        var ranges = (restored.Taken?.Ranges ?? []).Concat(Replaced.Taken?.Ranges ?? [])
             .Select(static range => (range.FirstMs, range.LastMs));
 
-        if (task.IsFollower)
+        if (restored.IsFollower)
         {
             // A follower gets only the times that its predecessor still sends. Of these, the replaced task can have run
             // only times from before its create, which somebody made up by hand.
@@ -290,10 +301,10 @@ internal sealed class Succession
         else
         {
             if (due is null)
-                return task.Taken;
+                return restored.Taken;
 
             times = times.Concat(otherHours);
-            ranges = ranges.Concat(FindForgotten(task, due));
+            ranges = ranges.Concat(FindForgottenByReplaced(restored, due));
 
             // A task in order would not have sent the coming times that a person has dismissed.
             if (Replaced is { Ordering.DismissalStopsSending: true, NextDueMs: not 0, Ledger: { } ledger })
@@ -307,12 +318,12 @@ internal sealed class Succession
     /// The ranges of times that the schedule of the replaced task has passed, and that its history has dropped. If the
     /// two schedules differ, only the times that both have count.
     /// </summary>
-    private IEnumerable<(long FirstMs, long LastMs)> FindForgotten(TaskRecord task, DueTimes due)
+    private IEnumerable<(long FirstMs, long LastMs)> FindForgottenByReplaced(TaskRecord restored, DueTimes due)
     {
-        var unusedMs = Replaced.QueuedDueMs != 0 ? Replaced.QueuedDueMs : Replaced.NextDueMs;
-        var lastMs = Math.Min(_replaced.ForgottenUntilMs, unusedMs == 0 ? _nowMs : unusedMs - 1);
+        var firstUnusedMs = Replaced.QueuedDueMs != 0 ? Replaced.QueuedDueMs : Replaced.NextDueMs;
+        var lastMs = Math.Min(_replacedAccount.ForgottenUntilMs, firstUnusedMs == 0 ? _nowMs : firstUnusedMs - 1);
         var firstMs = Math.Max(Replaced.CreateTimeMs + 1, Replaced.Definition.Terms.StartAtMs);
-        if (!HaveSameSchedule(task, Replaced) && _dueTimesOf(Replaced) is { } other)
+        if (!HaveSameSchedule(restored, Replaced) && _dueTimesOf(Replaced) is { } other)
         {
             for (var compared = 0; compared < MaxCompared; compared++)
             {
@@ -329,103 +340,123 @@ internal sealed class Succession
     }
 
     /// <summary>Changes the ledger of the restored task by what the replaced task knows about each time.</summary>
-    private TaskRecord TakeDebts(TaskRecord task, List<TimeAccount> times, DueTimes? due)
+    private TaskRecord TakeDebts(TaskRecord restored, List<TimeAccount> times, DueTimes? due)
     {
-        if (task.Ledger is not { } ledger)
-            return task;
+        if (restored.Ledger is not { } backupLedger)
+            return restored;
 
-        // In order, the times before a failure of the replaced task must be listed before it is.
-        if (task is { Ordering.ListsOldestDebts: true, IsFollower: false })
-            task = DebtRules.AddDebts(task, DebtPlanner.Name(task, _dueTimesOf(task), _nowMs));
+        // With in_order, the ledger lists the oldest times, and naming goes on after the last listed one. If the
+        // replaced task has failed on Tuesday and the restored task still owes Monday, Monday must be listed first.
+        // From here on, restored.Ledger can have more debts than backupLedger.
+        if (restored is { Ordering.ListsOldestDebts: true, IsFollower: false })
+            restored = DebtRules.AddDebts(restored, DebtPlanner.Name(restored, _dueTimesOf(restored), _nowMs));
 
-        var debts = task.Ledger!.Debts.Where(debt => !IsTakenAndUnused(debt))
+        var debts = restored.Ledger!.Debts.Where(debt => !IsLeftToReplaced(debt))
             .ToDictionary(static debt => debt.ScheduledMs);
-        var listedAfterMs = Math.Max(ledger.SettledUntilMs, ledger.OlderUntilMs);
+        var listedAfterMs = Math.Max(backupLedger.SettledUntilMs, backupLedger.OlderUntilMs);
         foreach (var time in times.Where(time => time.ScheduledMs > listedAfterMs))
         {
             var timeMs = time.ScheduledMs;
-            var debt = ledger.Find(timeMs) ?? new Debt(timeMs, time.Debt?.DeadlineMs ?? timeMs + ledger.Terms.WithinMs);
-            var isComing = task.IsStillDue(timeMs) && IsDue(due, timeMs);
+            var debt = backupLedger.Find(timeMs)
+                ?? new Debt(timeMs, time.Debt?.DeadlineMs ?? timeMs + backupLedger.Terms.WithinMs);
+            var restoredWillSend = restored.IsStillDue(timeMs) && IsDue(due, timeMs);
 
             // The ledger keeps a dismissal until a run reaches the time.
-            var mayStillGetRun = isComing || (task.IsFollower && time.Result is null);
-            var needsRepair = time.IsUnsettled && time.Standing != Standing.Coming && !isComing;
+            var mayStillGetRun = restoredWillSend || (restored.IsFollower && time.Result is null);
+
+            // Standing.Coming means that the replaced task had not reached the time either.
+            var needsRepair = time.IsUnsettled && time.Standing != Standing.Coming && !restoredWillSend;
             if (time.Standing == Standing.Dismissed && mayStillGetRun)
                 debts[timeMs] = debt with { State = DebtState.Dismissed };
-            else if (time.IsSettled && IsUsed(time))
+            else if (time.IsSettled && IsUsedByReplaced(time))
                 debts.Remove(timeMs);
             else if (needsRepair && IsOwedByEitherTask(time))
                 debts[timeMs] = debt with { Status = time.Result?.Status ?? time.Debt?.Status, Work = time.Work };
         }
 
-        ledger = IDebtModel.Of(ledger).Limit(task.Ledger, [.. debts.Values.OrderBy(static debt => debt.ScheduledMs)]);
+        var ledger = IDebtModel.Of(backupLedger)
+            .Limit(restored.Ledger, [.. debts.Values.OrderBy(static debt => debt.ScheduledMs)]);
+
+        // With only_latest, the last success of the replaced task pays for all times before it.
         if (ledger.Terms.OnlyLatest && times.FindLast(static time => time.Standing == Standing.Succeeded) is { } paid)
             ledger = ledger.Free(paid.ScheduledMs, _nowMs);
-        return task with { Ledger = ledger };
+        return restored with { Ledger = ledger };
 
-        // The restored task has not sent this time and never will, so the replaced task decides whether it is owed.
-        bool IsTakenAndUnused(Debt debt) =>
-            !ledger.StandsForOlderTimes(debt)
-            && task.IsTaken(debt.ScheduledMs)
+        // The time is taken, and the restored task has no run for it and will never start one. Its debt is dropped, and
+        // the loop above adds it again if the replaced task has left the time unsettled.
+        bool IsLeftToReplaced(Debt debt) =>
+            !backupLedger.StandsForOlderTimes(debt)
+            && restored.IsTaken(debt.ScheduledMs)
             && debt.State != DebtState.Dismissed
-            && DebtRules.IsUnused(task, debt);
+            && DebtRules.IsUnused(restored, debt);
 
         bool IsOwedByEitherTask(TimeAccount time)
         {
             if (time.Debt is not null)
                 return true;
-            return HasRun(time) && (ledger.Owes(time.ScheduledMs) || IsDue(due, time.ScheduledMs));
+            return HasRun(time) && (backupLedger.Owes(time.ScheduledMs) || IsDue(due, time.ScheduledMs));
         }
     }
 
     /// <summary>
     /// Adds the counts of the replaced task to the restored task, and one run for each of these times that has a run.
     /// </summary>
-    private TaskRecord TakeRuns(TaskRecord task, List<TimeAccount> times)
+    private TaskRecord TakeRuns(TaskRecord restored, List<TimeAccount> times)
     {
-        var before = task;
-        task = task with
+        var before = restored;
+        restored = restored with
         {
-            RunSequence = Math.Max(task.RunSequence, Replaced.RunSequence),
-            RunCount = task.RunCount + Replaced.RunCount,
-            FailCount = task.FailCount + Replaced.FailCount,
+            RunSequence = Math.Max(restored.RunSequence, Replaced.RunSequence),
+            RunCount = restored.RunCount + Replaced.RunCount,
+            FailCount = restored.FailCount + Replaced.FailCount,
             History = Replaced.History is { ByHand: > 0 and var byHand }
-                ? RunHistory.AddByHand(task.History, (int)byHand)
-                : task.History,
+                ? RunHistory.AddByHand(restored.History, (int)byHand)
+                : restored.History,
         };
-        var rows = new RecordAccount(task).Rows.ToLookup(static row => row.Sequence);
+        var rows = new RecordAccount(restored).Rows.ToLookup(static row => row.Sequence);
         foreach (var time in times.Where(HasRun).OrderBy(static time => time.Result?.EndMs))
         {
             // An open run of the backup would send the time again, so it is dropped. It stays if a worker has it and
             // can still report, or if the replaced task's run of that time is open too.
-            var open = task.Runs.FindAt(time.ScheduledMs);
+            var open = restored.Runs.FindAt(time.ScheduledMs);
             if (open is not null && (open.IsWithWorker || time.Latest!.IsOpen))
                 continue;
             if (open is not null)
-                task = task with { Runs = task.Runs.Without(open.Sequence) };
+                restored = restored with { Runs = restored.Runs.Without(open.Sequence) };
 
             // A success counts even if a later run exists. If the backup has the same run, its row is replaced.
-            var success = _replaced.RunsAt(time.ScheduledMs)
+            var success = _replacedAccount.RunsAt(time.ScheduledMs)
                 .Find(run => time.Standing == Standing.Succeeded && run.Ended?.Status == RunStatus.Ok);
             var run = success ?? time.Latest!;
             foreach (var row in rows[run.Sequence])
-                task = task with { History = task.History!.Without(row), RunCount = Math.Max(0, task.RunCount - 1) };
+            {
+                restored = restored with
+                {
+                    History = restored.History!.Without(row), RunCount = Math.Max(0, restored.RunCount - 1),
+                };
+            }
 
             // An open run whose own body is lost is cancelled, because it must not be sent with another body.
-            var isBodyLost = run.HasOwnBody && (!task.TakesOwnBodies || task.OwnBodies?.Find(run.ScheduledMs) is null);
+            var isBodyLost = run.HasOwnBody
+                && (!restored.TakesOwnBodies || restored.OwnBodies?.Find(run.ScheduledMs) is null);
             var result = run.Ended;
             if (result is null && isBodyLost)
                 result = run.Open!.EndedAs(RunStatus.Cancelled, _nowMs) with { Marks = run.Marks };
-            task = result is { } ended
-                ? task.WithEnded(ended with { Secrets = ByteString.Empty, Marks = MarksOf(task, time, ended) })
-                : task.WithRun(run.Open!);
+            restored = result is { } ended
+                ? restored.WithEnded(ended with { Secrets = ByteString.Empty, Marks = MarksOf(restored, time, ended) })
+                : restored.WithRun(run.Open!);
         }
 
-        task = FailureRules.Carry(before, task);
-        var forgottenMs = Math.Max(task.JustForgottenMs, Math.Min(_replaced.ForgottenUntilMs, _nowMs));
-        task = task with { ForgottenMs = Math.Max(task.ForgottenMs, forgottenMs) };
-        return task is { IsFinished: true, Runs.IsEmpty: false }
-            ? task with { Phase = TaskPhase.Scheduled, ExpireAtMs = 0 }
-            : task;
+        restored = FailureRules.Carry(before, restored);
+
+        // The restored task now lacks the runs that it had forgotten before (ForgottenMs), those that the added rows
+        // have pushed out of its history (JustForgottenMs), and those that the replaced task had forgotten.
+        var forgottenMs = Math.Max(restored.JustForgottenMs, Math.Min(_replacedAccount.ForgottenUntilMs, _nowMs));
+        restored = restored with { ForgottenMs = Math.Max(restored.ForgottenMs, forgottenMs) };
+
+        // A finished task that has got an open run must become active again to send it.
+        return restored is { IsFinished: true, Runs.IsEmpty: false }
+            ? restored with { Phase = TaskPhase.Scheduled, ExpireAtMs = 0 }
+            : restored;
     }
 }

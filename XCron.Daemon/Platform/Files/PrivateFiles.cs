@@ -44,6 +44,9 @@ internal static class PrivateFiles
     {
         using var user = WindowsIdentity.GetCurrent();
         string[] allowed = [$"{user.User}", "OW", "SY", "BA"];
+
+        // In SDDL, "D:P" inherits no rights from the parent, and (A;…;FA;;;who) allows full access. "OICI" passes the
+        // right on to the files and folders inside.
         security.SetSecurityDescriptorSddlForm(
             "D:P" + string.Concat(allowed.Select(who => $"(A;{inheritance};FA;;;{who})")),
             AccessControlSections.Access);

@@ -9,7 +9,10 @@ namespace XCron.Daemon.Platform.Network;
 /// </summary>
 internal static class AddressRace
 {
-    /// <summary>Each needs a file descriptor. Above this number, the oldest silent address is given up.</summary>
+    /// <summary>
+    /// How many addresses are tried at the same time, because each needs a file descriptor. To try a further one, the
+    /// oldest is given up.
+    /// </summary>
     public const int MaxAtOnce = 4;
 
     /// <summary>How long an address can be silent before the next one is tried too. A failure does not wait.</summary>
@@ -19,7 +22,8 @@ internal static class AddressRace
     /// Takes at least one address, the preferred address first. A preference can choose another order, as for a retry.
     /// </summary>
     /// <exception cref="SocketException">All addresses have failed.</exception>
-    /// <exception cref="IOException">Likewise, and connect has blamed this machine for one of them.</exception>
+    /// <exception cref="IOException">All have failed, and connect has thrown this for one of them, which means that
+    /// this machine is at fault.</exception>
     public static async Task<Stream> RunAsync(
         IPAddress[] addresses, IAddressOrder? preference, Func<IPAddress, CancellationToken, Task<Stream>> connect,
         TimeProvider time, CancellationToken cancellationToken)
@@ -42,6 +46,7 @@ internal static class AddressRace
                     racing.Add(new Entrant(address, connect));
                 }
 
+                // Wait until an address connects or fails, or until the head start of the newest address is over.
                 var any = (Task)Task.WhenAny(racing.Select(static entrant => entrant.Connecting));
                 var headStart = waiting.TryPeek(out var next)
                     ? preference?.HeadStartOf(address!, next) ?? HeadStart

@@ -19,7 +19,8 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
     // The largest difference between the wall clock and the monotonic clock when nobody sets the wall clock.
     private static readonly TimeSpan Tolerance = TimeSpan.FromMilliseconds(100);
 
-    // Replaced as a whole by any thread that notices a jump.
+    // The last accepted reading. The expected time is this plus what the monotonic clock has counted since. Any thread
+    // that notices a jump replaces it as a whole.
     private volatile Reading _believed = new(machine.GetUtcNow(), machine.GetTimestamp());
 
     // The times right before the last large jumps that were accepted. Written by any thread that notices such a jump.
@@ -42,7 +43,7 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
         var ahead = wall - expected;
         if (ahead >= MinStep && !IsCorrection(wall, now))
         {
-            // Each further jump has to last too.
+            // The wait begins with a new jump. It begins again if the clock has jumped once more since then.
             if (believed.Pending is not { } pending || (wall - At(pending, now)).Duration() >= MinStep)
             {
                 _believed = believed with { Pending = new Reading(wall, now) };
@@ -55,7 +56,8 @@ internal sealed class SteadyTime(TimeProvider machine) : TimeProvider
         }
         else if (ahead <= -MinStep)
         {
-            // If this jump corrects an earlier jump forward, a return to the wrong time must not count as a correction.
+            // The clock was wrongly set from 12:00 to 13:00, and this jump sets it back. If it then jumps to 13:00
+            // again, that must not pass as a correction, so this jump is not remembered.
             var isCorrection = _beforeSetAhead is { } before && (wall - At(before, now)).Duration() < MinStep;
             _beforeSetBack = isCorrection ? null : new Reading(expected, now);
         }

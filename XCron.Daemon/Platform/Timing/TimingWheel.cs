@@ -27,8 +27,11 @@ internal sealed class TimingWheel
 
     private readonly WheelEntries _entries;
 
-    // Invariant: all occupied slots of the levels begin after the position.
+    // One bit for each slot that has entries. Invariant: all occupied slots of the levels begin after the position.
     private readonly ulong[] _occupied = new ulong[(Reached / SlotsPerLevel) + 1];
+
+    // Each slot is a doubly linked list. At both ends, the link is ~slot, which is negative. So an entry can be
+    // unlinked without knowing its slot.
     private readonly int[] _first = new int[Reached + 1];
     private readonly int[] _last = new int[Reached + 1];
 
@@ -128,6 +131,7 @@ internal sealed class TimingWheel
         if (slot == None || startMs > nowMs)
             return false;
 
+        // The whole list of the slot becomes the list of Reached, which is empty here.
         _first[Reached] = _first[slot];
         _last[Reached] = _last[slot];
         _entries[_first[slot]].Previous = _entries[_last[slot]].Next = ~Reached;
@@ -157,6 +161,8 @@ internal sealed class TimingWheel
             var digit = BitOperations.TrailingZeroCount(_occupied[level]);
             var shift = level * LevelBits;
             slot = level * SlotsPerLevel + digit;
+
+            // The slot begins at the position's higher digits, followed by the slot's digit and zeros.
             return (_positionMs >> (shift + LevelBits) << (shift + LevelBits)) | ((long)digit << shift);
         }
 
@@ -208,6 +214,8 @@ internal sealed class TimingWheel
         ref var entry = ref _entries[handle];
         var previous = entry.Previous;
         var next = entry.Next;
+
+        // If the neighbour is the other end of the list, its link is negative, and Math.Max turns it into None.
         if (previous >= 0)
             _entries[previous].Next = next;
         else

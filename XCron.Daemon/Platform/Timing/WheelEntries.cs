@@ -3,9 +3,10 @@ using System.Runtime.InteropServices;
 namespace XCron.Daemon.Platform.Timing;
 
 /// <summary>
-/// Stores the timers of a wheel, and the due tasks that wait in a ready queue, and finds them by key. It grows page by
-/// page, because doubling a single array means copying it, which takes time and three times its memory. For the same
-/// reason, the buckets are in many parts that grow independently.
+/// Stores the timers of a wheel, and the due tasks that wait in a ready queue. It is a hash table from a key to a
+/// handle, which is the index of an entry. The entries grow page by page, because doubling a single array means copying
+/// it, which takes time and three times its memory. For the same reason, the buckets are in many parts that grow
+/// independently.
 /// </summary>
 internal sealed class WheelEntries
 {

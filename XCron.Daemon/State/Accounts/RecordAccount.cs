@@ -51,7 +51,8 @@ internal class RecordAccount(TaskRecord task)
                 Consider(task.QueuedDueMs);
             Consider(ledger.Debts.FirstOrDefault(static debt => debt.State != DebtState.Dismissed).ScheduledMs);
 
-            // A run that began before the task was watched has no debt.
+            // An open run of the schedule is unsettled even without a debt. It has none if it began before the task was
+            // watched.
             foreach (var run in task.Runs)
             {
                 if (run is { IsByHand: false, Marks: RunMarks.None })
@@ -127,7 +128,8 @@ internal class RecordAccount(TaskRecord task)
             if (hasDroppedRuns)
                 return true;
 
-            // One row can stand for many skipped times, so the count matters only if the history is full.
+            // One row can stand for many skipped times, so more skipped times than rows prove nothing. Rows of skips
+            // are taken to be dropped only if the history is also full.
             return task.MissedCount > Skips.Count && Rows.Count >= task.Definition.KeptRuns;
         }
     }
@@ -159,8 +161,9 @@ internal class RecordAccount(TaskRecord task)
     public bool Owes(long timeMs) => task.Ledger?.Owes(timeMs) == true;
 
     /// <summary>
-    /// The next due time, or 0. If that time is dismissed but will still be sent, the result is the earliest moment at
-    /// which an undismissed time that the ledger does not list yet can follow.
+    /// The next due time, or 0. Without in_order, a dismissed time is still sent, so the next due time can be a
+    /// dismissed one. The state cannot compute the due time after it. The result is then a lower bound: the first
+    /// moment after the dismissed and the named times.
     /// </summary>
     private long NextUndismissedMs(Ledger ledger)
     {

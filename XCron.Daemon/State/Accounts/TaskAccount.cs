@@ -86,8 +86,9 @@ internal sealed class TaskAccount(
         List<RunAccount> runs =
             [.. all.OrderBy(run => IsOrderedByEnd ? AgeRankOf(run) : 0).ThenByDescending(static run => run.Sequence)];
 
-        // A predecessor or a new schedule can bring the very millisecond that a run with its own body has taken.
-        // That run does other work, so it does not count for the scheduled time.
+        // A run with its own body takes the moment of its request as its time. By chance, a predecessor or a new
+        // schedule can later bring the same millisecond. That run does other work, so it does not count for the
+        // scheduled time.
         var isScheduledTime = Task.Ledger?.Find(timeMs) is not null || runs.Exists(static run => !run.HasOwnBody);
         if (isScheduledTime)
             runs.RemoveAll(static run => run.HasOwnBody);
@@ -153,8 +154,8 @@ internal sealed class TaskAccount(
         {
             { IsOpen: true } => false,
 
-            // The log of failures can have a repetition that came after the backup of the task. Only the first run
-            // of a time has that time as its number.
+            // The log of failures can have a failed repetition that came after the backup of the task, which overrules
+            // the stored success. The first run of the time does not, and only it has the time as its number.
             { IsOnlyInFailureLog: true } run => run.Sequence == timeMs,
             _ => true,
         };
@@ -170,6 +171,7 @@ internal sealed class TaskAccount(
         if (latest?.Ended is not { } last)
             return false;
 
+        // If only the log of failures has the run, the history may have dropped a later success. That log notes it.
         var isRepaired = latest.IsOnlyInFailureLog
             && !listed.IsUnrepeated(Task.Id.Value, last.ScheduledMs, last.Sequence);
         var repeatsSuccess = (last.Marks & (RunMarks.Backfill | RunMarks.RepeatsSuccess | RunMarks.RepeatsSteps)) != 0;
@@ -230,8 +232,11 @@ internal sealed class TaskAccount(
         if (time.Debt is not { } debt || !Task.IsFollower)
             return false;
 
+        // A skip with the sequence 0 never had a run.
         var hasNoRun = debt.Status == RunStatus.Skipped && time is { Latest: null, Skip: null or { Sequence: 0 } };
         var isMadeUp = time.Latest is { AfterRun: "" }; // The predecessor has not opened this run.
+
+        // The predecessor has failed for this time and later succeeded, which may have opened a run of the follower.
         var followsRepair = listed.RepairedMs(Task.Predecessor, time.ScheduledMs) != 0;
         return (hasNoRun || isMadeUp) && (MayHaveForgotten(time) || followsRepair);
     }
@@ -278,6 +283,8 @@ internal sealed class TaskAccount(
             return true;
         if (ledger.Terms.OnlyLatest)
             return time.ScheduledMs > ledger.SettledUntilMs;
+
+        // A run with the mark Extra pays no debt, so the lack of a debt does not show that its time is settled.
         return ledger.IsAmongOlder(time.ScheduledMs) || time.Latest?.Marks.HasFlag(RunMarks.Extra) == true;
     }
 

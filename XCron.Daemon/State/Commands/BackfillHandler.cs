@@ -56,6 +56,8 @@ internal static class BackfillHandler
             return new ApplyResult(ResultCode.Changed);
 
         tables.Backfills.Cancel(first, command.NowMs);
+
+        // Times has the times that are not finished, oldest first. So the journal gets the range that was cancelled.
         tables.Changes.Note(
             ChangeAction.Cancel, first, new() { ScheduledMs = active.Times[0], UntilMs = active.UntilMs });
         return new ApplyResult(ResultCode.Ok, active.ToByteArray());

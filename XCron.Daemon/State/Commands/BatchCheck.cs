@@ -129,6 +129,8 @@ internal sealed class BatchCheck(ITaskLookup state)
     {
         if (state.Find(new TaskId(id)) is not { } task)
             return null;
+
+        // An update, a delete and a create all plan the name, and only an update keeps the task.
         var isDeletedOrReplaced = !_updates.ContainsKey(id) && _planned.ContainsKey(task.Definition.Name);
         return isDeletedOrReplaced ? null : task;
     }
@@ -154,6 +156,8 @@ internal sealed class BatchCheck(ITaskLookup state)
     {
         if (!MayChange(name))
             return ResultCode.Invalid;
+
+        // "" means no predecessor. A cycle is planned without its link, so that later steps can still be checked.
         var predecessor = definition.After?.Name ?? "";
         var isCycle = IsCycle(name, predecessor);
         Plan(name, PlannedTask.After(isCycle ? "" : predecessor));
@@ -183,7 +187,8 @@ internal sealed class BatchCheck(ITaskLookup state)
         if (predecessor.Length == 0 || predecessor == Find(name).Predecessor || CountFollowers(name) == 0)
             return predecessor == name;
 
-        // Unlinked followers of 0.3 can have a cycle of names, so the walk also stops at a name that it has seen.
+        // Data from 0.3 can have unlinked followers whose names form a cycle already. So the walk also stops at a name
+        // that it has seen.
         var earlier = predecessor;
         var seen = new HashSet<string>(StringComparer.Ordinal);
         while (earlier.Length > 0 && earlier != name && seen.Add(earlier))

@@ -87,7 +87,9 @@ internal static class BatchHandler
         if (!resume.ReplacesDue)
             return true;
 
-        // The task must still have the next due time that the proposer saw. Only these two forms show that time.
+        // The resume replaces the next due time, so the task must still have the one that the proposer saw. The command
+        // has no field for it, but shows it in two cases: a skip begins with that time, and a resume that has neither a
+        // next nor a missed time saw none. In any other case, the step is refused.
         if (resume.Skipped is { } skipped)
             return task.NextDueMs == skipped.FirstMs;
         return resume is { NextDueMs: 0, Missed: 0 } && task.NextDueMs == 0;
@@ -120,16 +122,19 @@ internal static class BatchHandler
         if (usedMs == update.UsedMs)
             return update;
 
-        // The task has used another due time. With KeepsDay, the proposer computed the next one from the last run.
+        // The task has used another due time since the proposer read it. With KeepsDay, the proposer computed the next
+        // due time from the day of the last run, which is now another run.
         if (update.KeepsDay)
             return null;
 
-        // A calendar plan remembers the runs that the proposer saw, so the plan is wrong after another run.
+        // The update's next due time holds if it comes after the used time. With a calendar it does not, because the
+        // plan stores which times the proposer saw as used.
         var isNextDueStillRight = update.NextDueMs == 0 || (update.NextDueMs > usedMs && update.Plan is null);
         if (isNextDueStillRight)
             return update;
 
-        // If the expression stays, the owner has already found its next due time.
+        // If the expression stays, the owner has already found its next due time. An update drops the queued time when
+        // it changes the expression.
         var keepsExpression = !update.DropsQueued;
         var isWithinTerms = task.NextDueMs > terms.StartAtMs && (terms.EndAtMs == 0 || task.NextRunMs <= terms.EndAtMs);
         return keepsExpression && isWithinTerms
@@ -142,6 +147,8 @@ internal static class BatchHandler
     {
         if (update.Skipped is { } skipped && skipped.FirstMs != task.NextDueMs)
             return false;
+
+        // The update can keep a time of the old schedule as its queued time. That time must be queued or still due.
         var keptMs = update.QueuedDueMs;
         if (keptMs == 0 || keptMs == task.QueuedDueMs)
             return true;
