@@ -54,7 +54,8 @@ internal sealed record Ownership
 
     /// <summary>
     /// The current version of <see cref="ShardRules"/>: the newest one that all sessions knew when the last session was
-    /// opened. It never falls. So a node that does not know it stops, instead of computing different owners.
+    /// opened. It never falls, not even if a node joins that does not know it. That node stops, instead of computing
+    /// different owners.
     /// </summary>
     public int Rules { get; init; }
 

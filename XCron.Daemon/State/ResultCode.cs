@@ -86,10 +86,12 @@ internal static class ResultCode
     /// <summary>RetryRun and RunTask with unless_settled: the time has succeeded or was dismissed.</summary>
     public const int Settled = 41;
 
-    /// <summary>RunTask, UpdateTask: the task is in order, and an earlier time is not settled.</summary>
+    /// <summary>RunTask, UpdateTask: the task has in_order, and an earlier time is not settled.</summary>
     public const int EarlierTimeOpen = 42;
 
-    /// <summary>CreateTasks, UpdateTask, DeleteTask: <c>OrderCheck</c> has found a new fault.</summary>
+    /// <summary>
+    /// CreateTasks, UpdateTask, DeleteTask: the change breaks a rule of in_order or needs. See <c>OrderCheck</c>.
+    /// </summary>
     public const int BreaksOrder = 45;
 
     /// <summary>UpdateTask: in_order cannot begin while a time that owes nothing has yet to be sent.</summary>

@@ -5,26 +5,31 @@ namespace XCron.Daemon.State;
 /// what holds from that version on. Until the cluster has the version, nodes propose and apply commands in the former
 /// way, because older members do so too. Old log entries replay in the former way for ever.
 /// <para>
-/// An incident is a problem about which alerts are sent. The journal records who has changed what. The log of failures
-/// is the cluster's list of failed runs.
+/// Names such as <c>in_order</c> are fields or calls of the API. An incident is a problem about which alerts are sent.
+/// The journal records who has changed what. The log of failures is the cluster's list of failed runs.
 /// </para>
 /// </summary>
 /// <param name="Since">The first cluster version with this rule.</param>
 internal readonly record struct Rule(ClusterVersion Since)
 {
-    /// <summary>One log entry can hold several changes: apply, changeTasks and if_exists.</summary>
+    /// <summary>
+    /// One log entry can hold several changes: <c>apply</c>, <c>changeTasks</c> and <c>if_exists</c>.
+    /// </summary>
     public static Rule Batches => new(ClusterVersion.V03);
 
     /// <summary>Times and expressions can have forms that 0.2 cannot read.</summary>
     public static Rule MoreFormats => new(ClusterVersion.V03);
 
-    /// <summary>An import carries the whole state of a task.</summary>
+    /// <summary>An import carries the whole state of a task. Before, it had no history and no finished tasks.</summary>
     public static Rule Backups => new(ClusterVersion.V03);
 
-    /// <summary>A run of a periodic task always has its scheduled time as its number.</summary>
+    /// <summary>
+    /// A run of a periodic task always has its scheduled time as its number. Before, numbers had to rise, so a run for
+    /// an earlier time got another number.
+    /// </summary>
     public static Rule IdsOfTimes => new(ClusterVersion.V03);
 
-    /// <summary>An attempt that was given back does not count as reclaimed.</summary>
+    /// <summary>The counter of reclaimed attempts leaves out those that a node has given back unsent.</summary>
     public static Rule ReturnsAreNoReclaims => new(ClusterVersion.V03);
 
     /// <summary>Watched tasks have a ledger, and their followers inherit it.</summary>
@@ -45,7 +50,10 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A run that has ended can be opened again with its id.</summary>
     public static Rule RetriesById => new(ClusterVersion.V04);
 
-    /// <summary>Only a success for the same or a later time ends a failure.</summary>
+    /// <summary>
+    /// Only a success for the same or a later time ends a failure. Before, a late success for Monday also ended
+    /// Tuesday's failure.
+    /// </summary>
     public static Rule OpenFailures => new(ClusterVersion.V04);
 
     /// <summary>The end of a run reaches followers and alerts even if the history has no room for the run.</summary>
@@ -54,16 +62,22 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>Claims, resumes and updates say which due times they skip.</summary>
     public static Rule RowsOfMissedTimes => new(ClusterVersion.V04);
 
-    /// <summary>A run stores that a later due time has come.</summary>
+    /// <summary>
+    /// A run stores that a later due time has come, which ends its retries. Before, this was inferred from the history,
+    /// where a manual run looks like a due time.
+    /// </summary>
     public static Rule OvertakenRuns => new(ClusterVersion.V04);
 
-    /// <summary>A follower's end_at also ends its waiting runs.</summary>
+    /// <summary>A follower's <c>end_at</c> also skips its runs that have not begun.</summary>
     public static Rule WaitingRunsExpire => new(ClusterVersion.V04);
 
     /// <summary>A run that has not begun sends the body of the latest update.</summary>
     public static Rule WaitingRunsTakeUpdates => new(ClusterVersion.V04);
 
-    /// <summary>A long job counts as at work if a worker may have it.</summary>
+    /// <summary>
+    /// A long job counts as at work if a worker may have it, so its task cannot be deleted. Before, it counted only
+    /// once it was accepted.
+    /// </summary>
     public static Rule JobsInDoubt => new(ClusterVersion.V04);
 
     /// <summary>A follower without its predecessor joins the task that gets this name.</summary>
@@ -72,13 +86,18 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A task is restored only after all its followers.</summary>
     public static Rule WholeChainsAreRestored => new(ClusterVersion.V04);
 
-    /// <summary>An atomic batch checks its pauses and resumes too.</summary>
+    /// <summary>
+    /// An atomic batch is refused if one of its pauses or resumes is not possible. Before, these steps were not checked
+    /// in advance.
+    /// </summary>
     public static Rule CheckedPauses => new(ClusterVersion.V04);
 
     /// <summary>Histories and the log of failures store that they have dropped runs.</summary>
     public static Rule NotedForgetting => new(ClusterVersion.V04);
 
-    /// <summary>A run stores that its task has got another URL.</summary>
+    /// <summary>
+    /// A run stores that its task has got another URL, so that its result is not shown with the new URL.
+    /// </summary>
     public static Rule FormerUrls => new(ClusterVersion.V04);
 
     /// <summary>
@@ -86,16 +105,23 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule StoredDismissals => new(ClusterVersion.V05);
 
-    /// <summary>A failure stays open during its retry, and if that retry is cancelled.</summary>
+    /// <summary>
+    /// A failed run still counts as failed while a person retries it, and if that retry is cancelled.
+    /// </summary>
     public static Rule FailuresOutlastRetries => new(ClusterVersion.V05);
 
     /// <summary>A run that only the log of failures has can be opened again.</summary>
     public static Rule ListedRunsCanBeRetried => new(ClusterVersion.V05);
 
-    /// <summary>The incident of a failing task also ends with a dismissal, and with its alerts.</summary>
+    /// <summary>
+    /// The incident of a failing task also ends if the failure is dismissed, or if the task's alerts are switched off.
+    /// </summary>
     public static Rule IncidentsFollowTasks => new(ClusterVersion.V05);
 
-    /// <summary>A task that is watched before and after a command keeps its debts.</summary>
+    /// <summary>
+    /// A task that is watched before and after a command keeps its debts. Before, it lost them if it became a follower,
+    /// or was unwatched between two steps of a batch.
+    /// </summary>
     public static Rule FollowersKeepDebts => new(ClusterVersion.V05);
 
     /// <summary>A run that was sent while a clock was ahead does not settle due times that are still to come.</summary>
@@ -107,13 +133,19 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A task stores the latest time of a run that its history has dropped.</summary>
     public static Rule ExactForgetting => new(ClusterVersion.V05);
 
-    /// <summary>Tasks can have in_order and needs, and a follower keeps a dismissal ahead of its time.</summary>
+    /// <summary>
+    /// Tasks can have <c>in_order</c> and <c>needs</c>. If a follower's future time is dismissed, the follower
+    /// remembers that until the time comes.
+    /// </summary>
     public static Rule TimesInOrder => new(ClusterVersion.V05);
 
     /// <summary>Renewals name the services that a node cannot reach, and ownership follows them.</summary>
     public static Rule Handovers => new(ClusterVersion.V05);
 
-    /// <summary>A full journal drops entries of the author who has the most, and its summaries have names.</summary>
+    /// <summary>
+    /// A full journal drops entries of the author who has the most, and its summaries have names. Before, it dropped
+    /// the oldest entries.
+    /// </summary>
     public static Rule SharedJournal => new(ClusterVersion.V05);
 
     /// <summary>Nodes have further kinds of incidents.</summary>
@@ -134,7 +166,10 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A restore does not bring back a failure that has been repaired since.</summary>
     public static Rule RepairsOutlastRestores => new(ClusterVersion.V05);
 
-    /// <summary>Tasks can have @manual, several cron expressions, must_report, if_past, and a text as expect.</summary>
+    /// <summary>
+    /// Tasks can have <c>@manual</c>, several cron expressions, <c>must_report</c>, <c>if_past</c>, and a text as
+    /// <c>expect</c>.
+    /// </summary>
     public static Rule ManualTasks => new(ClusterVersion.V05);
 
     /// <summary>A run by hand can have a body of its own.</summary>
@@ -146,23 +181,30 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>An incident can hold any finding of status.</summary>
     public static Rule FindingsAsIncidents => new(ClusterVersion.V06);
 
-    /// <summary>The cluster stores when it began, and whether the loss of an earlier one is settled.</summary>
+    /// <summary>
+    /// The cluster stores when it began, and whether a person has dealt with the loss of an earlier cluster, by a
+    /// restore or by <c>acceptLoss</c>.
+    /// </summary>
     public static Rule KnownStart => new(ClusterVersion.V06);
 
-    /// <summary>A run that fails does not count as the repair of a failed run with a higher number.</summary>
+    /// <summary>
+    /// If two runs of one time fail, the log of failures lets the one with the higher number stand for that time.
+    /// Before, the one that failed last did, so the other could look repaired.
+    /// </summary>
     public static Rule FailuresRepairNothing => new(ClusterVersion.V06);
 
     /// <summary>A chain can have a backfill, a pause can have an end, and a dismissal can start followers.</summary>
     public static Rule Backfills => new(ClusterVersion.V06);
 
-    /// <summary>An open run in order takes the task's current body when a person retries it.</summary>
+    /// <summary>With <c>in_order</c>, an open run takes the task's current body when a person retries it.</summary>
     public static Rule RetriesTakeNewBodies => new(ClusterVersion.V06);
 
     /// <summary>A long job that nobody has confirmed expires while a pause holds its next attempt back.</summary>
     public static Rule HeldJobsExpire => new(ClusterVersion.V06);
 
     /// <summary>
-    /// A batch refuses to change a task's time of day if the task has run since the batch was planned.
+    /// A batch refuses to change a task's time of day if the task has run since the batch was planned. The new due time
+    /// depends on the day of the last run, so it would be outdated.
     /// </summary>
     public static Rule KeptDays => new(ClusterVersion.V06);
 
@@ -172,54 +214,69 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// <summary>A run that repeats a success has a mark that says so.</summary>
     public static Rule MarkedRepetitions => new(ClusterVersion.V06);
 
-    /// <summary>A dismissal outlasts a day off, an ended or new schedule, and a switch to only_latest.</summary>
+    /// <summary>A dismissal outlasts a day off, an ended or new schedule, and a switch to <c>only_latest</c>.</summary>
     public static Rule LastingDismissals => new(ClusterVersion.V06);
 
     /// <summary>A run by hand never takes the next or the queued due time, whatever its proposer has seen.</summary>
     public static Rule ReservedDueTimes => new(ClusterVersion.V06);
 
-    /// <summary>In order, the oldest time can be repaired even if later ones fill the open runs.</summary>
+    /// <summary>
+    /// With <c>in_order</c>, the oldest owed time can get a run even if the runs of later times have reached the limit
+    /// of open runs.
+    /// </summary>
     public static Rule SpareRoom => new(ClusterVersion.V06);
 
     /// <summary>A new schedule ends the debts of future times, which only a wrong clock can have named.</summary>
     public static Rule FutureDebtsEnd => new(ClusterVersion.V07);
 
-    /// <summary>One-time tasks can have retry.for, and their runs store since when they fail.</summary>
+    /// <summary>One-time tasks can have <c>retry.for</c>, and their runs store since when they fail.</summary>
     public static Rule RetryWindows => new(ClusterVersion.V07);
 
-    /// <summary>A failed one-time task outlasts completed_retention, and its removal is counted.</summary>
+    /// <summary>A failed one-time task outlasts <c>completed_retention</c>, and its removal is counted.</summary>
     public static Rule KeptFailures => new(ClusterVersion.V07);
 
     /// <summary>Watched tasks and steps of backfills store which times are settled, and runs mark what they repeat.
     /// </summary>
     public static Rule SettledTimes => new(ClusterVersion.V07);
 
-    /// <summary>The steps after a repetition by backfill are owed, also if the backfill is cancelled.</summary>
+    /// <summary>
+    /// If a backfill has repeated Monday in one step, the next steps owe Monday again, also if the backfill is
+    /// cancelled.
+    /// </summary>
     public static Rule OwedRepetitions => new(ClusterVersion.V07);
 
-    /// <summary>If a task dismisses future times with an until, its followers owe these times.</summary>
+    /// <summary>If a task dismisses future times with <c>until</c>, its followers owe these times.</summary>
     public static Rule OwedComingTimes => new(ClusterVersion.V07);
 
     /// <summary>A restore settles only those losses of data that its backup covers.</summary>
     public static Rule SeveralLosses => new(ClusterVersion.V07);
 
-    /// <summary>A run by hand of a one-time task gets a number that no restored task gives to another run.</summary>
+    /// <summary>
+    /// A run by hand of a one-time task gets a number far above 1, 2, 3. Before, it got the next number, which a
+    /// restored task could give to another run.
+    /// </summary>
     public static Rule UniqueRunsByHand => new(ClusterVersion.V07);
 
-    /// <summary>A follower in order can repair its oldest time even if it has all the open runs that it can get.
+    /// <summary>Like <see cref="SpareRoom"/>, for a follower that has reached its own, higher limit of open runs.
     /// </summary>
     public static Rule SpareRoomOfFollowers => new(ClusterVersion.V07);
 
     /// <summary>If a step of a backfill was done by hand, its waiting run ends and the later steps go on.</summary>
     public static Rule StepsDoneByHand => new(ClusterVersion.V07);
 
-    /// <summary>After a retry by hand, a task still counts all the other runs and failures that it remembers.</summary>
+    /// <summary>
+    /// After a retry by hand, a task still counts all the other runs and failures that it remembers. Before, the counts
+    /// could fall too low after a restore.
+    /// </summary>
     public static Rule KeptCounts => new(ClusterVersion.V07);
 
     /// <summary>A change that ends a failure ends its incident, even if it also skips or cancels runs.</summary>
     public static Rule IncidentsIgnoreSkips => new(ClusterVersion.V07);
 
-    /// <summary>A run that was due before its task got done_within still needs its success.</summary>
+    /// <summary>
+    /// A run that was due before its task got <c>done_within</c> still needs its success. Before, it looked settled,
+    /// because it has no debt.
+    /// </summary>
     public static Rule WatchSettlesNothing => new(ClusterVersion.V07);
 
     /// <summary>The latest run of a one-time task is the one that ended last, whatever its number is.</summary>
@@ -244,13 +301,19 @@ internal readonly record struct Rule(ClusterVersion Since)
     /// </summary>
     public static Rule AllProblemsAlert => new(ClusterVersion.V08);
 
-    /// <summary>A follower owes a time that it has forgotten, also if the time first succeeds with a new id.</summary>
+    /// <summary>
+    /// If Monday succeeds for the first time, a follower that has forgotten whether it did Monday owes it. Before, this
+    /// held only for the first run of Monday, and not for a run with a new id.
+    /// </summary>
     public static Rule OwedFirstSuccesses => new(ClusterVersion.V08);
 
     /// <summary>A future time stays dismissed if one change of the schedule removes it and another brings it back.
     /// </summary>
     public static Rule DismissalsOutlastEdits => new(ClusterVersion.V08);
 
-    /// <summary>Neither a delete during a retry nor a full log of failures makes a time look repaired.</summary>
+    /// <summary>
+    /// Neither a delete during a retry nor a full log of failures makes a time look repaired. Before, both could take a
+    /// failure off the log although its time had not succeeded.
+    /// </summary>
     public static Rule OnlySuccessesRepair => new(ClusterVersion.V09);
 }

@@ -65,7 +65,8 @@ internal static class ChainRewind
     {
         var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > nowMs && debt.State != DebtState.Dismissed);
 
-        // The first debt can stand for several older times. Their count stays unless that debt is in the future.
+        // A full ledger only counts its oldest times, and its first debt is the earliest of them. The count stays
+        // unless even that time is in the future.
         var hasOlder = ledger.OlderCount != 0 && ledger.Debts[0].ScheduledMs <= nowMs;
         return ledger with
         {

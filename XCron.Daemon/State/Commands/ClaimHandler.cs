@@ -71,12 +71,14 @@ internal static class ClaimHandler
         if (after is null)
             return false;
 
+        // The run that the claim has changed is the first of the open runs. If its attempt has a new number, the claim
+        // has started that attempt.
         var run = after.Run;
         var runBefore = run is null ? null : record.Runs.Find(run.Sequence);
         var startsAttempt = ClaimRules.OpensAttempt(claim.Action) && run is not null
             && run.Attempt != runBefore?.Attempt;
 
-        // In order, Tuesday gets no attempt while Monday is unsettled, even if the owner has thought otherwise.
+        // With in_order, Tuesday gets no attempt while Monday is unsettled, even if the owner has thought otherwise.
         if (startsAttempt && tables.Order.HoldOf(record, run!.ScheduledMs) is not null)
             return false;
 
@@ -114,7 +116,7 @@ internal static class ClaimHandler
     private static TaskRecord FollowSchedule(
         TaskRecord before, TaskRecord after, ClaimRun claim, long nowMs, ClusterVersion version)
     {
-        // When Tuesday is started or skipped, Monday's open run gets no further retry, unless the task is in order.
+        // When Tuesday is started or skipped, Monday's open run gets no further retry, unless the task has in_order.
         var passesDueTime = ClaimRules.UsesDue(claim.Action) || claim.Missed > 0;
         if (passesDueTime && !before.Ordering.RetriesPastNextTime)
             after = RunEnding.Overtake(after, claim.ScheduledMs, version);
@@ -129,7 +131,8 @@ internal static class ClaimHandler
         if (claim.Action == ClaimAction.Replan)
             return DebtRules.Replan(after, claim.Owed, nowMs);
 
-        // In order, the claim can list times that were counted as outstanding already. They must stay outstanding.
+        // With in_order, a full ledger only counts its newest outstanding times. When a claim lists such a time, it
+        // becomes a new debt. It is marked at once, or it would stop being outstanding for a while.
         var ledger = DebtRules.AddDebts(before, claim.Owed).Ledger!;
         if (before.Ordering.ListsOldestDebts)
             ledger = DebtRules.MarkOutstanding(ledger, nowMs);

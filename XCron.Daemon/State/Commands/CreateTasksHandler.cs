@@ -61,6 +61,8 @@ internal static class CreateTasksHandler
 
         tables.Displace(holder, entry.CreateTimeMs);
         var (queue, plan, predecessor) = links;
+
+        // A task can run later if it has a due time, follows another task, or waits for a person (@manual).
         var hasFuture = entry.FirstDueMs != 0 || predecessor != default || entry.Definition.IsManual;
         var phaseWithFuture = isPaused ? TaskPhase.Paused : TaskPhase.Scheduled;
         var id = tables.NewId(entry.CreateTimeMs);
@@ -87,7 +89,8 @@ internal static class CreateTasksHandler
     /// <summary>
     /// Checks a task whose name is free, and finds its queue, calendar plan and predecessor. Returns a
     /// <see cref="ResultCode"/>. <paramref name="order"/> is null for a step of a batch. The check of the whole batch
-    /// has then covered swept times, in_order and needs.
+    /// has then covered in_order, needs, and whether the task may have run before and been removed
+    /// (<see cref="SweptTimes"/>).
     /// </summary>
     public static int Refuse(
         ITaskLookup state, CreateEntry entry, Order? order,

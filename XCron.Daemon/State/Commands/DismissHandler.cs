@@ -24,6 +24,8 @@ internal static class DismissHandler
         if (record.Revision != command.Revision)
             return new ApplyResult(ResultCode.Changed);
 
+        // "record" is the task as it is stored. "before" also owes the times that the command names, and "after" has
+        // the dismissal.
         var before = AddOwedTimes(record, command);
         var debtMs = DebtTimeOf(tables, before, command.ScheduledMs);
         var (after, endedDebts) = EndDebts(before, command, debtMs, tables.Version);
@@ -40,7 +42,11 @@ internal static class DismissHandler
         if (hasChanged)
         {
             after = Store(tables, record, after, command);
+
+            // A follower passes on only the debts that it had before this command named any.
             PassToFollowers(tables, record.IsFollower ? record : before, after, command.NowMs);
+
+            // Coming lists the future times that an until dismisses. Followers cannot compute these times.
             if (command.Coming is not null)
                 tables.Chains.TimesDismissedAhead(record.Id, command.Coming, command.NowMs);
         }
@@ -71,6 +77,8 @@ internal static class DismissHandler
     private static TaskRecord AddOwedTimes(TaskRecord task, DismissRun command)
     {
         task = DebtRules.AddDebts(task, command.Owed);
+
+        // The schedule has not reached the dismissed time, so it may be no debt yet.
         if (command.Ahead)
             task = DebtRules.AddDebts(task, new() { Times = { new EvenTimes { FirstMs = command.ScheduledMs } } });
         return command.NextOwedMs != 0 && task.Ledger is { } ledger
@@ -104,13 +112,14 @@ internal static class DismissHandler
         if (task.Ledger is not { } before)
             return (task, 0);
 
-        // The future debts of a follower must not count as passed times, so that a later call can still take their
-        // dismissal back.
-        var passed = version.Has(Rule.OwedComingTimes)
+        // A follower can owe a future time: on Monday, its predecessor has dismissed Friday. DismissUntil would take
+        // that debt as proof that Friday has passed, and no later call could take the dismissal back. So such debts are
+        // removed first.
+        var withoutFutureDebts = version.Has(Rule.OwedComingTimes)
             ? DebtRules.WithoutFutureSkips(task, command.NowMs, command.UntilMs)
             : before;
         var after = command.UntilMs != 0
-            ? DebtRules.DismissUntil(passed, command.UntilMs, command.NowMs)
+            ? DebtRules.DismissUntil(withoutFutureDebts, command.UntilMs, command.NowMs)
             : DebtRules.Dismiss(before, debtMs, command.NowMs);
         if (ReferenceEquals(after, before))
             return (task, 0);
@@ -134,11 +143,14 @@ internal static class DismissHandler
         var lastMs = Math.Max(command.ScheduledMs, command.UntilMs);
         if (after.Ledger is { } ledger)
         {
-            // The older debts are only counted, and end only together. This command has not ended them.
+            // The older debts are only counted, and end only together. If the ledger still counts the command's times
+            // among them, these times are still owed, and get no mark.
             if (lastMs <= ledger.OlderUntilMs)
                 return (after, 0);
 
-            // Times without a run cannot get a mark, so the ledger remembers up to when they are dismissed.
+            // Times without a run cannot get a mark, so the ledger remembers up to when they are dismissed. If this
+            // command has ended all debts up to a time (FreeUntilMs), that is the limit. Otherwise, the part of an
+            // earlier dismissal that has already passed stays dismissed.
             var former = before.Ledger!;
             var hasFreedTimes = ledger.FreeUntilMs > former.FreeUntilMs;
             var untilMs = hasFreedTimes ? ledger.FreeUntilMs : Math.Min(former.DismissedUntilMs, ledger.FreeUntilMs);
@@ -161,7 +173,8 @@ internal static class DismissHandler
             .DistinctBy(static time => time.ScheduledMs)
             .ToList();
 
-        // A follower can still come to owe a time that has not reached it, so such a time gets no mark.
+        // If the predecessor has not succeeded for Monday yet, the follower has neither a run nor a debt for it. It can
+        // still get both, so Monday gets no mark.
         if (before is { IsFollower: true, IsWatched: true })
             times.RemoveAll(static time => time is { Standing: Standing.NotOwed, Latest: null });
         if (times.Count == 0)
@@ -231,12 +244,13 @@ internal static class DismissHandler
             after = RetryWindow.EndDismissed(after, command);
 
         // The person who has dismissed an old failure may still want to look at it, so the task expires anew.
-        if (record.KeptUntilMs != 0)
+        var isOldFailedOneTime = record.KeptUntilMs != 0;
+        if (isOldFailedOneTime)
             after = after with { ExpireAtMs = command.ExpireAtMs };
         return tables.Change(record, after with { Revision = record.Revision + 1 });
     }
 
-    /// <summary>Reports each ended debt to the followers, if the task is in order or some task has needs.</summary>
+    /// <summary>Reports each ended debt to the followers, if the task has in_order or some task has needs.</summary>
     private static void PassToFollowers(StateTables tables, TaskRecord before, TaskRecord after, long nowMs)
     {
         if (after.Followers.IsEmpty)
@@ -250,7 +264,7 @@ internal static class DismissHandler
             if (!hasEnded)
                 continue;
 
-            // In order, a time that is still to come is reported later, when the schedule skips it.
+            // With in_order, a time that is still to come is reported later, when the schedule skips it.
             var isReportedLater = after.Ordering.DismissalStopsSending && after.IsStillDue(timeMs);
             if (!isReportedLater)
                 tables.Chains.TimeDismissed(after.Id, timeMs, nowMs);

@@ -10,7 +10,8 @@ namespace XCron.Daemon.State.Commands;
 /// <summary>
 /// Adds the items of a backup or an export: tasks, queues, calendars, failed runs and entries of the journal. Each item
 /// has its own result. An item that exists already changes nothing. A different item with the same id or name is
-/// refused, unless the command replaces that task.
+/// refused, unless the command replaces that task. An old failed one-time task is one that is kept beyond its usual
+/// removal, only so that a person can still retry it.
 /// <para>
 /// A command that replaces tasks lists the tasks that its proposer has read, in <c>Expected</c>. Such a command writes
 /// all its items or none.
@@ -21,7 +22,8 @@ internal static class RestoreHandler
     public static ApplyResult Apply(StateTables tables, Restore command)
     {
         tables.Observers.Restoring();
-        var codes = command.Expected.Count == 0 ? Restore(tables, command.Items) : RestoreTogether(tables, command);
+        var areItemsIndependent = command.Expected.Count == 0;
+        var codes = areItemsIndependent ? Restore(tables, command.Items) : RestoreTogether(tables, command);
         var result = new ImportTasksResult { Codes = { codes } };
         if (command.ShowsHistory)
             tables.Observers.HistoryRestored();
@@ -80,8 +82,10 @@ internal static class RestoreHandler
             return Compare(task, known);
         var holder = name.Length > 0 && tables.Names.Find(name) is { } holderId ? tables.Tasks.Find(holderId) : null;
 
-        // An old failed one-time task gives its name up to any other task. So it is left out, and that is no error.
-        if (holder is not null && task.KeptUntilMs != 0)
+        // If both tasks want the name, an old failed one-time task gives way. If that is the backup's task, it is left
+        // out, and that is no error. If it is the cluster's task (the holder), Displace removes it below.
+        var isOldFailedOneTime = task.KeptUntilMs != 0;
+        if (holder is not null && isOldFailedOneTime)
             return ResultCode.Unchanged;
         if (holder is { GivesWay: false })
             return ResultCode.NameTaken;
@@ -98,12 +102,18 @@ internal static class RestoreHandler
         if (code != ResultCode.Ok)
             return code;
 
+        // The task is accepted. A run that is a failure in the backup may have been repaired or dismissed in this
+        // cluster since. Settle adds these facts, so that nobody repeats the work.
         var backedUp = RestoredTask.RecordOf(task, queue, tables.Queues);
         var record = RestoredFailures.Settle(tables, backedUp);
+
+        // Followers are restored first. Keep only those that are here and have this task as their predecessor.
         var followers = record.Followers.Distinct().Where(follower => tables.Tasks.Find(follower)?.Predecessor == id);
         var links = ChainLinks.Of(waitsForPredecessor ? record.Predecessor : predecessor, followers);
         tables.Displace(holder);
         tables.Create(record with { Links = links, Plan = plan }, name);
+
+        // The followers are from the backup too, so they have not heard of the times that Settle has changed.
         var hasSettledFailures = !ReferenceEquals(record, backedUp);
         if (hasSettledFailures)
             RestoredFailures.PassToFollowers(tables, backedUp, record);
@@ -149,8 +159,9 @@ internal static class RestoreHandler
                 .OfType<TaskRecord>(),
         ];
 
-        // A sweep writes no delete into the journal, which is right because the name and the debts live on. Each task
-        // is read again, because removing one task changes the records of its neighbours in the chain.
+        // The replaced tasks are swept and not deleted. A delete would write into the journal that the task and its
+        // debts are gone, but the restored task takes them over. Each task is read again, because removing one task
+        // changes the records of its neighbours in the chain.
         foreach (var task in replaced)
             tables.Sweep(tables.Find(task.Id)!);
         var codes = Restore(tables, command.Items);

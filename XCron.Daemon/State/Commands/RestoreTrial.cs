@@ -45,7 +45,8 @@ internal sealed class RestoreTrial(ITaskLookup real)
     /// <summary>Tries a command. Returns the <see cref="ResultCode"/> that the applier would give each item.</summary>
     public int[] Apply(Restore command)
     {
-        if (command.Expected.Count == 0)
+        var areItemsIndependent = command.Expected.Count == 0;
+        if (areItemsIndependent)
             return [.. command.Items.Select(Apply)];
         CopyFor(command);
         return RestoreHandler.RestoreTogether(Tables, command);

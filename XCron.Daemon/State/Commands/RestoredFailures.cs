@@ -29,27 +29,27 @@ internal static class RestoredFailures
     /// A restored task has taken over the runs of the task that it replaces. This lists their failures under the id of
     /// the new task, and removes or marks those that are settled by now.
     /// </summary>
-    public static void MoveToSuccessor(StateTables tables, TaskRecord task, TaskId replaced)
+    public static void MoveToSuccessor(StateTables tables, TaskRecord successor, TaskId replaced)
     {
         var log = tables.Failures;
-        var account = TaskAccount.WithoutFailureLog(task, tables.Version);
+        var account = TaskAccount.WithoutFailureLog(successor, tables.Version);
 
-        // Here, Reopen only takes a run off the lists of ended runs.
+        // Oldest run first. WithdrawEndedRun takes a run off the log of failures and the other lists of ended runs.
         foreach (var run in account.Runs.Select(static run => run.Ended).OfType<FinishedRun>().Reverse())
         {
-            var isListedForSuccessor = log.Find(task.Id, run.Sequence) is not null;
+            var isListedForSuccessor = log.Find(successor.Id, run.Sequence) is not null;
             var isListedForReplaced = log.Find(replaced, run.Sequence) is not null;
             if (isListedForReplaced)
             {
                 tables.WithdrawEndedRun(replaced, run.Sequence);
                 if (!isListedForSuccessor && account.At(run.ScheduledMs).IsUnsettled)
-                    log.RunEnded(task, run, tables.Version);
+                    log.RunEnded(successor, run, tables.Version);
             }
 
             if (run.Status == RunStatus.Ok && isListedForSuccessor)
-                tables.WithdrawEndedRun(task.Id, run.Sequence);
+                tables.WithdrawEndedRun(successor.Id, run.Sequence);
             else if (run.IsDismissed)
-                log.Mark(task.Id, run.ScheduledMs, run.ScheduledMs, RunMarks.Dismissed);
+                log.Mark(successor.Id, run.ScheduledMs, run.ScheduledMs, RunMarks.Dismissed);
         }
     }
 
@@ -96,7 +96,8 @@ internal static class RestoredFailures
             var nowMs = Math.Max(timeMs, tables.Changes.TimeMs);
             if (time.HasOwnBody || !time.IsSettled)
                 continue;
-            if (tables.Failures.RepairedMs(settled.Id, timeMs) != 0)
+            var isRepaired = tables.Failures.RepairedMs(settled.Id, timeMs) != 0;
+            if (isRepaired)
                 tables.Chains.OweRestoredSuccess(settled.Id, timeMs, nowMs);
             else
                 tables.Chains.TimeDismissed(settled.Id, timeMs, nowMs);
@@ -113,13 +114,16 @@ internal static class RestoredFailures
         if (!FailureLog.IsValid(restored.Failed))
             return false;
 
-        // A backup has the failed runs before their tasks. So a task that exists now is not from this restore.
+        // A backup has the failed runs before their tasks. So a task that exists now is not from this restore, and the
+        // restore will leave it as it is.
         var id = new TaskId(restored.Failed.TaskId);
         if (tables.Find(id) is not null)
             return true;
         var run = restored.Failed.Run;
         if (tables.Failures.IsRepaired(id, run.ScheduledMs, run.EndMs))
             return true;
+
+        // If another task has the name, the restore writes the run's task only if it may replace that one.
         if (restored.MayReplace)
             return false;
 

@@ -122,7 +122,8 @@ internal static class RestoredTask
         var pause = record.Phase == TaskPhase.Paused ? record.Pause : null;
         record = record with { Revision = 1, Runs = runs, Pause = pause };
 
-        // The service may have had further runs of a backfill since the backup, so a person decides.
+        // A backfill may have sent further times after the backup was taken, and would send them again. So it is
+        // stopped until a person resumes it, and its run is removed if it has not begun.
         return BackfillRules.Withdraw(BackfillRules.Stop(record, TaskWords.PausedByRestore));
     }
 
@@ -153,7 +154,7 @@ internal static class RestoredTask
         if (debts.Zip(debts.Skip(1)).Any(static pair => pair.First.ScheduledMs >= pair.Second.ScheduledMs))
             return "debts must be sorted by scheduled_time, and have each time once";
 
-        // The first debt stands for the older times, which are only counted.
+        // A full ledger only counts its oldest times. Its first debt then stands for all of them, and must be owed.
         var areOlderFieldsValid = hasOlder
             ? ledger.OlderUntilMs != 0 && debts is [{ State: not DebtState.Dismissed }, ..]
             : ledger.OlderUntilMs == 0;

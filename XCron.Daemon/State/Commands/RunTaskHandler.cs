@@ -43,8 +43,9 @@ internal static class RunTaskHandler
         var nowMs = command.NowMs;
         var (scheduledMs, afterRun, body, owner) = open;
 
-        // A run with its own body is numbered like a repetition. If it had the id of its time and was forgotten, a
-        // later run could send the same id with the task's body.
+        // A run with its own body is numbered like a repetition. Suppose it had its time as its number, and the history
+        // dropped it. A later run for that time would then send the same id with the task's body, and the service would
+        // take it for a duplicate.
         var sequence = command.Again.Length > 0 || !body.IsEmpty
             ? RunSequences.OfRepetition(record, scheduledMs, nowMs, tables.Version)
             : RunSequences.OfRunByHand(record, scheduledMs, nowMs, tables.Version);
@@ -63,8 +64,9 @@ internal static class RunTaskHandler
         };
         if (command.ScheduledMs != 0 && tables.Version.Has(Rule.RetriesById))
         {
-            // The task may have forgotten a failed run with this id, which the log of failures still lists. That run is
-            // now open again.
+            // Monday's run may have failed so long ago that the history has dropped it. A run for Monday then has the
+            // same id, so it is that run again. It inherits what the service may have done, and leaves the log of
+            // failures.
             run = WorkRules.Begin(account, run);
             if (tables.Failures.IsUnrepeated(record.Id.Value, scheduledMs, sequence))
                 tables.WithdrawEndedRun(record.Id, sequence);
@@ -104,6 +106,8 @@ internal static class RunTaskHandler
         if (command.Again.Length > 0)
             return LatestMarksOf(account.At(timeMs)) & RunMarks.OffSchedule;
 
+        // Extra means that the proposer has not found the time in the schedule. A ScheduledMs of 0 asks for a run now.
+        // Only a task that stores its settled times needs the mark.
         var isOffSchedule = command.Extra || command.ScheduledMs == 0;
         return isOffSchedule && SettledRules.AreKeptBy(account.Task) ? RunMarks.OffSchedule : RunMarks.None;
     }
@@ -122,6 +126,7 @@ internal static class RunTaskHandler
         if (isRunForNow || !version.Has(Rule.StoredDismissals))
             return RunMarks.None;
 
+        // For a one-time task, At returns the time of its latest run, which can be another one.
         var time = account.At(timeMs);
         if (time.ScheduledMs != timeMs)
             return RunMarks.None;

@@ -14,7 +14,9 @@ namespace XCron.Daemon.State.Commands;
 /// </summary>
 internal static class DeleteTaskHandler
 {
+    /// <summary>
     /// <paramref name="isChecked"/> says that the delete is a step of a batch that was checked as a whole.
+    /// </summary>
     public static ApplyResult Apply(StateTables tables, DeleteTask command, LogIndex index, bool isChecked = false)
     {
         if (tables.Find(command.TaskId, command.Name) is not { } record)
@@ -70,7 +72,8 @@ internal static class PauseHandler
         if (!changesTask && !stopsBackfill && !record.IsPausedOnPurpose)
             return new ApplyResult(ResultCode.NothingToPause);
 
-        // The details of the pause are null if the command has no author.
+        // The details of the pause say who has paused the task and when. They are null if the command has no author. A
+        // pause with an end, or of a task with retry.for, always gets details.
         var pause = tables.Changes.Pause;
         var untilMs = MaySetEnd(record) ? command.UntilMs : 0;
         if (untilMs != 0 || record.RetriesForTime)
@@ -119,8 +122,8 @@ internal static class PauseHandler
     }
 
     /// <summary>
-    /// Whether the task is in a running backfill, which a pause stops. A backfill can begin on a paused task, so this
-    /// can be true even if the task is paused already.
+    /// Whether the task is in a running backfill, which a pause stops. A backfill runs while its <c>StoppedBy</c> is
+    /// empty. It can begin on a paused task, so this can be true even if the task is paused already.
     /// </summary>
     public static bool StopsBackfill(TaskRecord record, ITaskLookup state) =>
         Backfills.FirstOf(record, state) is { Backfill.Active.StoppedBy: "" };
@@ -139,7 +142,8 @@ internal static class PauseHandler
         if (!command.ReplacesDue)
             return after;
 
-        // The command has the times that the pause has cost in one of two forms: only their number, or their range.
+        // The command has the times that the pause has cost in one of two forms: only their number (Missed, before
+        // 0.4), or their range (Skipped).
         if (command.Missed > 0)
         {
             var skipped = RunEnding.RowOfSkip(

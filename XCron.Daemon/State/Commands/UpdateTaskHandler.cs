@@ -16,7 +16,9 @@ namespace XCron.Daemon.State.Commands;
 /// </summary>
 internal static class UpdateTaskHandler
 {
+    /// <summary>
     /// <paramref name="isChecked"/> says that the update is a step of a batch that was checked as a whole.
+    /// </summary>
     public static ApplyResult Apply(StateTables tables, UpdateTask command, bool isChecked = false)
     {
         if (tables.Tasks.Find(new TaskId(command.TaskId)) is not { } record)
@@ -101,6 +103,8 @@ internal static class UpdateTaskHandler
             return ResultCode.SettledTimeToCome;
         if (record.Runs.HasOwnBody && !TakesOwnBodiesAfter(record, command))
             return ResultCode.BodyStillNeeded;
+
+        // A one-time task has no next due time once its time has come.
         return command.ReplacesDue && type == TaskType.OneShot && record.NextDueMs == 0
             ? ResultCode.TimeIsOver
             : ResultCode.Ok;
@@ -151,14 +155,16 @@ internal static class UpdateTaskHandler
 
     /// <summary>
     /// Whether the task would still send a time that owes nothing, which in_order does not allow. Example: on Monday,
-    /// somebody dismisses Tuesday. in_order cannot begin until Tuesday's run has passed.
+    /// somebody dismisses Tuesday. Without in_order, Tuesday is sent anyway, and with in_order it is not. So in_order
+    /// cannot begin until Tuesday's run has passed.
     /// </summary>
     private static bool HasSettledTimeToCome(TaskRecord task, UpdateTask command)
     {
         if (OrderRules.SendsSettledTime(command.ReplacesDue ? ReplaceDue(task, command) : task))
             return true;
 
-        // A follower has no next due time, so any dismissal of its future counts.
+        // A follower has no next due time, so any dismissal of its future counts. Times up to SkipUntilMs are an
+        // exception, because they get no run anyway.
         return task is { IsFollower: true, Ledger: { } ledger }
             && ledger.DismissedUntilMs > Math.Max(command.NowMs, ledger.SkipUntilMs);
     }
@@ -183,6 +189,8 @@ internal static class UpdateTaskHandler
     {
         if (command is { ReplacesDue: true, Skipped: { } skipped })
             tables.Chains.TimesPassed(before, command.Owed, skipped.LastMs, command.NowMs);
+
+        // Coming lists the future times of the new schedule that an earlier dismissal covers.
         if (command.Coming is not null)
             tables.Chains.TimesDismissedAhead(before.Id, command.Coming, command.NowMs);
 
@@ -216,6 +224,8 @@ internal static class UpdateTaskHandler
             return after;
 
         after = ReplaceDue(after, command);
+
+        // Before 0.4, the command had no time, so NowMs is 0.
         if (!version.Has(Rule.FutureDebtsEnd) || command.NowMs == 0 || after.IsFollower)
             return after;
 
@@ -225,8 +235,8 @@ internal static class UpdateTaskHandler
     }
 
     /// <summary>
-    /// Whether the history has dropped runs and now gets more room. It then no longer looks full, so the record must
-    /// store that runs are missing.
+    /// Whether the history has dropped runs and now gets more room. A full history is the sign that runs may be
+    /// missing. If keep_runs rises from 20 to 50, the history no longer looks full, so the record must store that fact.
     /// </summary>
     private static bool HidesForgetting(TaskRecord record, EncodedDefinition definition, ClusterVersion version) =>
         version.Has(Rule.NotedForgetting)

@@ -25,7 +25,8 @@ internal readonly ref struct EncodedDefinition(ReadOnlySpan<byte> bytes)
     public bool IsEmpty => Bytes.IsEmpty;
 
     /// <summary>
-    /// A create reads the type a dozen times. It is the first field, so the first two bytes usually have it.
+    /// A create reads the type a dozen times. It is the first field, so the first two bytes usually have it: its tag,
+    /// and a value of one byte.
     /// </summary>
     public TaskType Type
     {

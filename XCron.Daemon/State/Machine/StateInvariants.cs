@@ -114,7 +114,7 @@ internal sealed class StateInvariants : IStateObserver
         if (task.History is not { Earlier.IsEmpty: false } history)
             return;
 
-        // IsSound decodes only a long history.
+        // A history with fewer bytes than the limit of runs is not decoded, so it is cheap enough to check always.
         var bytes = history.Earlier.Length;
         if (bytes < RunHistory.MaxKept || IsTimeToCheck(bytes))
             Require(history.IsSound, "a history with earlier runs has a last one, and a limit", task.Id);

@@ -8,29 +8,28 @@ namespace XCron.Daemon.State.Rules;
 /// <summary>
 /// What a backfill changes within one task. A backfill sends past times through a chain, one run at a time. Each task
 /// that takes part is a step. For example, a backfill of Monday and Tuesday runs "fetch" and then "book" for Monday,
-/// and then both for Tuesday. With the option again, it repeats times that have succeeded, under new run numbers.
-/// <c>Backfills</c> decides which step has its turn, and calls these pure functions.
+/// and then both for Tuesday. With the option <c>again</c>, it also repeats times that have succeeded, under new run
+/// numbers. <c>Backfills</c> decides which step has its turn, and calls these pure functions.
 /// </summary>
 internal static class BackfillRules
 {
     public const string NotRepeated = "not started: its backfill was cancelled after the step before it was repeated";
 
     /// <summary>
-    /// The number of the runs for the backfill's current time. Without the option again, FirstSequence is 0, and the
-    /// number is the time itself.
+    /// The number of the runs for the backfill's current time. Usually that is the time itself. A backfill with
+    /// <c>again</c> numbers its times one by one, from FirstSequence on.
     /// </summary>
     public static long SequenceOf(Backfill backfill) =>
-        backfill.FirstSequence == 0 ? backfill.Times[0] : backfill.FirstSequence + backfill.Done;
+        RepeatsRuns(backfill) ? backfill.FirstSequence + backfill.Done : CurrentTimeMs(backfill);
 
     /// <summary>The run of a step for the backfill's current time, or null if the step has no such run yet.</summary>
     public static RunAccount? FindRun(TaskAccount step, Backfill backfill)
     {
-        var isRepeating = backfill.FirstSequence != 0;
-        if (isRepeating)
+        if (RepeatsRuns(backfill))
             return step.FindRun(SequenceOf(backfill));
 
         // Any run for that time counts. An open run is preferred, and then the latest.
-        return step.RunsAt(backfill.Times[0])
+        return step.RunsAt(CurrentTimeMs(backfill))
             .Where(static run => !run.HasOwnBody)
             .OrderByDescending(static run => run.IsOpen)
             .FirstOrDefault();
@@ -58,8 +57,9 @@ internal static class BackfillRules
 
     /// <summary>
     /// Whether a follower must repeat a time that a backfill has repeated in its predecessor, in the run with this
-    /// number. That is so if the follower took part in the backfill, and has not dismissed the time. It took part if
-    /// its own run numbers have reached that number.
+    /// number. That is so if the follower took part in the backfill, and has not dismissed the time. When a backfill
+    /// begins, it raises the RunSequence of each step to the last number that it will use. So the follower took part if
+    /// its RunSequence has reached this number.
     /// </summary>
     public static bool MustRepeat(TaskAccount follower, long sequence, long timeMs) =>
         follower.Task.RunSequence >= sequence && follower.At(timeMs).Standing != Standing.Dismissed;
@@ -107,7 +107,10 @@ internal static class BackfillRules
             ? RunEnding.End(task, run.LastAttempt ?? run.EndedAs(RunStatus.Cancelled, nowMs), expireAtMs: 0)
             : task;
 
-    /// <summary>Stops the task's active backfill. A backfill that is already stopped keeps its first cause.</summary>
+    /// <summary>
+    /// Stops the task's active backfill. StoppedBy is empty while it goes on, and a backfill that is already stopped
+    /// keeps its first cause.
+    /// </summary>
     public static TaskRecord Stop(TaskRecord task, string cause) => task.Backfill is { Active.StoppedBy: "" } state
         ? task with { Backfill = state.WithLast(backfill => backfill.StoppedBy = cause) }
         : task;
@@ -133,15 +136,24 @@ internal static class BackfillRules
         return after with { Backfill = state with { DelayedUntilMs = Math.Max(state.DelayedUntilMs, endMs) } };
     }
 
+    /// <summary>Whether the backfill has the option <c>again</c>. Only then does it need numbers of its own.</summary>
+    private static bool RepeatsRuns(Backfill backfill) => backfill.FirstSequence != 0;
+
+    /// <summary>The time that is going through the steps. Times has those that are not done, oldest first.</summary>
+    private static long CurrentTimeMs(Backfill backfill) => backfill.Times[0];
+
     /// <summary>Whether a time of the task had to wait for the backfill's attempt with this start and end.</summary>
     private static bool HasTimeWaited(TaskRecord task, long startMs, long endMs)
     {
+        // If the next due time has not come by the end of the attempt, only a queued time can have waited, or a run
+        // that the predecessor has opened.
         var hasNextTimeCome = task.NextDueMs != 0 && task.NextDueMs <= endMs;
         if (!hasNextTimeCome)
             return task.QueuedDueMs != 0 || task.Runs.FindWaitingOfChain() is not null;
 
-        // A time that was late before the attempt began is late for another reason, such as an outage, unless it
-        // has waited for an earlier attempt of the backfill.
+        // NextRunMs is the due time plus its jitter. Say the attempt lasts from 06:00 to 06:10. A run that should start
+        // at 06:05 has waited for it. A run that should start at 05:00 is late for another reason, such as an outage,
+        // unless it has waited for an earlier attempt of the backfill.
         return task.NextRunMs >= startMs || task.IsDelayedByBackfill(task.NextDueMs);
     }
 }

@@ -142,7 +142,8 @@ internal static class ClaimRules
         if (canBeReclaimed)
             return null;
 
-        // A run that a pause holds only frees its slot. The owner decides about the run after the resume.
+        // A pause holds the run, and no worker can have it. So the run only frees its slot in the queue. The owner
+        // decides about the run after the resume.
         if (run is { IsHeld: true, MayBeAtWork: false })
             return record.WithRun(run with { State = RunState.GivenBack, ClaimedBy = OwnerSession.None });
 

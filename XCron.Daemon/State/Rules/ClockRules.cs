@@ -21,7 +21,8 @@ internal static class ClockRules
     public static IEnumerable<(TaskRecord Before, TaskRecord After)> Rewind(
         TaskRecord first, Func<TaskId, TaskRecord?> find, long nowMs)
     {
-        // Times that the schedule will not use again stay as they are, because this clock may be the wrong one.
+        // The schedule goes on at its next due time, and will not name earlier times again. So their debts stay, even
+        // if they seem to be in the future: this clock may be the wrong one.
         var passedMs = Math.Max(nowMs, first.NextDueMs - 1);
         var chain = new Queue<TaskRecord?>([first]);
         while (chain.TryDequeue(out var task))
@@ -37,14 +38,16 @@ internal static class ClockRules
     }
 
     /// <summary>
-    /// Whether a task in order has really run or dismissed every time from now up to its next due time. Its schedule
-    /// must then not move back, or it would send forgotten successes and dismissed times.
+    /// Whether a task with in_order has really run or dismissed every time from now up to its next due time. Its
+    /// schedule must then not move back, or it would send forgotten successes and dismissed times.
     /// </summary>
     public static bool HasUsedEachTime(TaskRecord task, long nowMs)
     {
         if (task is not { Ordering.SendsEveryTime: true, Ledger: { } ledger })
             return false;
 
+        // Each of these means that the wrong clock may have passed a time without a run: the task was created while it
+        // was ahead, times were settled all at once, or a time became a debt and got no run.
         var isCreatedInFuture = task.CreateTimeMs > nowMs;
         var hasFreedFutureTimes = ledger.FreeUntilMs > Math.Max(nowMs, ledger.DismissedUntilMs);
         return !isCreatedInFuture && !hasFreedFutureTimes && !ledger.Debts.Any(IsLeftOut);
@@ -73,7 +76,8 @@ internal static class ClockRules
         if (ledger.FreeUntilMs <= passedMs && debts.Length == ledger.Debts.Length && runs.Equals(task.Runs))
             return null;
 
-        // A dismissal stays in the future only if the person meant it for the future.
+        // A dismissal stays in the future only if the person meant it for the future. It then reaches beyond
+        // FreeUntilMs, which covers only times that had passed by the wrong clock.
         var isDismissedAhead = ledger.DismissedUntilMs > ledger.FreeUntilMs;
         var corrected = ledger with
         {
@@ -87,8 +91,8 @@ internal static class ClockRules
     }
 
     /// <summary>
-    /// Brings forward an attempt that the wrong clock has planned too far ahead. A task in order needs this, because no
-    /// later due time ends the wait for that attempt.
+    /// Brings forward an attempt that the wrong clock has planned too far ahead. A task with in_order needs this,
+    /// because no later due time ends the wait for that attempt.
     /// </summary>
     private static OpenRun RewindRun(TaskRecord task, OpenRun run, long nowMs)
     {

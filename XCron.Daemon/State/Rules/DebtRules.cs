@@ -16,8 +16,8 @@ namespace XCron.Daemon.State.Rules;
 internal static class DebtRules
 {
     /// <summary>
-    /// A follower in order keeps at least this many entries before it drops old dismissals, because its predecessor can
-    /// still succeed for a dismissed time.
+    /// A follower with in_order drops a dismissal only if it is not among this many newest entries. Its predecessor can
+    /// still succeed for the dismissed time, and without the entry, the follower would then run that time.
     /// </summary>
     private const int MaxPassedDismissals = 100;
 
@@ -147,7 +147,8 @@ internal static class DebtRules
         var debts = ledger.Debts.RemoveAll(debt => debt.ScheduledMs > lastMs && IsUnused(task, debt) && !Lasts(debt));
         return task with { Ledger = ledger with { Debts = debts, NextOwedMs = 0, LaterCount = 0, ChangedMs = nowMs } };
 
-        // A calendar can bring a dismissed time back, so only Carry drops a dismissal.
+        // A change of the calendar can make a dismissed time due again. So the entry stays, and Carry decides when it
+        // can go.
         bool Lasts(Debt debt) => debt.State == DebtState.Dismissed && version.Has(Rule.LastingDismissals);
     }
 
@@ -189,7 +190,8 @@ internal static class DebtRules
     /// <summary>The next deadline that <c>DebtWatch</c> must check for a task, or long.MaxValue for none.</summary>
     public static long NextDeadlineMs(TaskRecord task, Ledger ledger)
     {
-        // The first due time that is not named yet has a deadline too.
+        // A paused or waiting task makes no claims, so its next times are no debts yet. The first of them has a
+        // deadline too.
         var deadlineMs = task.NextDueMs == 0
             ? long.MaxValue
             : Math.Max(task.NextDueMs, ledger.NextOwedMs) + ledger.Terms.WithinMs;
@@ -242,7 +244,8 @@ internal static class DebtRules
     /// </summary>
     public static Ledger DismissUntil(Ledger ledger, long untilMs, long nowMs)
     {
-        // The time of a debt has passed, even if the clock of the node that took the call is behind.
+        // Times that have passed are settled for good (Free), and future times only by DismissedUntilMs. A time that is
+        // a debt has passed, even if the clock of the node that took the call is behind.
         var passedMs = ledger.Debts.Select(static debt => debt.ScheduledMs).Where(timeMs => timeMs <= untilMs)
             .Append(nowMs).Max();
         var freeUntilMs = Math.Min(passedMs, Math.Max(untilMs, ledger.DismissedUntilMs));
@@ -251,7 +254,7 @@ internal static class DebtRules
 
     /// <summary>
     /// Returns the ledger of a watched task without the future debts, up to <paramref name="untilMs"/>, that it got
-    /// because its predecessor dismissed these times. Only a follower that is not in order loses any.
+    /// because its predecessor dismissed these times. Only a follower without in_order loses any.
     /// </summary>
     public static Ledger WithoutFutureSkips(TaskRecord task, long nowMs, long untilMs)
     {
@@ -298,7 +301,8 @@ internal static class DebtRules
         if (!follower.Skips(timeMs))
             return !IsUnused(follower, debt);
 
-        // In order, the time gets no run. The follower has passed the time when it pays the debt of a later time.
+        // With in_order, a dismissed time gets no run that could show it. So the follower has passed a dismissed Monday
+        // when it pays the debt of a later day.
         var ledger = follower.Ledger!;
         var isAmongNewest = ledger.Debts.Length <= MaxPassedDismissals
             || timeMs >= ledger.Debts[^MaxPassedDismissals].ScheduledMs;

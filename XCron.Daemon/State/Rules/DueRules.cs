@@ -49,7 +49,8 @@ internal static class DueRules
 
     public static TaskRecord? Queue(TaskRecord record, ClaimRun claim, long nowMs)
     {
-        // A due time does not wait for a run that is waiting for its retry. START ends that run instead.
+        // A due time does not wait for a run that is waiting for its retry. The owner claims Start instead, which ends
+        // that run.
         if (!ConsumesDue(record, claim, nowMs) || record.QueuedDueMs != 0)
             return null;
         if (record.Runs.CountUnderWay() == 0)
@@ -146,7 +147,8 @@ internal static class DueRules
         if (record.Runs.IsEmpty || record.Runs.IdleBackfill is not null)
             return true;
 
-        // In order, a retry of Tuesday can be open and wait for the queued Monday. Monday must not wait for it.
+        // With in_order, Tuesday's run can be open and wait for the queued Monday. If Monday waited for that run to
+        // end, neither would ever go on.
         return record.Ordering.WaitsForEarlierTimes && record.Runs.CountUnderWay() == 0;
     }
 
@@ -165,6 +167,8 @@ internal static class DueRules
         {
             var run = OpenRun.New(sequence, claim.ScheduledMs, DelayOf(record, claim), nowMs, version);
             after = Open(after, run, session, nowMs);
+
+            // The claim also says that the attempt is about to be sent, which saves a log entry.
             if (claim.Sending)
                 after = after with { Runs = after.Runs.With(after.Run!.Announce()) };
         }
@@ -176,7 +180,8 @@ internal static class DueRules
     private static TaskRecord MovePastMissed(
         TaskRecord record, ClaimRun claim, SkipReason reason, long nowMs, ulong node)
     {
-        if (claim.MissedUntilMs == 0)
+        var namesMissedTimes = claim.MissedUntilMs != 0;
+        if (!namesMissedTimes)
             return Advance(record, claim);
         var missed = new SkippedTimes
         {

@@ -65,7 +65,8 @@ internal static class FailureRules
         if (shown is null || shown.Sequence != open.Sequence)
             return open with { Answer = "", Message = "" };
 
-        // The history shows the failure, but its row may have lost the worker's log.
+        // The history shows the failure, so it need not be kept. But only the newest row has the worker's log. If this
+        // row has lost it, a copy with the log is kept.
         return shown.Log == open.Log ? null : shown with { Log = open.Log };
     }
 
@@ -73,6 +74,9 @@ internal static class FailureRules
     private static bool Replaces(FinishedRun run, FinishedRun failure, TaskRecord task)
     {
         var isSameOrLaterTime = run.ScheduledMs >= failure.ScheduledMs;
+
+        // A clock that was ahead has sent Friday's run on Monday, and it failed. Tuesday's result replaces that
+        // failure, or the task would count as failing until Friday.
         var isFailureOfFastClock = failure.ScheduledMs > run.EndMs;
 
         // All runs of a one-time task do the same work, whatever their scheduled time is.

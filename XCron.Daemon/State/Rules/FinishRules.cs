@@ -28,7 +28,8 @@ internal static class FinishRules
         if (record.Runs.Find(attempt.RunSequence) is not { } run || run.Attempt != attempt.Attempt)
             return null;
 
-        // A worker's report can reach the log before the 202 response does. Then only the address is new.
+        // A worker's report can reach the log before the 202 response does. The session then no longer has the attempt,
+        // and its result adds only the IP address that the request went to.
         var addsAddress = attempt.Address.Length > 0 && run.Job is { Address: "" };
         if (addsAddress)
             run = JobRules.WithAddress(run, attempt.Address);
@@ -37,7 +38,8 @@ internal static class FinishRules
 
         return attempt.Outcome switch
         {
-            // A run that has ended once cannot count as skipped, so it is only given back.
+            // A run that a person has retried already had a result. A skip would replace that result, so the attempt is
+            // only given back.
             AttemptOutcome.Skipped when run.IsReopened => GiveBack(record, run),
             AttemptOutcome.Skipped => Skip(record, run, attempt, session),
             AttemptOutcome.Sending => record.WithRun(run.Announce()),
@@ -117,7 +119,8 @@ internal static class FinishRules
     private static TaskRecord AwaitWorker(
         TaskRecord record, OpenRun run, FinishedRun result, FinishAttempt attempt, bool isRetried)
     {
-        // After max_attempts, a run in order is left to expire, so that it does not keep its slot for ever.
+        // With a retry time, the run is sent again and keeps its slot meanwhile. With in_order, that could go on for
+        // ever. So after max_attempts, it gets no retry time, and waits until a worker reports or the job expires.
         var isLeftToExpire = record.Ordering.HasEndlessRetries && run.Failures + 1 >= record.Definition.MaxAttempts;
         var accepted = WorkRules.Fail(run, result).Accept(attempt.EndMs, record.Queue?.Name ?? "");
         return record.WithRun(accepted with { RetryAtMs = isRetried && !isLeftToExpire ? attempt.RetryAtMs : 0 });

@@ -66,7 +66,8 @@ internal static class FollowerRules
     /// <summary>Whether a time is within the follower's start_at, end_at and max_runs.</summary>
     public static bool Takes(TaskRecord follower, long timeMs)
     {
-        // In order, even a finished follower takes a time from before its end that comes late.
+        // With in_order, even a finished follower takes a time: its end_at was Tuesday, and the predecessor's Monday
+        // succeeds only on Wednesday.
         if (follower.IsFinished && !follower.Ordering.SendsEveryTime)
             return false;
 
@@ -115,6 +116,7 @@ internal static class FollowerRules
         if (HasRoom(follower))
             return opened;
 
+        // The follower is full. The run fails at once, so that it is not lost and a person can retry it.
         var error =
             $"not started: {OpenRuns.MaxWaiting} earlier runs are still waiting, because the task is paused or busy";
         return RunEnding.MoveToHistory(opened, run.EndedAs(RunStatus.Failed, ended.EndMs) with { Error = error });
@@ -138,6 +140,8 @@ internal static class FollowerRules
         if (hasHadTime)
             return RunKind.Repetition;
 
+        // The predecessor has repeated the time, so its earlier run may have started the follower too. If the
+        // follower's history no longer reaches back that far, assume that it has.
         var mayHaveForgottenRun =
             ended.Sequence > RunSequences.FirstRepetition && follower.ForgottenUntilMs >= ended.ScheduledMs;
         return mayHaveForgottenRun ? RunKind.Repetition : RunKind.First;

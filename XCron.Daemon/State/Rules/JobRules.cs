@@ -135,7 +135,10 @@ internal static class JobRules
         return ByteString.CopyFrom([.. first, .. latest, .. newSecret.Span]);
     }
 
-    /// <summary>The rule of release 0.3, which mistakes a later manual run for a later due time.</summary>
+    /// <summary>
+    /// Whether the history has a later time than the run's. Release 0.3 decided by this, and so mistook a later manual
+    /// run for a later due time.
+    /// </summary>
     private static bool HasLaterRunEnded(TaskRecord record, OpenRun run) =>
         run.IsFromSchedule && new RecordAccount(record).Rows.Exists(ended => ended.ScheduledMs > run.ScheduledMs);
 }

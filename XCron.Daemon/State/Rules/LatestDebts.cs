@@ -20,8 +20,9 @@ internal sealed class LatestDebts : IDebtModel
         if (timeMs <= ledger.SettledUntilMs)
             return 0;
 
-        // The ledger does not list every owed time. It drops those between its oldest and its newest, and times
-        // that are held back are not named yet. So a success for any unsettled time counts as a payment.
+        // No listed debt is paid, but the ledger does not list every owed time. It drops those between its oldest and
+        // its newest, and has not yet got those that the schedule has not reached, as in a pause. If the task is paused
+        // before Monday and a person runs Tuesday, that pays for Monday, so Monday's deadline counts.
         var firstUnnamedMs = Math.Max(nextDueMs, ledger.NextOwedMs);
         var paysUnnamedTime = firstUnnamedMs > ledger.SettledUntilMs && firstUnnamedMs <= timeMs;
         return (paysUnnamedTime ? firstUnnamedMs : timeMs) + ledger.Terms.WithinMs;
@@ -32,18 +33,21 @@ internal sealed class LatestDebts : IDebtModel
     /// <summary>Users see all debts as a single debt, so a dismissal ends all of them.</summary>
     public Ledger Dismiss(Ledger ledger, Debt debt, long nowMs)
     {
-        // A clock that was ahead can have named a future time. The times until then must still be watched.
+        // A clock that was ahead can have made Friday a debt on Monday. Dismissing Monday must not settle the days
+        // until Friday, so the limit is now, unless the person has named a later time.
         var untilMs = Math.Max(debt.ScheduledMs, Math.Min(ledger.Debts[^1].ScheduledMs, nowMs));
         return ledger.Free(untilMs, nowMs) with { Debts = [], NextOwedMs = 0 };
     }
 
     public Ledger Limit(Ledger ledger, List<Debt> debts)
     {
-        // Dismissed times before the oldest debt must not be named again.
+        // All dismissed entries are dropped. Those before the oldest debt move FreeUntilMs forward, so that they do not
+        // become debts again.
         var lastDismissed = debts.TakeWhile(static debt => debt.State == DebtState.Dismissed).LastOrDefault();
         debts.RemoveAll(static debt => debt.State == DebtState.Dismissed);
 
-        // In a follower, a time between the oldest and the newest can have the first deadline.
+        // A follower's deadline can depend on when its predecessor has succeeded. So a time between the oldest and the
+        // newest can have the first deadline.
         var oldest = debts.FirstOrDefault();
         var newest = debts.LastOrDefault();
         var earliest = debts.DefaultIfEmpty().MinBy(static debt => debt.DeadlineMs);

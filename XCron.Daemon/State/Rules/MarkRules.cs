@@ -35,8 +35,9 @@ internal static class MarkRules
     }
 
     /// <summary>
-    /// Whether a task has just got a ledger. Its earlier runs have no debts, so they would look settled unless
-    /// <see cref="MarkExtra(TaskRecord)"/> marks them.
+    /// Whether a task has just got a ledger. In a watched task, a time without a debt counts as settled. The earlier
+    /// runs have no debts, so even their failures would look settled unless <see cref="MarkExtra(TaskRecord)"/> marks
+    /// them.
     /// </summary>
     public static bool BeginsLedger(TaskRecord before, TaskRecord after, ClusterVersion version) =>
         !before.IsWatched && after.Ledger is { Terms.OnlyLatest: false } && version.Has(Rule.WatchSettlesNothing);
@@ -88,7 +89,8 @@ internal static class MarkRules
         if (!run.IsByHand && ledger.Dismisses(run.ScheduledMs))
             return RunMarks.Dismissed;
 
-        // A time up to FreeUntilMs has no debt. Its run needs no success with only_latest, or before release 0.7.
+        // A time up to FreeUntilMs has no debt, for example because it was due before the task was watched. With
+        // only_latest, or before release 0.7, it counts as settled. Otherwise it still needs a success, and gets Extra.
         var isFreeTime = !run.IsByHand && run.ScheduledMs <= ledger.FreeUntilMs;
         var areFreeTimesSettled = ledger.Terms.OnlyLatest || !version.Has(Rule.WatchSettlesNothing);
         if (isFreeTime && areFreeTimesSettled)

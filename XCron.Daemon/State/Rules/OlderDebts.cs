@@ -28,6 +28,7 @@ internal static class OlderDebts
     /// </summary>
     public static Ledger Add(Ledger ledger, List<Debt> debts, SkippedTimes older)
     {
+        // The single entry is that of the oldest owed time. If the ledger does not list that time, it gets a new one.
         var earlier = debts.FindAll(debt => debt.ScheduledMs < older.FirstMs && debt.State != DebtState.Dismissed);
         var first = earlier.Count > 0 ? earlier[0] : debts.Find(debt => debt.ScheduledMs == older.FirstMs);
         if (first == default || first.State == DebtState.Dismissed)

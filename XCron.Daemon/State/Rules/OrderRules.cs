@@ -6,15 +6,15 @@ using XCron.Proto.Tasks;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// What the option in_order changes in a task's record. In order, Tuesday does not start until Monday has succeeded or
-/// is dismissed, and Monday is retried even after max_attempts. <c>Order</c> says what a time waits for. The handlers
-/// for retries, dismissals and updates call these pure functions, and so does <c>RecordChange</c>.
+/// What the option in_order changes in a task's record. With in_order, Tuesday does not start until Monday has
+/// succeeded or is dismissed, and Monday is retried even after max_attempts. <c>Order</c> says what a time waits for.
+/// The handlers for retries, dismissals and updates call these pure functions, and so does <c>RecordChange</c>.
 /// </summary>
 internal static class OrderRules
 {
     /// <summary>
-    /// Runs after every change. A run in order never ends by failing, so two things need doing here: the task counts as
-    /// failing once the run has used up max_attempts, and a pause holds the run.
+    /// Runs after every change. With in_order, a run stays open when it fails, so two things need doing here: the task
+    /// counts as failing once the run has used up max_attempts, and a pause holds the run.
     /// </summary>
     public static TaskRecord Carry(TaskRecord before, TaskRecord after) =>
         after is { Runs.IsEmpty: false, Ordering.HasEndlessRetries: true } ? CarryInOrder(before, after) : after;
@@ -44,7 +44,7 @@ internal static class OrderRules
         }
     }
 
-    /// <summary>The failure with which a run would just have ended if it were not in order. Otherwise null.</summary>
+    /// <summary>The failure with which a run would just have ended without in_order. Otherwise null.</summary>
     public static FinishedRun? FindFailure(TaskRecord before, TaskRecord after)
     {
         if (after.Run is not { Failures: > 0, LastAttempt: { } attempt } run)
@@ -97,7 +97,7 @@ internal static class OrderRules
         return task.Runs.Count < MaxRunsOfFollower(version) && runsNotFromPredecessor < OpenRuns.MaxInOrder;
     }
 
-    /// <summary>The most open runs that a follower in order can have.</summary>
+    /// <summary>The most open runs that a follower with in_order can have.</summary>
     public static int MaxRunsOfFollower(ClusterVersion version) =>
         version.Has(Rule.SpareRoomOfFollowers) ? OpenRuns.MaxOfFollowerInOrder : OpenRuns.MaxOfFollower;
 
@@ -106,8 +106,8 @@ internal static class OrderRules
     /// </summary>
     public static TaskRecord Hasten(TaskRecord task, OpenRun run, long nowMs, ClusterVersion version)
     {
-        // A pause holds a follower's run that has not begun, unless the run is manual. So the run becomes manual.
-        // It is marked as reopened, because it has already been counted.
+        // A pause holds a follower's run that has not begun, unless the run is manual. So the run becomes manual. It is
+        // also marked as reopened, so that it does not count as a further manual run.
         var becomesManual = run is { State: RunState.NotBegun, IsByHand: false };
         return task.WithRun(run with
         {
@@ -151,7 +151,7 @@ internal static class OrderRules
         if (after.IsInOrder)
             return before.IsWatched ? ListOldest(after, ledger) : OweAll(after, ledger);
 
-        // Times that were dismissed while the task was in order must still not be sent.
+        // in_order is switched off. Times that were dismissed while it was on must still not be sent.
         var lastDismissed = ledger.Debts.LastOrDefault(static debt => debt.State == DebtState.Dismissed);
         var untilMs = Math.Max(ledger.DismissedUntilMs, lastDismissed.ScheduledMs);
         return after with { Ledger = ledger with { NextOwedMs = 0, LaterCount = 0, SkipUntilMs = untilMs } };
@@ -185,14 +185,16 @@ internal static class OrderRules
     }
 
     /// <summary>
-    /// In order, the ledger must list the oldest waiting times. If it has only counted some of them, this drops its
-    /// later entries, so that the waiting times are named again from the oldest on.
+    /// Without in_order, a full ledger lists its newest debts and only counts the oldest. With in_order, the oldest
+    /// waiting times run first, so they must be listed. If some of them are only counted, this drops the later entries,
+    /// so that the times from the next due time on are named again.
     /// </summary>
     private static TaskRecord ListOldest(TaskRecord task, Ledger ledger)
     {
         if (task.NextDueMs == 0 || ledger.OlderUntilMs < task.NextDueMs)
             return task;
 
+        // The first entry stands for all counted times. Those that the schedule has already passed stay counted.
         var countsPassedTimes = ledger.Debts[0].ScheduledMs < task.NextDueMs;
         return task with
         {

@@ -14,7 +14,7 @@ internal static class ReopenRules
 {
     public static TaskRecord Reopen(TaskRecord record, FinishedRun ended, long nowMs, ClusterVersion version)
     {
-        var isAwaited = HasStoppedBackfill(record, ended);
+        var hasStoppedBackfill = HasStoppedBackfill(record, ended);
         var reopened = record with
         {
             Revision = record.Revision + 1,
@@ -22,7 +22,7 @@ internal static class ReopenRules
             ExpireAtMs = 0,
             Runs = record.Runs.With(OpenRunOf(record, ended, nowMs, version)),
             History = record.History?.Without(ended),
-            Backfill = isAwaited ? record.Backfill! with { StoppedRun = null } : record.Backfill,
+            Backfill = hasStoppedBackfill ? record.Backfill! with { StoppedRun = null } : record.Backfill,
             KeptFailure = KeptFailureDuringRetry(record, ended, version),
 
             // The log of failures can have a run that is newer than the backup from which its task was restored.
@@ -85,8 +85,9 @@ internal static class ReopenRules
 
     /// <summary>
     /// Raises the counts to the runs that the task still remembers. For example, Monday's backup has one failure, and
-    /// after a restore a person retries Tuesday's failure, which the restored task never counted. FailCount must not
-    /// fall to 0, because nothing searches for failures in a task that counts none.
+    /// after a restore a person retries Tuesday's failure, which the restored task never counted. The retry subtracts
+    /// 1, so FailCount would fall to 0. Monday's failure would then be hidden, because nothing searches for failures in
+    /// a task that counts none.
     /// </summary>
     private static TaskRecord CountRemembered(TaskRecord task)
     {

@@ -40,8 +40,8 @@ internal static class RetryTime
             ? WithinWindow(record, run, failed, chance)
             : ByBackoff(definition, record, run, failed, chance);
 
-        // The next due time of a paused task starts no run, and in order it waits for this run. A backfill goes on
-        // beside the schedule.
+        // Usually the next due time ends the retries. It does not in a paused task, where it starts no run, or with
+        // in_order, where it waits for this run. Nor does it end those of a backfill.
         if (record.Phase == TaskPhase.Paused || record.Ordering.RetriesPastNextTime || run.IsOfBackfill)
             return retryAtMs;
 
@@ -64,7 +64,9 @@ internal static class RetryTime
         return failed.EndMs + Math.Max(1, (long)waitMs);
     }
 
-    /// <summary>A run in order goes on after max_attempts, unless max_attempts 1 forbids sending it twice.</summary>
+    /// <summary>
+    /// With in_order, a run goes on after max_attempts, unless max_attempts 1 forbids sending it twice.
+    /// </summary>
     private static bool IsRetriedWithoutLimit(TaskDefinition definition, TaskRecord record, OpenRun run) =>
         definition.MaxAttempts != 1 && record.Ordering.RetriesUntilDone(run);
 

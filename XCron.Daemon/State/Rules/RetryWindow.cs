@@ -28,8 +28,9 @@ internal static class RetryWindow
         if (!run.IsAskedFor)
             return lastMs;
 
-        // If a person asks for an attempt when the limit has already passed, that attempt is sent anyway.
-        // RetryAtMs has the time of the person's call, and ClaimedMs is no earlier than that call.
+        // If a person asks for an attempt when the limit has already passed, that attempt is sent anyway. The time of
+        // the person's call is in RetryAtMs while the attempt waits. The claim clears that field, and sets ClaimedMs,
+        // which is no earlier than the call. Before BoundedRetries, such an attempt never had a limit.
         var askedMs = Math.Max(run.RetryAtMs, run.ClaimedMs);
         var isAskedLate = askedMs > lastMs && !run.Marks.HasFlag(RunMarks.Dismissed);
         return isAskedLate || !version.Has(Rule.BoundedRetries) ? long.MaxValue : lastMs;
@@ -70,7 +71,8 @@ internal static class RetryWindow
         }
         else if (command.NowMs > DeadlineOf(task, run))
         {
-            // LastStartMs sees from this time that the person has asked after the deadline.
+            // Store the time of the call, so that LastStartMs sees that the person has asked after the deadline. A run
+            // that was given back has no retry time, so ClaimedMs takes it.
             run = run.RetryAtMs != 0 ? run with { RetryAtMs = command.NowMs } : run with { ClaimedMs = command.NowMs };
         }
 

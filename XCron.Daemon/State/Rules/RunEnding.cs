@@ -45,7 +45,7 @@ internal static class RunEnding
     /// <summary>The row that an open run would get in the history if it were cancelled now.</summary>
     public static FinishedRun Abandon(TaskRecord record, OpenRun run, long nowMs)
     {
-        // Not every command has a time.
+        // Not every command has a time, so nowMs can be 0. The run then ends at its last known time.
         var endMs = Math.Max(nowMs, run.LastAttempt?.EndMs ?? run.ScheduledMs);
         var cancelled = WorkRules.AsCancelled(run, endMs);
         return MoveToHistory(record, cancelled).JustEnded[^1];
@@ -61,7 +61,8 @@ internal static class RunEnding
             Marks = run.Marks & (RunMarks.Dismissed | RunMarks.OwnBody),
         };
 
-        // An update can make a run count as unsent although an earlier attempt was made.
+        // An earlier attempt may have been sent after all: if an update sets max_attempts to 1, the next claim marks
+        // the run as unsent. The row then keeps what the service may have done.
         var after = record.WithEnded(run.Work > Work.NotStarted ? WorkRules.End(run, skipped) : skipped);
         return after with
         {
@@ -162,7 +163,8 @@ internal static class RunEnding
         if (record.NextDueMs != 0 || record.QueuedDueMs != 0)
             return record;
 
-        // The next time of @delay does not wait for runs with their own body.
+        // Runs with their own body are separate work. If only such runs are open, a task with @delay gets its next time
+        // anyway.
         if (record is { Phase: TaskPhase.Scheduled, Runs.HaveAllOwnBodies: true })
             return AfterDelay(record) ?? record;
 
@@ -246,7 +248,7 @@ internal static class RunEnding
 
     /// <summary>
     /// A paused task waits for its resume. The exception is a one-time task that was restored paused during its run,
-    /// because it has nothing to resume.
+    /// because it has nothing to resume. The restore has stored the details of that pause, so <c>Pause</c> is not null.
     /// </summary>
     private static bool MayFinish(TaskRecord record) =>
         record.Phase == TaskPhase.Scheduled

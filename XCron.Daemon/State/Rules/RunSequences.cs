@@ -8,7 +8,8 @@ namespace XCron.Daemon.State.Rules;
 /// Chooses the sequence of a new run, which is the number in its id. Receivers recognise a run by its id, and a task
 /// forgets runs, also through the restore of a backup. So a periodic task does not count its runs: Monday's run has
 /// Monday's scheduled time as its number. If a person repeats Monday, that run gets a number above
-/// <see cref="FirstRepetition"/>. A one-time task counts 1, 2, 3. Pure functions.
+/// <see cref="FirstRepetition"/>. A one-time task counts 1, 2, 3, except for its manual runs
+/// (<see cref="OfRunByHand"/>). Pure functions.
 /// </summary>
 internal static class RunSequences
 {
@@ -23,6 +24,7 @@ internal static class RunSequences
         var next = record.RunSequence + 1;
         if (record.Definition.Type != TaskType.Periodic)
         {
+            // RunSequence is the highest number so far, and only a manual run lifts it above FirstRepetition.
             var hasHadManualRun = next > FirstRepetition;
             if (!hasHadManualRun)
                 return next;
@@ -32,13 +34,14 @@ internal static class RunSequences
         if (version.Has(Rule.IdsOfTimes))
             return scheduledMs;
 
-        // In release 0.2, the numbers of a task always rise.
+        // In release 0.2, the numbers of a task always rise. So a time below the highest number gets the current time.
         return scheduledMs >= next ? scheduledMs : Math.Max(next, nowMs);
     }
 
     /// <summary>
-    /// The number for a manual run. A restored one-time task counts from an earlier number again, so its manual runs
-    /// get numbers that counting never reaches.
+    /// The number for a manual run. In a one-time task, it is a number that counting never reaches. Suppose a manual
+    /// run got the number 1, and the task was then restored from an earlier backup. The run of its due time would get 1
+    /// too, and the receiver would drop it as a duplicate.
     /// </summary>
     public static long OfRunByHand(TaskRecord record, long scheduledMs, long nowMs, ClusterVersion version) =>
         record.Definition.Type != TaskType.Periodic && version.Has(Rule.UniqueRunsByHand)
@@ -54,8 +57,9 @@ internal static class RunSequences
             : OfRunByHand(record, scheduledMs, nowMs, version);
 
     /// <summary>
-    /// The number that a one-time task would reach without its manual runs, and so also after a restore. Null if a
-    /// forgotten run may have had that number.
+    /// The next number of a one-time task, counted without its manual runs. A task that is restored from a backup
+    /// before those runs gives its due time the same number, so the receiver recognises the run. Null if a forgotten
+    /// run may have had that number.
     /// </summary>
     private static long? NextIgnoringManualRuns(RecordAccount account)
     {

@@ -39,13 +39,16 @@ internal static class SettledRules
         var times = SettledTimes.None.ToDraft();
         foreach (var run in Enumerable.Reverse(account.Rows))
             Note(times, run, task.Ledger);
+
+        // A task that this one has replaced in a restore has run these times, and their results are not known here.
         foreach (var range in task.Taken?.Ranges ?? [])
             times.Forget(range.FirstMs, range.LastMs);
         if (account.ForgottenUntilMs == 0)
             return times.Build();
 
-        // A follower can have run a time that was due before the follower was created. So the forgotten span begins
-        // with the first task of the chain.
+        // The history has dropped runs, so nothing is known about their span. A follower that was created on Tuesday
+        // can have run Monday, if its predecessor succeeded late. So the span begins when the first task of the chain
+        // was created.
         var steps = chain.ToList();
         var firstTask = steps[^1];
         times.Forget(firstTask.CreateTimeMs + 1, Math.Min(account.ForgottenUntilMs, LastUsedMs(task, firstTask)));
@@ -147,8 +150,8 @@ internal static class SettledRules
         var timeMs = run.ScheduledMs;
         if (run.Status == RunStatus.Ok)
         {
-            var isExtra = run.Marks.HasFlag(RunMarks.OffSchedule) && ledger?.Find(timeMs) is null;
-            times.Succeed(timeMs, isExtra);
+            var isOffSchedule = run.Marks.HasFlag(RunMarks.OffSchedule) && ledger?.Find(timeMs) is null;
+            times.Succeed(timeMs, isOffSchedule);
         }
         else if ((run.Marks & (RunMarks.RepeatsSuccess | RunMarks.Backfill)) != 0)
         {
@@ -160,7 +163,10 @@ internal static class SettledRules
             times.Dismiss(timeMs);
     }
 
-    /// <summary>The latest time that a backfill may have finished.</summary>
+    /// <summary>
+    /// The latest time that a backfill may have finished. While it goes on, the first of its Times is the current one.
+    /// If it has ended early, its whole range counts.
+    /// </summary>
     private static long LastReachedMs(Backfill backfill)
     {
         if (backfill.Times is [var currentMs, ..])

@@ -81,7 +81,8 @@ internal static class TaskGrowth
         if (record.Pause is not { } pause)
             return bytes;
 
-        // Pausing must work when memory is full, so a pause uses the reserve of the runs that it holds back.
+        // Pausing must work when memory is full. A paused task gets no new runs, so the details of the pause take their
+        // bytes from the reserve for these runs.
         var leftBytes = Math.Max(Timer, bytes - pause.CalculateSize() - FieldHeader);
         return pause.UntilMs == 0 ? leftBytes : leftBytes + PauseEnd;
     }
@@ -161,7 +162,8 @@ internal static class TaskGrowth
         var rowBytes = BytesOfRow(isAsync, isFollower, isWatched);
         var maxRows = definition.KeptRuns - 1;
 
-        // A run with a long error must not use up what is reserved for the runs after it.
+        // Each stored row uses at most its own share of the reserve. Otherwise, a row with a long error would use up
+        // what is reserved for the runs after it.
         var usedBytes = Math.Min(earlierBytes, Math.Min(earlierRuns, maxRows) * rowBytes);
 
         // The size is doubled, because a task that changes often has outdated copies that are not removed yet.

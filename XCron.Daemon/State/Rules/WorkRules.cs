@@ -6,19 +6,19 @@ using XCron.Daemon.Text.Errors;
 namespace XCron.Daemon.State.Rules;
 
 /// <summary>
-/// Keeps track of what a service may have done for a run: its <see cref="Work"/>. A run has the highest value of its
-/// attempts. For example, Monday's first attempt times out (Unknown), and its second cannot connect (NotStarted). The
-/// run's work stays Unknown, and the first attempt is kept as the deciding attempt. The other rules call
-/// <see cref="Fail"/>, <see cref="Lose"/> or <see cref="End"/> whenever an attempt is over. An open run with Work.None
-/// began before release 0.4, and is not tracked. Pure functions.
+/// Keeps track of what a service may have done for a run: its <see cref="Work"/>. The values rise from NotStarted to
+/// InDoubt, and a run has the highest value of its attempts. For example, Monday's first attempt times out (Unknown),
+/// and its second cannot connect (NotStarted). The run's work stays Unknown, and the first attempt is kept as the
+/// deciding attempt. The other rules call <see cref="Fail"/>, <see cref="Lose"/> or <see cref="End"/> whenever an
+/// attempt is over. An open run with Work.None began before release 0.4, and is not tracked. Pure functions.
 /// </summary>
 internal static class WorkRules
 {
     private static readonly string Lost = RunErrors.NodeLost.English;
 
     /// <summary>
-    /// Raises the work of a new run if a forgotten run may have had the same id. That run's work is in the ledger, or
-    /// else unknown.
+    /// Raises the work of a new run if a forgotten run may have had the same id. For example, a person asks for Monday,
+    /// and the history no longer reaches back to Monday. What the service did then is in the ledger, or else unknown.
     /// </summary>
     public static OpenRun Begin(TaskAccount account, OpenRun run)
     {

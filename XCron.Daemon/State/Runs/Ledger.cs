@@ -63,8 +63,9 @@ internal sealed record Ledger
     public long SkipUntilMs { get; init; }
 
     /// <summary>
-    /// Invariant: sorted by scheduled time, each time once. With only_latest, the ledger lists only the oldest and the
-    /// newest debt. If a success pays only for the oldest debt, the newest debt remains.
+    /// Invariant: sorted by scheduled time, each time once. With only_latest, the ledger lists only the oldest debt,
+    /// the newest, and the one with the earliest deadline. If a success pays only for the oldest debt, the newest debt
+    /// remains.
     /// </summary>
     public ImmutableArray<Debt> Debts { get; init; } = [];
 

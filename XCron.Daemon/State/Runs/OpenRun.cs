@@ -8,7 +8,7 @@ namespace XCron.Daemon.State.Runs;
 /// state.
 /// <para>
 /// A manual run, also called a run by hand, is one that a person has asked for. In this file, a run is "held" if a
-/// pause of its task keeps it from getting an attempt. That is not the hold of a task in order.
+/// pause of its task keeps it from getting an attempt. That is not the hold of a task with in_order.
 /// </para>
 /// </summary>
 internal sealed record OpenRun
@@ -104,7 +104,7 @@ internal sealed record OpenRun
 
     /// <summary>
     /// Whether the run gets no further attempt until its task is resumed. A pause does this to a run that was restored
-    /// paused, is in order or has retry.for. Invariant: the task is paused.
+    /// paused, or whose task has in_order or retry.for. Invariant: the task is paused.
     /// </summary>
     public bool IsHeld { get; init; }
 
@@ -121,7 +121,11 @@ internal sealed record OpenRun
     /// <summary>For a one-time task: how many responses must_report has refused.</summary>
     public int Unreported { get; init; }
 
-    /// <summary>For a one-time task: whether a person has asked for its current or next attempt.</summary>
+    /// <summary>
+    /// For a one-time task: whether a person has asked for its current or next attempt. A failure sets
+    /// <see cref="RetrySinceMs"/>, and only a retry by hand resets it. So this is a manual run that has not failed yet,
+    /// or a run that a person has retried since its last failure.
+    /// </summary>
     public bool IsAskedFor => RetrySinceMs == 0 && (IsByHand || Failures > 0);
 
     /// <summary>
@@ -196,7 +200,10 @@ internal sealed record OpenRun
         RunState.Claimed or RunState.AwaitingRetry or RunState.Accepted or RunState.Stopping => false,
     };
 
-    /// <summary>Whether the silence of its worker or its timeout can end the attempt.</summary>
+    /// <summary>
+    /// Whether the silence of its worker or its timeout can end the attempt. A job whose request got no response can
+    /// have a retry time. It then does not expire, but is sent again.
+    /// </summary>
     public bool CanExpire => IsWithWorker && RetryAtMs == 0;
 
     /// <summary>
@@ -291,7 +298,7 @@ internal sealed record OpenRun
         State = RunState.GivenBack,
         ClaimedBy = OwnerSession.None,
         IsUnsent = IsUnsent || Attempt == 1 || isSentAtMostOnce,
-        IsReturned = Work != Work.None,
+        IsReturned = Work != Work.None, // A run that began before 0.4 does not store this.
     };
 
     /// <summary>

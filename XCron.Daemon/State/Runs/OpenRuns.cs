@@ -3,28 +3,38 @@ using System.Collections;
 namespace XCron.Daemon.State.Runs;
 
 /// <summary>
-/// The open runs of a task, with the searches that rules and owners need. The run that was changed last comes first. A
-/// task has several if its runs may overlap, if a manual run joins a run that waits for its retry, or if it is a
-/// follower with waiting runs. Immutable. The default value is empty.
+/// The open runs of a task, with the searches that rules and owners need. A new or changed run is put at the front, so
+/// searches for the oldest run begin at the end. A task has several runs if its runs may overlap, if a manual run joins
+/// a run that waits for its retry, or if it is a follower with waiting runs. Immutable. The default value is empty.
 /// </summary>
 internal readonly struct OpenRuns : IReadOnlyList<OpenRun>, IEquatable<OpenRuns>
 {
-    /// <summary>The usual limit of open runs of a task. Further due times wait until one of them ends.</summary>
+    /// <summary>
+    /// The limit for a task that is no follower and has no in_order. Further due times wait until one of them ends.
+    /// </summary>
     public const int MaxCount = 16;
 
-    /// <summary>A task in order can have one more run, for the time that all the others wait for.</summary>
+    /// <summary>
+    /// The limit for a task with in_order that is no follower. If 16 runs wait for Monday, Monday still needs room for
+    /// its own run.
+    /// </summary>
     public const int MaxInOrder = MaxCount + 1;
 
-    /// <summary>How many runs of a follower can wait while it is paused or busy.</summary>
+    /// <summary>How many of a follower's runs can wait for their first attempt, while it is paused or busy.</summary>
     public const int MaxWaiting = 16;
 
-    /// <summary>A follower has room for its waiting runs in addition.</summary>
+    /// <summary>The limit for a follower without in_order: the usual runs, and the waiting ones in addition.</summary>
     public const int MaxOfFollower = MaxCount + MaxWaiting;
 
-    /// <summary>A follower in order can have one more run, for the repair of its oldest time.</summary>
+    /// <summary>
+    /// The limit for a follower with in_order. As in <see cref="MaxInOrder"/>, its oldest time gets room.
+    /// </summary>
     public const int MaxOfFollowerInOrder = MaxOfFollower + 1;
 
-    /// <summary>The highest limit of all. The run of a backfill comes on top of the other runs.</summary>
+    /// <summary>
+    /// No task has more runs than this: the highest limit above, and one run of a backfill. Snapshots and backups are
+    /// checked against it.
+    /// </summary>
     public const int MaxWithBackfill = MaxOfFollowerInOrder + 1;
 
     // Invariant: all sequences are different.

@@ -13,7 +13,10 @@ namespace XCron.Daemon.State.Runs;
 /// body here.</param>
 internal sealed record OwnBodies(ImmutableArray<OwnBody> All)
 {
-    /// <summary>This is more than the open runs with a body, so some body can always be forgotten.</summary>
+    /// <summary>
+    /// How many bodies a task keeps. It has fewer open runs with a body, so <see cref="Add"/> always finds a body that
+    /// no open run needs.
+    /// </summary>
     public const int MaxKept = 2 * OpenRuns.MaxCount;
 
     public const int MaxBodyBytes = 64 * 1024;

@@ -45,7 +45,8 @@ internal sealed class RunHistory : IEquatable<RunHistory>
             if (Last is null)
                 return false;
 
-            // Each run takes at least a byte, so a short history need not be decoded.
+            // Each run takes at least a byte. So fewer than MaxKept bytes cannot be too many runs, and need not be
+            // decoded.
             return Earlier.Length < MaxKept || ToList(int.MaxValue).Count <= MaxKept;
         }
     }

@@ -115,6 +115,7 @@ internal static class OldRunRules
 
     private static bool NextAttempt(OldTask task, ClaimRun claim, Session session, long nowMs)
     {
+        // The sequence 0 means the run that was claimed or changed last.
         var run = claim.RunSequence == 0 ? task.Runs.FirstOrDefault() : task.Find(claim.RunSequence);
         if (run is null)
             return false;
@@ -170,6 +171,8 @@ internal static class OldRunRules
         var phase = task.PhaseAfterSkip();
         if (!run.ByHand)
         {
+            // A skipped run does not count towards max_runs, so the task may get one more due time. That time must be
+            // later than every time that the task has used.
             var usedTimes = task.Runs.Where(static open => !open.ByHand).Select(static open => open.ScheduledMs)
                 .Concat(RunHistoryMessage.Parser.ParseFrom(record.EarlierRuns).Runs.Select(old => old.ScheduledMs))
                 .Append(record.LastRun?.ScheduledMs ?? 0).Append(record.QueuedDueMs);

@@ -38,6 +38,7 @@ internal sealed class OldState
     /// <summary>What the last command has changed.</summary>
     public List<OldChange> Changes { get; } = [];
 
+    /// <summary>The highest 8 bits of a multiplicative hash of the id.</summary>
     public static int ShardOf(long id) => (int)(((ulong)id * 11400714819323198485UL) >> 56);
 
     public void Restore(Stream snapshot)

@@ -66,9 +66,9 @@ internal sealed class TaskConverter : IDataConverter
     {
         var record = old.Clone();
 
-        // The same number of runs must count towards max_runs. Version 0.1 computed it from run_sequence. Today it is
-        // the ended and open runs, minus runs_by_hand. So runs_by_hand gets the value that gives the same result,
-        // within the limits of a valid record.
+        // The same number of runs must count towards max_runs. Version 0.1 computed it as run_sequence minus
+        // runs_by_hand. Today it is the ended and open runs, minus runs_by_hand. So runs_by_hand gets the value that
+        // gives the same result, within the limits of a valid record.
         var countedRuns = old.RunSequence - old.RunsByHand;
         var allRuns = old.RunCount + old.MoreRuns.Count;
         var openByHand = old.MoreRuns.Count(static run => run.ByHand);
