@@ -33,9 +33,10 @@ internal static class ShardRules
     public static OwnerSession[] MayOwn(ImmutableArray<LiveSession> live) => Best(Rank(live));
 
     /// <summary>
-    /// Returns the owners that follow from the homes of the shards. A session that cannot reach a service yields: its
-    /// renewal names the nodes that may have its shards. The healthy ones among these take the shards in turn. No other
-    /// shard moves, so the tasks of other nodes run where they would have run anyway.
+    /// Returns the owners that follow from the homes of the shards. The home of a shard is the session that
+    /// <see cref="Assign"/> has chosen, and is normally its owner. But a session that cannot reach a service yields:
+    /// its renewal names the nodes that may have its shards. The healthy ones among these take the shards in turn. No
+    /// other shard moves, so the tasks of other nodes run where they would have run anyway.
     /// </summary>
     public static ImmutableArray<OwnerSession> HandOver(
         ImmutableArray<OwnerSession> homes, ImmutableArray<LiveSession> live)

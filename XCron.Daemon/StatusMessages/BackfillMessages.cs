@@ -31,6 +31,7 @@ internal static class BackfillMessages
             return run with { Title = title, Body = Wording.Sentences(run.Title.WithFullStop(), run.Body, rest) };
         }
 
+        // A run has stopped the backfill, but the caller's team may not see that run.
         if (backfill.StoppedBy == BackfillWords.Run)
         {
             return new Message(title, rest).Advise(

@@ -18,6 +18,8 @@ internal static class BacklogMessages
                 $"队列 {name} 中有 {found.Count} 次执行在等待，其中约 {found.AtRisk} 次将错过最晚开始时间")
             : new($"{runs} in queue {name}", $"队列 {name} 中有 {found.Count} 次执行在等待");
         var since = InWords.Time(found.Since!.Value.UnixMs, zone);
+
+        // The finding still says that time is running out, but the latest forecast has no run at risk.
         Wording? improved = found is { RunningOut: true, AtRisk: 0 }
             ? new("Until just now, some were expected to miss their deadline.", "此前预计有部分执行会错过最晚开始时间。")
             : null;

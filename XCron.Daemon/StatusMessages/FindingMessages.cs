@@ -15,6 +15,8 @@ internal static class FindingMessages
     {
         var message = Of(found, zone);
         var run = found.WaitsFor ?? found.Backfill?.Run ?? found.Run;
+
+        // A finding about waiting times keeps its whole message, which describes the run that they wait for.
         var isShort = found.CausedBy is not null && found.WaitsFor is null;
         return found with
         {
@@ -66,6 +68,7 @@ internal static class FindingMessages
                 Say($"Node {name} is down", $"节点 {name} 已失联").Advise(
                     NextActions.FixNode, "Start it, or remove it if its machine is lost.", "请启动它；如果机器已丢失，请移除该节点。",
                     "xcron node list"),
+            // A team is not told the name of the node.
             FindingKinds.NodeNotReady when name is null =>
                 Say("This node takes no part in the cluster", "该节点没有参与集群").Advise(
                     NextActions.AskOwner, "Use another node, and tell the operator of xcron.",
@@ -357,9 +360,13 @@ internal static class FindingMessages
             $"{InWords.Count(found.Count, "run", "runs")} of {label.English} {(found.Count == 1 ? "is" : "are")} "
                 + "outstanding",
             $"{label.Chinese} 的 {found.Count} 次执行已逾期");
-        var why = found.Run!.Cause is RunCauses.Paused or RunCauses.Failed or RunCauses.Retrying or RunCauses.Skipped
-            or RunCauses.Cancelled;
-        return run with { Title = count, Body = Wording.Sentences(why ? run.Title.WithFullStop() : null, run.Body) };
+        var titleSaysWhy = found.Run!.Cause is RunCauses.Paused or RunCauses.Failed or RunCauses.Retrying
+            or RunCauses.Skipped or RunCauses.Cancelled;
+        return run with
+        {
+            Title = count,
+            Body = Wording.Sentences(titleSaysWhy ? run.Title.WithFullStop() : null, run.Body),
+        };
     }
 
     /// <summary>Counts the tasks or runs that the list leaves out. A server before 0.5 gives only counts.</summary>

@@ -43,9 +43,12 @@ internal static class Findings
 
     private const decimal MaxClockOffsetSeconds = 1;
 
-    /// <summary>Whether a count has grown so much since the last alert that another alert is due.</summary>
+    /// <summary>
+    /// Whether another alert is due: the count is at least 20, and ten times the count that the last alert has told.
+    /// </summary>
     public static bool IsMuchWorse(long count, long told) => count >= Math.Max(20, 10 * told);
 
+    /// <summary>Whether the finding counts runs whose work is not done, or may not be.</summary>
     public static bool IsOfUndoneRuns(this Finding found) =>
         found.Kind is FindingKinds.RunsRetrying or FindingKinds.RunsPaused or FindingKinds.RunsExpired
             or FindingKinds.RunsWaiting or FindingKinds.QueueBacklog || found.EndsAfterADay();
@@ -55,8 +58,9 @@ internal static class Findings
         found.Kind is FindingKinds.ResponseCutOff or FindingKinds.RetryFailed;
 
     /// <summary>
-    /// Returns the first items, and one more item that counts the rest. That last item has a cause only if everything
-    /// that it counts has a cause.
+    /// Returns the first items, and one more item that counts the rest. <paramref name="count"/> is the number of all
+    /// tasks or runs, including those without an item. The last item gets CausedBy, and so is no problem of its own,
+    /// only if other problems cause everything that it counts.
     /// </summary>
     public static Finding[] NameFirst(string kind, Finding[] items, long count)
     {
@@ -134,7 +138,8 @@ internal static class Findings
         Finding[] nodes = [.. ofNodes.Select(node => HoldsLost(node) ? node with { Detail = HoldsLostChanges } : node)];
         return [.. nodes, .. open.Where(incident => !IsShown(incident)), .. ofTasks];
 
-        // Once such a node is stopped, only its incident remembers what it holds.
+        // Whether a node that is down may hold changes that the cluster has lost. A stopped node cannot say that
+        // itself, so only its incident member_gone still has this detail.
         bool HoldsLost(Finding node) => node.Kind == FindingKinds.NodeDown && Array.Exists(
             open, one => one is { Kind: FindingKinds.MemberGone, Detail: HoldsLostChanges } && one.Name == node.Name);
 

@@ -12,7 +12,9 @@ internal static class StoredErrors
     private const string Other = "other";
 
     /// <summary>
-    /// What releases have stored. The first match counts. A new error belongs in <see cref="RunErrors"/>.
+    /// The patterns of what releases have stored. The first match counts. Each has a kind, an English and a Chinese
+    /// text. A * stands for a value, and a # for another error. The kind is null if the text only adds to the error at
+    /// its #. A new error belongs in <see cref="RunErrors"/>.
     /// </summary>
     public static readonly RunError[] Frozen =
     [
@@ -114,7 +116,10 @@ internal static class StoredErrors
         RunErrors.FieldDiffers,
     ];
 
-    /// <summary>An entry that adds something to another error must be tried before that one.</summary>
+    /// <summary>
+    /// All patterns, with RetryAfterCut moved to the front. It adds to another error, whose own pattern could otherwise
+    /// match the whole text.
+    /// </summary>
     private static readonly RunError[] All =
         [.. Frozen.Concat(RunErrors.Added).OrderBy(static error => error != RunErrors.RetryAfterCut)];
 

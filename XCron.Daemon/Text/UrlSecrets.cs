@@ -17,7 +17,8 @@ internal static partial class UrlSecrets
         var rest = url[scheme.Length..];
         if (Login().Match(rest) is { Success: true } login)
         {
-            // The @ may be a part of the query, and then so is all that follows it.
+            // In "host:x?to=a@b", the @ can end a password or be a part of the query. Secrets can then be on both sides
+            // of it, so everything is masked.
             if (login.ValueSpan.ContainsAny('?', '#'))
                 return scheme + Mask;
             rest = $"{Mask}@{rest[login.Length..]}";
@@ -30,10 +31,17 @@ internal static partial class UrlSecrets
     [GeneratedRegex("^[^/?#@]*//")]
     private static partial Regex Scheme();
 
-    /// <summary>After a colon that is not that of a port, the password can have any character.</summary>
+    /// <summary>
+    /// Matches the user and the password, with their @. After a colon that is not that of a port, the password can have
+    /// any character.
+    /// </summary>
     [GeneratedRegex(@"^([^/?#:]*:(?!\d+[/?#]).*@|[^/?#]*@)", RegexOptions.Singleline)]
     private static partial Regex Login();
 
+    /// <summary>
+    /// Matches one parameter of the query or fragment. Group 1 is what stays visible: the separator, and "name=" if a
+    /// value follows.
+    /// </summary>
     [GeneratedRegex("([?#&](?:[^&=]*=(?=[^&=]))?)[^&]+")]
     private static partial Regex Parameter();
 }

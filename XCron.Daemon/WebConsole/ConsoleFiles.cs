@@ -26,7 +26,7 @@ internal sealed partial class ConsoleFiles
         "require-trusted-types-for 'script'; trusted-types 'none'; connect-src 'self'";
 
     private readonly Dictionary<string, byte[]> _files = new(StringComparer.Ordinal);
-    private readonly ConcurrentDictionary<string, byte[]> _indexes = new(StringComparer.Ordinal);
+    private readonly ConcurrentDictionary<string, byte[]> _indexHtmlByPage = new(StringComparer.Ordinal);
     private readonly ConcurrentDictionary<string, byte[]> _compressed = new(StringComparer.Ordinal);
     private readonly string _version;
 
@@ -93,7 +93,10 @@ internal sealed partial class ConsoleFiles
         var other => throw new NotSupportedException($"The console has no content type for {other} ({name})."),
     };
 
-    /// <summary>The module that app.js opens for a path, or null.</summary>
+    /// <summary>
+    /// The module that app.js opens for a path, or null. A path that contains "/xcron/" is taken for a call of the API,
+    /// even if it begins like the page of a task or of the manual.
+    /// </summary>
     private static string? PageOf(string path) => path.TrimEnd('/').Split('/') switch
     {
         [""] => "now",
@@ -122,9 +125,10 @@ internal sealed partial class ConsoleFiles
     private static partial Regex Import();
 
     /// <summary>
-    /// Lists the modules that the page needs. Otherwise the browser would find them one import after the other.
+    /// Returns index.html with a link to each module that the page needs, so that the browser loads them all at once.
+    /// Otherwise it would find them one import after the other.
     /// </summary>
-    private byte[] IndexOf(string page)
+    private byte[] IndexHtmlOf(string page)
     {
         List<string> modules = [$"pages/{page}.js", "app.js"];
         for (var place = 0; place < modules.Count; place++)
@@ -147,7 +151,9 @@ internal sealed partial class ConsoleFiles
     private (string Name, byte[] Content)? Find(string path)
     {
         if (!path.StartsWith(Folder, StringComparison.Ordinal))
-            return PageOf(path) is { } page ? (Index, _indexes.GetOrAdd(page, IndexOf)) : null;
+            return PageOf(path) is { } page ? (Index, _indexHtmlByPage.GetOrAdd(page, IndexHtmlOf)) : null;
+
+        // The path is "/console/VERSION/NAME". Any version finds the file.
         var name = path[(path.IndexOf('/', Folder.Length) + 1)..];
         if (_files.TryGetValue(name, out var content))
             return (name, content);
@@ -167,8 +173,8 @@ internal sealed partial class ConsoleFiles
         var entityTag = $"\"{_version}{coding}{prefix}\"";
 
         // During an upgrade, a browser may ask for files of another node's version. Those responses must not be cached.
-        var isKept = isVersioned && context.Request.Path.StartsWithSegments($"{Folder}{_version}");
-        headers.CacheControl = isKept ? "public, max-age=31536000, immutable" : "no-cache";
+        var mayBeCached = isVersioned && context.Request.Path.StartsWithSegments($"{Folder}{_version}");
+        headers.CacheControl = mayBeCached ? "public, max-age=31536000, immutable" : "no-cache";
         headers.ETag = isVersioned ? entityTag : null;
         headers.Vary = "Accept-Encoding";
         headers.ContentSecurityPolicy = OtherOrigin() is { } origin ? $"{SecurityPolicy} {origin}" : SecurityPolicy;

@@ -62,7 +62,8 @@ internal sealed partial class PathPrefix(string configured, Func<string, bool> i
         var path = WithOneSlash(request.Path.Value ?? "");
         if (prefix.Length > 0 && new PathString(path).StartsWithSegments(prefix, out var remaining))
         {
-            // Under the prefix "/xcron", the path "/xcron/cluster" is both a page and a call.
+            // The prefix is removed if the rest is a known path. But under the prefix "/xcron", "/xcron/cluster" is
+            // both the page "/cluster" and a call of the API. A person then gets the page, and a program gets the call.
             var rest = WithOneSlash(remaining.HasValue ? remaining.Value : "/");
             if (isServed(rest) && (!isServed(path) || IsOpenedByPerson(request)))
                 path = rest;

@@ -16,7 +16,8 @@ internal enum RunMarks
     Dismissed = 1,
 
     /// <summary>
-    /// The task is watched, but this run pays no debt. So the ledger does not say whether it is settled.
+    /// The task is watched, but the ledger has no debt for this run, for example because the run is older than the
+    /// watch. So the lack of a debt does not mean that its time is settled.
     /// </summary>
     Extra = 2,
 
@@ -36,8 +37,8 @@ internal enum RunMarks
     OffSchedule = 64,
 
     /// <summary>
-    /// The run continues the work of a backfill that repeated its time and has ended. So the followers repeat the time
-    /// too.
+    /// A backfill was repeating this time and has ended, and this run continues its work. For example, the backfill is
+    /// cancelled, and a person retries its failed import. After that success, the followers repeat the time too.
     /// </summary>
     RepeatsSteps = 128,
 }

@@ -18,7 +18,8 @@ namespace XCron.Daemon.State.Runs;
 internal sealed class SettledTimes(byte[] encoded)
 {
     /// <summary>
-    /// Limits the rows. Working days take one row a week and one more for a holiday, or 320 in five years.
+    /// Limits the rows of Done. A row is a series of evenly spaced times: a first time, a step, and how many more
+    /// follow. Monday to Friday is one row and a holiday splits it, so five years of working days take 320 rows.
     /// </summary>
     public const int MaxDone = 512;
 
@@ -140,7 +141,8 @@ internal sealed class SettledTimes(byte[] encoded)
             {
                 foreach (var row in rows.Reverse())
                 {
-                    // The last times of the row are copied, as far as there is room. The rest is forgotten.
+                    // The last times of the row are copied, as far as there is room, and the times before them are
+                    // forgotten. Without room, firstMs is after the row, so the whole row is forgotten.
                     var count = Math.Min(room, row.More + 1L);
                     var firstMs = count == 0 ? row.LastMs() + 1 : row.LastMs() - ((count - 1) * row.StepMs);
                     room -= count;

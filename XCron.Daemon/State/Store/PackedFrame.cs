@@ -70,6 +70,7 @@ internal readonly ref struct PackedFrame
 
     public int FrameBytes => WithLength(MessageBytes);
 
+    /// <summary>The encoded number 0. A frame leaves out a field with this value, but a packed frame has it.</summary>
     private static ReadOnlySpan<byte> Zero => [0];
 
     private int PackedMessageBytes =>

@@ -72,6 +72,7 @@ internal sealed class QueueTable
     /// <summary>Adds a queue with the lowest number that is free.</summary>
     public TaskQueue Add(string name, QueueLimits limits)
     {
+        // A null in the array is a free number. If no number is free, the array gets one more.
         TaskQueue?[] numbered = _numbered.Length == Count ? [.. _numbered, null] : [.. _numbered];
         var queue = new TaskQueue(name, Array.IndexOf(numbered, null)) { Limits = limits };
         numbered[queue.Number] = queue;

@@ -243,6 +243,8 @@ internal static class RecordCodec
             FailingSinceMs = fields.Number(OpenRunMessage.FailingSinceMsFieldNumber),
             RetrySinceMs = fields.Number(OpenRunMessage.RetrySinceMsFieldNumber),
             Unreported = (int)fields.Number(OpenRunMessage.UnreportedFieldNumber),
+            // A reopened run keeps its former count of attempts, so that count does not show whether it has begun
+            // again. A claim or a failure since the reopening does.
             State = StoredRunState.StateOf(session, isReopened ? claimedMs != 0 || failures != 0 : attempt != 0),
         };
         fields.RequireEnd("an open run");

@@ -35,6 +35,8 @@ internal readonly ref struct TaskFrame
     {
         _message = MessageOf(frames);
         var reader = new WireReader(_message);
+
+        // A new task has only the fields of the first seven cases. Any other field shows that the task is not new.
         while (!reader.AtEnd)
         {
             switch (reader.ReadTag())

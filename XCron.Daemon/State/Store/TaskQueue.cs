@@ -100,6 +100,7 @@ internal sealed class TaskQueue(string name, int number)
             Interlocked.Add(ref sum, (after is null ? 0 : count(after)) - (before is null ? 0 : count(before)));
     }
 
+    /// <summary>Whether the task has retry.for, and its run has failed before and holds a slot now.</summary>
     private static bool HasSlotForRetry(TaskRecord task) =>
         task is { Run: { RetrySinceMs: not 0 } run, RetriesForTime: true, Queue: { } queue }
         && run.HoldsSlot(queue.Name);

@@ -195,11 +195,12 @@ internal sealed record TaskRecord
     public bool IsUnrepairedOneTime => IsFinished && HasFailed && Definition.Type == TaskType.OneShot;
 
     /// <summary>
-    /// Whether the task is a kept failure that is removed as soon as something needs its name, its queue or its memory.
+    /// Whether it is a failed one-time task that is only kept until <see cref="KeptUntilMs"/>. It is removed earlier if
+    /// something needs its name, its queue or its memory.
     /// </summary>
     public bool GivesWay => KeptUntilMs != 0 && !IsNeverSwept;
 
-    /// <summary>Whether a due time gets no run, because it was dismissed while the task was in order.</summary>
+    /// <summary>Whether a due time gets no run, because it was dismissed while the task had in_order.</summary>
     public bool Skips(long timeMs)
     {
         if (timeMs == 0 || Ledger is null || !Ledger.Dismisses(timeMs))
@@ -219,7 +220,7 @@ internal sealed record TaskRecord
 
     public ImmutableArray<TaskId> Followers => Links?.Followers ?? [];
 
-    /// <summary>The last claimed open run, which is usually the only one.</summary>
+    /// <summary>The last claimed open run, which is usually the only one. Setting it replaces all open runs.</summary>
     public OpenRun? Run
     {
         get => Runs.First;
@@ -301,6 +302,7 @@ internal sealed record TaskRecord
     /// <summary>Returns the record with one more entry in its history. A full history drops its oldest.</summary>
     public TaskRecord WithEnded(FinishedRun run)
     {
+        // The first entry fits into any history, so keep_runs need not be read from the definition.
         var keptRuns = LastRun is null ? EncodedDefinition.DefaultKeptRuns : Definition.KeptRuns;
         return this with
         {
@@ -331,7 +333,9 @@ internal sealed record TaskRecord
     /// </summary>
     public bool IsPausedByPerson => IsPausedOnPurpose && Pause?.By != TaskWords.PausedBy410;
 
-    /// <summary>Whether it stays paused until a person resumes it, so that another pause changes nothing.</summary>
+    /// <summary>
+    /// Whether it is paused on purpose and the pause has no end time, so that another pause changes nothing.
+    /// </summary>
     public bool IsPausedWithoutEnd => IsPausedOnPurpose && Pause is not { UntilMs: not 0 };
 
     /// <summary>Whether a pause would hold back a run.</summary>
@@ -394,14 +398,18 @@ internal sealed record TaskRecord
 
     public bool HasFailed => OpenFailure is not null;
 
-    /// <summary>A run that keeps the task from being deleted, because a worker has it or may have it.</summary>
+    /// <summary>
+    /// A run that keeps the task from being deleted, because a worker has it or may have it. Before
+    /// <see cref="Rule.JobsInDoubt"/>, only a run that a worker has counts.
+    /// </summary>
     public OpenRun? FindJobAtWork(ClusterVersion version) =>
         version.Has(Rule.JobsInDoubt) ? Runs.FindAtWork() : Runs.FindFirstToExpire(outageEndMs: 0);
 
     /// <summary>The answer to a change, with the state of the task before the change.</summary>
     public ChangeResult ToChangeResult()
     {
-        // The last run does not have the highest sequence if it makes up for a past time, or follows a repetition.
+        // The answer names the open run, or else the last run. RunSequence is only the fallback, because the last run
+        // does not have the highest sequence if it makes up for a past time, or follows a repetition.
         var openRun = Runs.Find(RunSequence) ?? Run;
         var lastSequence = openRun?.Sequence ?? LastRun?.Sequence ?? 0;
         return new(Id, lastSequence != 0 ? lastSequence : RunSequence) { Running = !Runs.IsEmpty };

@@ -24,7 +24,8 @@ namespace XCron.Daemon.State.Tables;
 /// </remarks>
 internal sealed class Backfills(StateTables tables)
 {
-    // Handlers hold records while they work, so other records change only after the command.
+    // What has happened to steps during the current command. The backfill reacts only after the command, because a
+    // handler still holds records that it has read, and would overwrite a change of them.
     private readonly LinkedList<StepEvent> _events = new();
 
     /// <summary>
@@ -101,7 +102,8 @@ internal sealed class Backfills(StateTables tables)
         var backfill = first.Backfill!.Active!;
         foreach (var step in StepsOf(backfill).Where(static step => step.Runs.OfBackfill is not null))
         {
-            // A step from before this rule can have several runs of the backfill.
+            // Before StepsDoneByHand, a step that was done by hand kept its waiting run. So a step can still have
+            // several runs of the backfill, and this rule ends them all.
             var runs = tables.Version.Has(Rule.StepsDoneByHand) ? step.Runs.Count(static run => run.IsOfBackfill) : 1;
             for (; runs > 0; runs--)
                 Change(BackfillRules.EndWaiting(BackfillRules.Withdraw(tables.Find(step.Id)!), nowMs));
@@ -123,7 +125,9 @@ internal sealed class Backfills(StateTables tables)
     /// <param name="nowMs">The time of the dismissal.</param>
     public void Dismissed(TaskId task, long timeDoneMs, long nowMs)
     {
-        // The dismissal may have ended a run. If that were handled first, it would leave out the later steps.
+        // The dismissal may have ended the step's run, and that end is already in the list. A run that ends as
+        // dismissed makes the backfill leave out the later steps. They must run after work by hand, so this event goes
+        // first.
         var dismissed = new TimeDismissed(task, timeDoneMs, nowMs);
         if (timeDoneMs != 0 && tables.Version.Has(Rule.StepsDoneByHand))
             _events.AddFirst(dismissed);
@@ -150,9 +154,12 @@ internal sealed class Backfills(StateTables tables)
     /// </summary>
     private static bool RepeatsRuns(Backfill backfill) => backfill.FirstSequence != 0;
 
+    /// <summary>Times has only the times that are left, oldest first. So the steps are working on the first.</summary>
+    private static long CurrentTimeOf(Backfill backfill) => backfill.Times[0];
+
     private static bool IsForCurrentTime(FinishedRun run, Backfill backfill) => RepeatsRuns(backfill)
         ? run.Sequence == BackfillRules.SequenceOf(backfill)
-        : run.ScheduledMs == backfill.Times[0];
+        : run.ScheduledMs == CurrentTimeOf(backfill);
 
     /// <summary>Whether this run has succeeded, or has ended and its time has succeeded in another way.</summary>
     private static bool HasSucceeded(TaskAccount step, RunAccount? run)
@@ -174,6 +181,7 @@ internal sealed class Backfills(StateTables tables)
         var depth = int.MaxValue;
         foreach (var step in backfill.Steps.Skip(backfill.Step))
         {
+            // A deeper step follows the step that was just found, and so has not been given the time yet.
             if (step.Depth > depth)
                 continue;
             depth = step.Depth;
@@ -189,7 +197,7 @@ internal sealed class Backfills(StateTables tables)
     private void OweUnfinishedRepetition(Backfill backfill, long nowMs)
     {
         var sequence = BackfillRules.SequenceOf(backfill);
-        var timeMs = backfill.Times[0];
+        var timeMs = CurrentTimeOf(backfill);
         foreach (var next in NextSteps(backfill).Where(next => !next.LeftOut.Contains(timeMs)))
         {
             if (tables.Find(new TaskId(next.TaskId)) is not { } step)
@@ -210,7 +218,7 @@ internal sealed class Backfills(StateTables tables)
     private void GoOnAfter(TaskRecord first, TimeDismissed dismissed)
     {
         var backfill = first.Backfill!.Active!;
-        if (TurnOf(backfill) == dismissed.Step && backfill.Times[0] == dismissed.TimeDoneMs)
+        if (TurnOf(backfill) == dismissed.Step && CurrentTimeOf(backfill) == dismissed.TimeDoneMs)
         {
             if (tables.Version.Has(Rule.StepsDoneByHand))
                 Change(BackfillRules.EndWaiting(tables.Find(dismissed.Step)!, dismissed.NowMs));
@@ -241,6 +249,7 @@ internal sealed class Backfills(StateTables tables)
     {
         while (tables.Find(id) is { Backfill.Active: { } backfill } first)
         {
+            // The step is missing, as after a restore that has left it out.
             if (tables.Find(TurnOf(backfill)) is not { } step)
             {
                 Change(BackfillRules.Stop(first, TaskWords.PausedByRestore));
@@ -248,7 +257,7 @@ internal sealed class Backfills(StateTables tables)
             }
 
             var account = new TaskAccount(step, tables.Failures);
-            var isLeftOut = backfill.Steps[backfill.Step].LeftOut.Contains(backfill.Times[0]);
+            var isLeftOut = backfill.Steps[backfill.Step].LeftOut.Contains(CurrentTimeOf(backfill));
             var run = isLeftOut ? null : BackfillRules.FindRun(account, backfill);
             var isDone = isLeftOut || HasSucceeded(account, run);
 
@@ -278,11 +287,13 @@ internal sealed class Backfills(StateTables tables)
         if (failed is null)
         {
             var sequence = BackfillRules.SequenceOf(backfill);
-            tables.Change(task, BackfillRules.Open(step, sequence, backfill.Times[0], nowMs, tables.Version));
+            tables.Change(task, BackfillRules.Open(step, sequence, CurrentTimeOf(backfill), nowMs, tables.Version));
             return;
         }
 
         tables.WithdrawEndedRun(task.Id, failed.Sequence);
+
+        // A reopened run belongs to the backfill only if it is the step's stopped run. So it is made that first.
         var awaited = task with { Backfill = (task.Backfill ?? BackfillState.None) with { StoppedRun = failed } };
         tables.Change(task, ReopenRules.Reopen(awaited, failed, nowMs, tables.Version));
     }
@@ -296,6 +307,7 @@ internal sealed class Backfills(StateTables tables)
         var backfill = tables.Find(id)!.Backfill!.Active!;
         var steps = backfill.Steps;
         var next = backfill.Step + 1;
+        // The followers of a step come right after it in the list, and have a greater depth.
         while (leavesOutLaterSteps && next < steps.Count && steps[next].Depth > steps[backfill.Step].Depth)
             next++;
         if (next < steps.Count)

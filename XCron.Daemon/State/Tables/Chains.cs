@@ -58,7 +58,8 @@ internal sealed class Chains(StateTables tables)
     }
 
     /// <summary>
-    /// Runs the changes of a batch. A chain that is unwatched only between two of them keeps its debts.
+    /// Runs the changes of a batch. If one change removes done_within from a chain and a later one brings it back, the
+    /// followers keep their debts. So their watches end only after the last change.
     /// </summary>
     public T AsOneChange<T>(Func<T> steps)
     {
@@ -140,7 +141,8 @@ internal sealed class Chains(StateTables tables)
             EndMs = nowMs,
         };
 
-        // Followers of every end have had their run, as after the late success of a failed run.
+        // This is passed on like the late success of a failed run. With HadFailed, the followers of every end get no
+        // second run.
         var repeatsSuccess = time.Latest?.Marks.HasFlag(RunMarks.RepeatsSuccess) == true;
         RunEnded(new(task.Id, done, HadFailed: true, repeatsSuccess, DeadlineMs: task.IsWatched ? nowMs : 0));
         PassOn();
@@ -161,7 +163,11 @@ internal sealed class Chains(StateTables tables)
         }
     }
 
-    /// <summary>After in_order is switched off, a dismissed time that waited can be missed along with others.</summary>
+    /// <summary>
+    /// Notes the dismissed times within a row of missed times, for <see cref="PassOn"/>. For example, Tuesday is
+    /// dismissed while it waits for Monday. Then in_order is switched off, and Tuesday and Wednesday are missed
+    /// together. The followers must still hear that Tuesday was dismissed.
+    /// </summary>
     public void TimesMissed(TaskRecord before, FinishedRun skip) =>
         NotePassed(before, ListedTimes(before).Where(timeMs => skip.Touches(timeMs, timeMs)), skip.EndMs);
 
@@ -195,6 +201,7 @@ internal sealed class Chains(StateTables tables)
         }
     }
 
+    /// <summary>The times in the ledger. They include dismissed times that are still to come.</summary>
     private static IEnumerable<long> ListedTimes(TaskRecord task) =>
         new RecordAccount(task).Debts.Select(static debt => debt.ScheduledMs);
 
@@ -259,11 +266,17 @@ internal sealed class Chains(StateTables tables)
             NoteDismissed(follower.Id, run.ScheduledMs, run.EndMs);
     }
 
-    /// <summary>Older versions count only the first run of a time, whose number is the time itself.</summary>
+    /// <summary>
+    /// Whether the time had not succeeded before. Older versions assume this only for the first run of a time, whose
+    /// number is the time itself.
+    /// </summary>
     private bool IsFirstSuccess(EndedRun ended) => tables.Version.Has(Rule.OwedFirstSuccesses)
         ? !ended.RepeatsSuccess
         : ended.Run.Sequence == ended.Run.ScheduledMs;
 
+    /// <summary>
+    /// Notes those of the times that were still to come, and that get no run because they are dismissed.
+    /// </summary>
     private void NotePassed(TaskRecord before, IEnumerable<long> times, long nowMs)
     {
         foreach (var timeMs in times.Where(timeMs => before.IsStillDue(timeMs) && before.Skips(timeMs)))
@@ -392,6 +405,9 @@ internal sealed class Chains(StateTables tables)
         var predecessor = tables.Tasks.Find(after.Predecessor);
         if (predecessor is not null && predecessor.HasFollower(task))
             return;
+
+        // The predecessor is missing, or does not list this task. If the id of the predecessor is unchanged, the task
+        // was already unlinked. It stays so, because that id may belong to another task by now.
         if (predecessor is null || !hasOtherPredecessor)
         {
             tables.Unlinked.Add(after);

@@ -16,7 +16,8 @@ namespace XCron.Daemon.State.Tables;
 /// <remarks>
 /// A call of the API can have many commands. If it changes many tasks, it gets one summary in place of its entries. For
 /// example, its first command pauses 15 tasks, and writes 15 entries. Its second command pauses 10 more, and replaces
-/// those entries by one summary of 25 tasks.
+/// those entries by one summary of 25 tasks. A call can also have both entries and a summary. A bulk call that pauses 3
+/// periodic and 5 one-time tasks gets 3 entries, and a summary for the one-time tasks.
 /// What the earlier commands have done is read from the journal. So nothing is kept here between two commands, and a
 /// node that starts from a snapshot writes the same entries.
 /// </remarks>
@@ -56,12 +57,14 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         observers.CommandBegins(entry, author);
     }
 
-    /// <summary>Notes debts that have ended. They are counted in the next change of a task that is noted.</summary>
+    /// <summary>
+    /// Notes debts that have ended before their change is noted. The next change of a task that is noted counts them.
+    /// </summary>
     public void NoteEndedDebts(long count) => _endedDebts += count;
 
     /// <summary>
-    /// Counts the debts that have ended since the last note. They go to the last change of this task, or else to the
-    /// last change of any task.
+    /// Counts the debts that have ended after their change was noted, as at the end of a batch. They go to the last
+    /// change of this task, or else to the last change of any task.
     /// </summary>
     public void ChargeEndedDebts(TaskId task)
     {
@@ -158,6 +161,8 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         {
             _summary.Add(action, name, debts, task.Id.Value, isOneTime: false);
             _summary.AddName(name);
+
+            // A search must find a renamed task by its former name too. Without a former definition, this adds nothing.
             _summary.AddName(new EncodedDefinition(formerDefinition).Name);
             return;
         }
@@ -186,7 +191,8 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
         if (tasksInSummaries + tasksWithEntries > MaxTasks || all.Length > MaxEntries)
             return true;
 
-        // A restore is always a summary. A call whose periodic tasks are already in a summary keeps that form.
+        // A restore is always a summary. And if an earlier command has put periodic tasks into a summary, which then
+        // lists them in Tasks, the rest of the call goes there too.
         return Array.Exists(all, static entry => entry.Action == ChangeAction.Restore || entry.Tasks.Count > 0);
     }
 
@@ -198,6 +204,8 @@ internal sealed class ChangeRecorder(Journal journal, StateObservers observers)
             if (needsSummary && CanBeSummarized(entry))
             {
                 _summary.Add(entry);
+
+                // This is the former name, if the task was renamed.
                 _summary.AddName(new EncodedDefinition(before).Name);
                 continue;
             }

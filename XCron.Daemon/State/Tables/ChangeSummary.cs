@@ -45,6 +45,8 @@ internal sealed class ChangeSummary
         AddName(other.FormerName);
         foreach (var name in other.Names)
             AddName(name);
+
+        // A summary has its tasks in Tasks, and the TaskId 0. The entry of a single task has only its TaskId.
         foreach (var task in other.Tasks.Append(other.TaskId).Where(static task => task != 0))
             AddTask(entry, task, isOneTime: false);
     }

@@ -16,7 +16,7 @@ internal sealed class DebtTable
     private readonly Dictionary<TaskId, Entry> _tasks = [];
     private (long Runs, int Tasks) _outstanding;
 
-    // No task has an earlier deadline than this. So most calls of FindOver need not read all tasks.
+    // No task has an earlier deadline than this. So most calls of FindPastDeadline read no task.
     private long _earliestMs = long.MaxValue;
 
     /// <summary>How many times are outstanding, and of how many tasks.</summary>
@@ -69,7 +69,7 @@ internal sealed class DebtTable
         FindSorted(static entry => entry.Outstanding > 0, static entry => entry.OldestMs);
 
     /// <summary>
-    /// The tasks in order with a past time that is not settled, each with its oldest such time, oldest first.
+    /// The tasks with in_order that have an unsettled past time, each with its oldest such time, oldest first.
     /// </summary>
     public List<(long OldestMs, TaskId Task)> FindBehind(long nowMs) =>
         FindSorted(entry => entry.UnsettledMs <= nowMs, static entry => entry.UnsettledMs);
@@ -123,7 +123,7 @@ internal sealed class DebtTable
     /// <param name="DeadlineMs">The next deadline that is not handled yet.</param>
     /// <param name="Outstanding">The number of outstanding times.</param>
     /// <param name="OldestMs">The oldest outstanding time.</param>
-    /// <param name="UnsettledMs">For a task in order, its oldest unsettled time. Otherwise long.MaxValue.</param>
+    /// <param name="UnsettledMs">With in_order, the oldest unsettled time. Otherwise long.MaxValue.</param>
     /// <param name="HasDebts">Whether the task owes any time, also before the deadline.</param>
     private readonly record struct Entry(
         long DeadlineMs, long Outstanding, long OldestMs, long UnsettledMs, bool HasDebts)

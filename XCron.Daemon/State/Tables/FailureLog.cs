@@ -92,6 +92,7 @@ internal sealed class FailureLog : IFailedRuns
     /// success, if somebody has asked for the work again.
     /// </summary>
     public bool IsRepaired(TaskId task, long scheduledMs, long failedMs) =>
+        // RepairedMs is 0 without a repair. That must not count, even if failedMs is 0 too.
         RepairedMs(task, scheduledMs) >= Math.Max(1, failedMs);
 
     public void WriteTo(SnapshotHeader header)
@@ -123,7 +124,10 @@ internal sealed class FailureLog : IFailedRuns
         _repaired.Load(header.RepairedTimes);
     }
 
-    /// <summary>For the switch from 0.3, which did not store what it forgot.</summary>
+    /// <summary>
+    /// For the upgrade from 0.3, which did not store what it forgot. If more runs have failed than the log holds, it
+    /// has dropped some, and they ended before its oldest run.
+    /// </summary>
     /// <param name="failedRuns">How many runs have failed since the cluster was formed.</param>
     public void AssumeForgotten(long failedRuns)
     {
@@ -133,7 +137,8 @@ internal sealed class FailureLog : IFailedRuns
 
     /// <summary>
     /// Adds a run of a backup, and returns a <see cref="ResultCode"/>. The log refuses a run that it may have had and
-    /// forgotten. It may have forgotten the repetition too, and runFailed would then repeat the run again.
+    /// forgotten. For example, Monday fails, a backup is made, Monday is repeated with success, and later the log drops
+    /// all this. If the backup brought the failure back as unrepeated, runFailed would send Monday again.
     /// </summary>
     public int Restore(RestoreFailure restored, ClusterVersion version)
     {
@@ -190,7 +195,7 @@ internal sealed class FailureLog : IFailedRuns
     {
         lock (_lock)
         {
-            // The highest number of each time comes last.
+            // The runs of a time are sorted by number, so the highest is written last, and stands for the time.
             foreach (var (task, timeMs, sequence) in _byTime.Where(run => isOwed(new(run.Task), run.ScheduledMs)))
                 _unrepeated[(task, timeMs)] = sequence;
         }
@@ -288,8 +293,9 @@ internal sealed class FailureLog : IFailedRuns
                 DropOldest(version);
             Append(failed);
 
-            // The run with the highest number keeps standing for its time. An account asks about that run, and would
-            // take the time for repaired if a run with a lower number had replaced it.
+            // Of the failed runs of a time, the one with the highest number stands for it. An account asks whether that
+            // run is unrepeated. If a later failure with a lower number took its place, the answer would be no, and the
+            // time would look repaired.
             var earlier = version.Has(Rule.FailuresRepairNothing) ? _unrepeated.GetValueOrDefault(KeyOf(failed)) : 0;
             _unrepeated[KeyOf(failed)] = Math.Max(earlier, run.Sequence);
         }

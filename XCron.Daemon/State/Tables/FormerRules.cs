@@ -36,6 +36,7 @@ internal static class FormerRules
 
     private static TaskRecord MarkSettled(TaskRecord before, TaskRecord after, FailureLog failures)
     {
+        // Every time was owed. So a time that has had a run, and is neither owed nor a success, was dismissed.
         var account = new TaskAccount(before, failures, ClusterVersion.V07);
         var settled =
             account.Times.Where(timeMs => account.At(timeMs) is { Standing: Standing.NotOwed, Latest: not null });

@@ -33,7 +33,11 @@ internal readonly struct HoldWatch(TaskIndex needs, StateObservers observers)
             var hasOnlyGainedFollowers = !isRenamed && HasOnlyMoreFollowers(formerRole, role);
             var mayHaveCutChain = wasInChain && !hasOnlyGainedFollowers;
 
-            // A cut chain can free any task. Otherwise, the change may have supplied a task that others are missing.
+            // A cut chain can end a wait between two other tasks. For example, in the chain import, clean, report, the
+            // Tuesday of "import" waits for the Monday of "report". If "clean" leaves the chain, that wait ends,
+            // although its holder has not changed. So all waiting tasks are checked.
+            // If no chain is cut, this task may be one that others need and have not found so far. Such waits have the
+            // holder Hold.Missing.
             if (mayHaveCutChain)
                 observers.HoldChanged(AnyHolder);
             else
@@ -58,7 +62,10 @@ internal readonly struct HoldWatch(TaskIndex needs, StateObservers observers)
     private static bool HaveTimesChanged(TaskRecord before, TaskRecord after) =>
         Order.FirstOpenMs(before) != Order.FirstOpenMs(after) || before.Plan?.CalendarHash != after.Plan?.CalendarHash;
 
-    /// <summary>Whether other tasks can wait for this task, through needs or through in_order.</summary>
+    /// <summary>
+    /// Whether other tasks can wait for this task, through needs or through in_order. A need also waits for the steps
+    /// before the needed task. To save a walk along the chain, this asks only whether any task has needs.
+    /// </summary>
     private bool MayHold(TaskRecord? task)
     {
         if (task is null)

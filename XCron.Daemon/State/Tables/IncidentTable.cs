@@ -133,6 +133,8 @@ internal sealed class IncidentTable
             return;
         }
 
+        // With only_latest, only the failure of a run with its own body sends an alert. If the task has such a failure,
+        // it does not fail quietly, but the failures of its other runs still stay out of the incident.
         var laterRunCanMakeUp = !run.HasOwnBody && task.Ledger is { Terms.OnlyLatest: true };
         lock (_lock)
         {
@@ -143,7 +145,10 @@ internal sealed class IncidentTable
         }
     }
 
-    /// <summary>A run in order has failed again after its max_attempts, and stays open. It counts once.</summary>
+    /// <summary>
+    /// With in_order, a run stays open after its max_attempts, and an attempt of it has failed. The incident counts
+    /// that run once, and only describes its further failures.
+    /// </summary>
     public void KeepsFailing(TaskRecord task, FinishedRun attempt, bool wasFailing, ClusterVersion version)
     {
         lock (_lock)
@@ -199,6 +204,7 @@ internal sealed class IncidentTable
         {
             if (has.Count == 0)
             {
+                // The end is no news if the task has only lost its watch, or has switched its alerts off.
                 var isSettled = after.Ledger is not null && !after.Definition.IsWithoutAlert;
                 End(key, nowMs, isNews: isSettled);
                 return;
@@ -390,7 +396,8 @@ internal sealed class IncidentTable
         if (hasRoom || TryMakeRoom(wasFailing))
             return Begin(key, task.Definition.Name, nowMs, detail: "");
 
-        // A new failure must be reported, even if the message about an earlier overflow has been sent.
+        // The task can only be counted in the overflow incident. If an address has already received that incident, a
+        // higher count would send no alert. So a task that begins to fail starts a new overflow incident.
         if (!wasFailing && _open.TryGetValue(OverflowKey, out var earlier) && earlier <= DeliveredToAny())
             Remove(_incidents[earlier]);
         return _open.TryGetValue(OverflowKey, out var overflow)
@@ -471,6 +478,7 @@ internal sealed class IncidentTable
         if (!_open.TryGetValue(key, out var opened))
             return;
         var incident = _incidents[opened].Clone();
+        // An end that is no news reuses the number of the beginning, so there is nothing more to send.
         incident.Closed = isNews ? NextNews() : opened;
         incident.EndedMs = nowMs;
         incident.Renewed = 0;
@@ -520,6 +528,8 @@ internal sealed class IncidentTable
         // reported. But while half of the table is not reported yet, this is a flood, and failing tasks stay.
         return finished.FirstOrDefault() ?? OldestIfOverHalf(reported, _taskIncidents);
 
+        // Returns the oldest candidate if the candidates fill more than half of the table. Only reported incidents are
+        // candidates, so countWithUnreported is an upper bound of their number.
         Incident? OldestIfOverHalf(IEnumerable<Incident> candidates, int countWithUnreported)
         {
             if (countWithUnreported <= Half)

@@ -30,6 +30,9 @@ internal sealed class Journal(Func<ClusterVersion> version)
     /// </summary>
     private const int SpareBytes = 16 * 1024;
 
+    /// <summary>The prefix of a gap that concerns every name.</summary>
+    private const string AllNames = "";
+
     private static readonly StrictParser<ChangeEntry> Parser = new(ChangeEntry.Parser);
 
     // Volatile: readers on other threads get the list as it is after some change. They read the rest afterwards.
@@ -91,13 +94,14 @@ internal sealed class Journal(Func<ClusterVersion> version)
             return ResultCode.Invalid;
         var entry = restored.Entry.Clone();
 
-        // In a merge, the backup's entries join entries that the journal already has. "Before the oldest entry" would
-        // then point at the wrong entry, so it becomes a gap for all names.
+        // Both the journal and the backup can say "changes before my oldest entry are missing". In a merge, only one of
+        // the two oldest entries stays the oldest. So the note of the other side becomes a gap for all names, up to the
+        // time of its oldest entry. A backup sends its note with its oldest entry.
         var isMerge = IsShared && !_entries.IsEmpty;
         if (isMerge && entry.Order < _entries[0].Order)
             TurnForgottenIntoGap();
         if (restored.HasForgotten && isMerge && entry.Order > _entries[0].Order)
-            NoteGap("", entry.TimeMs);
+            NoteGap(AllNames, entry.TimeMs);
         else if (restored.HasForgotten)
             NoteForgotten();
         foreach (var gap in restored.Gaps)
@@ -177,7 +181,7 @@ internal sealed class Journal(Func<ClusterVersion> version)
     private void NoteGapsOf(ChangeEntry dropped)
     {
         // Every team sees the calendars, so their gap is for all names.
-        var prefix = dropped.Kind == ChangeKind.Calendar ? "" : dropped.Name;
+        var prefix = dropped.Kind == ChangeKind.Calendar ? AllNames : dropped.Name;
 
         // Former names can begin in another way.
         var otherNames = dropped.Names.Append(dropped.FormerName)
@@ -193,7 +197,7 @@ internal sealed class Journal(Func<ClusterVersion> version)
     private void TurnForgottenIntoGap()
     {
         if (_hasForgotten)
-            NoteGap("", _entries[0].Decode().TimeMs);
+            NoteGap(AllNames, _entries[0].Decode().TimeMs);
         _hasForgotten = false;
     }
 
@@ -249,6 +253,8 @@ internal sealed record JournalEntry(long Order, long Call, long TaskId, ByteStri
     {
         var encoded = change.ToByteString();
         var name = Encoding.UTF8.GetBytes(change.Name);
+
+        // The name is not stored a second time. Any place where the encoding has these bytes will do.
         var start = encoded.Span.IndexOf(name);
         return new JournalEntry(change.Order, change.Call, change.TaskId, encoded)
         {

@@ -37,6 +37,8 @@ internal sealed class ManualRunCheck(StateTables tables)
         if (command.UnlessSettled && time.IsSettled)
             return new Refused(ResultCode.Settled);
 
+        // The runs of a time come latest first. The command is outdated if it names an earlier run, or if the run has
+        // had a further attempt since. Attempt 0 in the command accepts any attempt.
         var latest = account.RunsAt(named.ScheduledMs)[0];
         var isOutdated = latest.Sequence != named.Sequence
             || (command.Attempt != 0 && command.Attempt != latest.Attempt);
@@ -107,11 +109,12 @@ internal sealed class ManualRunCheck(StateTables tables)
         if (RunId.Parse(command.Again) is { } id && id.Task == task.Id
             && account.OfRun(id.Sequence) is { IsBodyForgotten: true })
             return new(ResultCode.BodyForgotten);
+
+        // UnrepeatedAt is a count: the proposer saw that the run was not repeated when this many runs had ended or were
+        // skipped. It is 0 if the proposer does not know. Another call may have repeated the run since then. The
+        // history shows that only if few runs have ended since, so otherwise the command is refused.
         if (command.UnrepeatedAt == 0)
             return new(ResultCode.UnknownRun);
-
-        // UnrepeatedAt is the number of ended and skipped runs at which the proposer saw no repetition. If another call
-        // has repeated the run since then, the history must still show that. So only a few runs may have ended.
         var endedSince = task.RunCount + task.MissedCount - command.UnrepeatedAt;
         var historyShowsAllSince = endedSince >= 0 && endedSince <= task.Definition.KeptRuns / 2;
         return historyShowsAllSince ? null : new(ResultCode.Changed);
@@ -168,7 +171,9 @@ internal sealed class ManualRunCheck(StateTables tables)
         if (!isRepetition && time is { Latest: null, Standing: Standing.Succeeded })
             return new Known(ForgottenSuccessAt(timeMs));
 
-        // The id of a run with its own body does not follow from its time, so a receiver would take this for new work.
+        // The time has its own body and was not skipped, so it has had a run, which is forgotten. The id of such a run
+        // does not follow from its time. So a new run would get another id, and the receiver would take it for new
+        // work.
         if (hasOwnBody && !isRepetition && time.Skip is null)
             return new Refused(ResultCode.BodyForgotten);
 
@@ -217,7 +222,8 @@ internal sealed class ManualRunCheck(StateTables tables)
                 return new Refused(ResultCode.WaitsForService);
         }
 
-        // Such a run waits for a claim by the owner. A long job must, because it gets its token from the claim.
+        // Normally the owner may send the run at once. In these cases the run only opens, and the owner claims it
+        // later. A long job needs that, because it gets its token from the claim.
         var waitsForClaim = mayWait || task.Queue is not null || task.Definition.IsAsync
             || tables.Order.HoldOf(task, timeMs) is not null;
         var owner = waitsForClaim ? OwnerSession.None : tables.Owners.Current.Of(task);

@@ -48,6 +48,8 @@ internal sealed class OpenSteps
             if (before?.Links is null || !before.DefinitionBytes.SequenceEqual(after.DefinitionBytes))
             {
                 var followsSuccesses = after.Definition.After?.When == AfterWhen.Succeeds;
+
+                // A shortcut leads only through followers of successes, so those through this step are now wrong.
                 if (step.FollowsSuccesses && !followsSuccesses)
                     _cuts++;
                 step.FollowsSuccesses = followsSuccesses;
@@ -57,7 +59,7 @@ internal sealed class OpenSteps
             step.Followers = after.Followers;
             step.IsInOrder = after.IsInOrder;
             step.OpenMs = Order.FirstOpenMs(after);
-            if (step.OpenMs != long.MaxValue)
+            if (step.HasOpenTime)
                 step.Group.Open.Add((step.OpenMs, id));
             Link(step);
             LinkChanged(former.AsSpan(), step.Followers.AsSpan());
@@ -65,9 +67,10 @@ internal sealed class OpenSteps
     }
 
     /// <summary>
-    /// Finds the steps in order that can hold a time of this task back: the step with the oldest open time among the
-    /// steps before the task, and the same among the steps after it. An id is 0 if there is no such step. The caller
-    /// must still compare the open time of Before with the given time. Returns null if the task is in no chain.
+    /// Finds the steps with in_order that can hold a time of this task back: the step with the oldest open time among
+    /// the steps before the task, and the same among the steps after it. An id is 0 if there is no such step. The open
+    /// time of Before need not be earlier than the given time, so the caller must compare them. Returns null if the
+    /// task is in no chain.
     /// </summary>
     public (TaskId Before, TaskId After)? OldestAround(TaskId task, long timeMs)
     {
@@ -76,6 +79,7 @@ internal sealed class OpenSteps
             if (!_steps.TryGetValue(task, out var step))
                 return null;
 
+            // The group has the open times of the whole chain, oldest first. Often no other step has an earlier one.
             var earlier = step.Group.Open.TakeWhile(open => open.OpenMs < timeMs).Where(open => open.Step != task);
             if (!earlier.Any())
                 return (default, default);
@@ -94,7 +98,7 @@ internal sealed class OpenSteps
         {
             for (var step = _steps.GetValueOrDefault(task)?.Earlier; step is not null; step = step.Earlier)
             {
-                if (step.OpenMs != long.MaxValue || step.Earlier is null)
+                if (step.HasOpenTime || step.Earlier is null)
                     found.Add(step.Id);
             }
         }
@@ -123,7 +127,8 @@ internal sealed class OpenSteps
     }
 
     /// <summary>
-    /// The earlier step in order with the oldest open time. If two steps have that time, the earlier step wins.
+    /// Of the earlier steps with in_order, the one with the oldest open time. If two steps have that time, the earlier
+    /// step wins.
     /// </summary>
     private static TaskId OldestBefore(Step task)
     {
@@ -142,7 +147,7 @@ internal sealed class OpenSteps
     }
 
     /// <summary>
-    /// Whether the later step comes after the earlier step, and all steps on the way to it are in order.
+    /// Whether the later step comes after the earlier step, and all steps on the way to it have in_order.
     /// </summary>
     private bool Follows(TaskId later, Step earlier)
     {
@@ -208,6 +213,8 @@ internal sealed class OpenSteps
 
         /// <summary>The oldest open time, or long.MaxValue if there is none.</summary>
         public long OpenMs { get; set; } = long.MaxValue;
+
+        public bool HasOpenTime => OpenMs != long.MaxValue;
 
         public Group Group
         {

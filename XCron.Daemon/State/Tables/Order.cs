@@ -12,7 +12,7 @@ namespace XCron.Daemon.State.Tables;
 /// </summary>
 /// <remarks>
 /// With in_order, a task's Tuesday waits until its Monday is settled, which means that Monday has succeeded or was
-/// dismissed. It also waits for Monday in the steps of its chain (the tasks linked by @after) that are in order. With
+/// dismissed. It also waits for Monday in the steps of its chain (the tasks linked by @after) that have in_order. With
 /// needs, Tuesday waits until the needed tasks have settled all times up to and including Tuesday.
 /// Nothing about a wait is stored: the next due time just stays where it is. The owner asks before it arms a task, and
 /// the log asks again before it grants the claim. So a stale answer starts nothing, and a crash loses nothing. An owner
@@ -42,7 +42,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     }
 
     /// <summary>
-    /// The oldest unsettled time before this time, of the task or another step in order. Null for none.
+    /// The oldest unsettled time before this time, of the task or of another step with in_order. Null for none.
     /// </summary>
     public Hold? EarlierThan(TaskRecord task, long timeMs)
     {
@@ -53,10 +53,10 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
     }
 
     /// <summary>
-    /// When a task in order can make its next attempt, and for which open run. The run is null if the attempt is for a
-    /// new due time. The time is 0 if the task must wait.
+    /// When a task with in_order can make its next attempt, and for which open run. The run is null if the attempt is
+    /// for a new due time. The time is 0 if the task must wait.
     /// </summary>
-    /// <param name="task">A task in order.</param>
+    /// <param name="task">A task with in_order.</param>
     /// <param name="held">Is called with each hold on which the answer depends.</param>
     public (long AtMs, OpenRun? Run) NextStart(TaskRecord task, Action<TaskId, Hold>? held = null)
     {
@@ -68,7 +68,8 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         if (freeRuns.MinBy(static run => run.RetryAtMs) is { } next)
             return (next.RetryAtMs, next);
 
-        // All open runs are held back, also extra runs, so a due time that is free goes first.
+        // No open run can start, because a pause or a hold stops each of them. So the next due time may go first, if
+        // nothing holds it back.
         var isQueued = task.QueuedDueMs != 0;
         var dueMs = isQueued ? task.QueuedDueMs : task.NextDueMs;
         if (dueMs == 0 || isPaused || !IsFree(dueMs))
@@ -121,7 +122,10 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         WithFollowers(FirstOf(task)).Find(
             static step => step.Backfill?.Active is not null || step.Runs.OfBackfill is not null);
 
-    /// <summary>The oldest time of a task for which later times wait, or long.MaxValue if there is none.</summary>
+    /// <summary>
+    /// The oldest time of a task for which later times wait, or long.MaxValue if there is none. That is its first
+    /// unsettled time, or the time at which its backfill is working (the first of Times), whichever is earlier.
+    /// </summary>
     public static long FirstOpenMs(TaskRecord task) =>
         Math.Min(new RecordAccount(task).FirstUnsettledMs, task.Backfill?.Active?.Times[0] ?? long.MaxValue);
 
@@ -218,7 +222,7 @@ internal sealed class Order(ITaskLookup state, OpenSteps? openSteps = null)
         return state.Calendars.IsOutdated(first) ? new Hold(NameOf(first), first, timeMs, IsNeed: true) : null;
     }
 
-    /// <summary>The task with the steps in order before and after it, earlier steps first.</summary>
+    /// <summary>The task, and the steps with in_order before and after it, earlier steps first.</summary>
     private IEnumerable<TaskRecord> StepsAround(TaskRecord task) =>
         WithPredecessors(task).Skip(1).TakeWhile(static step => step.IsInOrder).Reverse()
             .Concat(WithFollowers(task, static step => step.IsInOrder));

@@ -19,7 +19,7 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     private readonly Dictionary<string, OrderTerms?> _before = new(StringComparer.Ordinal);
     private readonly Dictionary<string, OrderTerms?> _after = new(StringComparer.Ordinal);
 
-    // Null unless Created was called.
+    // The id that was given to Created, or null. With it, the applier has already accepted the task.
     private TaskId? _createdId;
 
     public IEnumerable<OrderFault> Errors => NewFaults(warns: false);
@@ -71,7 +71,9 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
             var known = before.FaultsOf(_before.GetValueOrDefault(task.Name, task));
             foreach (var fault in after.FaultsOf(task).Where(fault => !known.Any(old => IsSameFault(old, fault))))
             {
-                // A cycle is also found at tasks that are far from the change. A fault without a cause is left out.
+                // Each fault names the changed task that causes it: the task itself, or else the nearest changed step
+                // at or before the other task, or before this one. A new cycle can also show at two tasks that neither
+                // have changed nor follow a changed task. Such a fault has no cause, and is left out.
                 var cause = _after.ContainsKey(task.Name)
                     ? task.Name
                     : causes.GetValueOrDefault(fault.Other) ?? causes.GetValueOrDefault(task.Name);
@@ -93,8 +95,8 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
         task is null ? null : OrderTerms.Of(task.Id, task.Definition);
 
     /// <summary>
-    /// A needed task that is not watched is of no use. So its removal is no new fault, and a watched task can take its
-    /// name.
+    /// Whether the fault existed before. "Missing" also counts as old if the needed task was there but not watched,
+    /// because that task was of no use either. So it may be deleted, and a watched task can take its name.
     /// </summary>
     private static bool IsSameFault(OrderFault old, OrderFault fault)
     {
@@ -126,7 +128,8 @@ internal sealed class OrderCheck(ITaskLookup state, OpenSteps? openSteps = null)
     /// <summary>The stored tasks, with the changed tasks laid over them.</summary>
     private OrderGraph GraphOf(Dictionary<string, OrderTerms?> changed, bool warns)
     {
-        // A task that the applier has accepted, or that nothing waits for, closes no cycle and changes no stored link.
+        // A new task closes no cycle and changes no stored link if the applier has accepted it, or if nothing waits for
+        // it. The graph then skips the search for cycles, and may look up the start of a chain in the stored index.
         var keepsStoredLinks = _createdId is not null || AddsOnlyUnawaitedTask();
         var isAfterChanges = changed == _after;
         return new OrderGraph(Read, warns, mayHaveCycle: !keepsStoredLinks)

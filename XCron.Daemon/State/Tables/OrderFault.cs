@@ -5,7 +5,7 @@ namespace XCron.Daemon.State.Tables;
 /// faults, and the API turns them into refusals and warnings.
 /// </summary>
 /// <param name="Kind">What is wrong with the other task.</param>
-/// <param name="Task">The name of the task in order.</param>
+/// <param name="Task">The name of the task with in_order.</param>
 /// <param name="Other">The name that it needs or follows.</param>
 internal sealed record OrderFault(OrderFaultKind Kind, string Task, string Other)
 {

@@ -55,7 +55,8 @@ internal sealed class OwnerTable(StateObservers observers)
         if (isDrainOrResume && drainedAfter.Count == drainedBefore.Count)
             return new ApplyResult(ResultCode.Ok);
 
-        // A call may repeat its command, and still has only one entry.
+        // A call may repeat its command, and still has only one entry. A node that removes itself writes its entry in
+        // advance. If the removal is refused, it repeats the command with IsWithdrawn, which leaves no entry.
         changes.Withdraw();
         if (!command.IsWithdrawn)
             changes.Note(ChangeKind.Node, command.Host, command.Action, before: null, after: null);

@@ -37,13 +37,17 @@ internal readonly record struct RecordChange(
             after = MarkRules.Carry(before, FormerRules.KeepDismissalsOf04(before, after, failures), version);
         if (MarkRules.BeginsLedger(before, after, version))
         {
+            // The task has just become watched. Its earlier failures have no debts, and a time without a debt looks
+            // settled. So all of them get the mark Extra, which says that the ledger knows nothing about them.
             failures.Mark(after.Id, 0, long.MaxValue, RunMarks.Extra);
             after = MarkRules.MarkExtra(after);
         }
 
-        // 3. With in_order, a run that fails stays open, so pass 1 has missed its failure. This pass also lets a pause
-        // hold such runs, and the runs of tasks with retry.for.
+        // 3. With in_order, a run that fails stays open, so pass 1 has missed its failure. This records that failure,
+        // and lets a pause hold the run.
         after = OrderRules.Carry(before, after);
+
+        // For a one-time task, this notes when its run first failed. With retry.for, it also lets a pause hold the run.
         after = RetryWindow.Carry(before, after, version);
 
         // 4. Whether a due time had to wait for a backfill. This depends on no other pass.

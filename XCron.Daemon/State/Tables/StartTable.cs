@@ -36,7 +36,8 @@ internal sealed class StartTable
         if (IsRestored || HasAccepted(cluster))
             return true;
 
-        // A backup from Tuesday has the tasks of a cluster that lived on Monday, unless they were still lost then.
+        // Example: the cluster wrote a backup on Monday, and a backup from Tuesday was restored here. The later backup
+        // counts as having that cluster's tasks, unless it lists the cluster as still lost.
         return _start?.Restored.Any(backup => livedMs <= backup.TimeMs && !backup.Lost.Contains(cluster)) == true;
     }
 

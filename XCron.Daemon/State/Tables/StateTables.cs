@@ -108,6 +108,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         var version = ClusterVersions.Read(command.Version);
         if (version > former)
             _version = version;
+
+        // A new cluster comes straight from the initial version, and so begins now. An upgraded one began earlier.
         if (Begins(Rule.KnownStart) && former.IsInitial())
             Start.Begin(command.NowMs);
         if (Begins(Rule.NotedForgetting))
@@ -116,6 +118,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
             Failures.MarkOwedAsUnrepeated((task, timeMs) => Tasks.Find(task)?.Ledger?.Owes(timeMs) == true);
         if (Begins(Rule.AdoptedFollowers))
             Chains.AdoptAll();
+
+        // Whatever exists already was made by changes that the journal does not have.
         if (Begins(Rule.Journal) && Tasks.Count + Queues.Count + Calendars.Count > 0)
             Journal.NoteForgotten();
         if (version > former)
@@ -303,7 +307,10 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
         return after;
     }
 
-    /// <summary>A task gets its settled times with its first change, before that change can forget a run.</summary>
+    /// <summary>
+    /// Adds the settled times to a task that must keep them and has none yet. They are computed from the record before
+    /// the change, because the change may push a run out of the history.
+    /// </summary>
     private TaskRecord WithSettled(TaskRecord task, TaskRecord before) =>
         task.Settled is null && SettledRules.AreKeptBy(task) && Version.Has(Rule.SettledTimes)
             ? task with { Settled = SettledRules.Of(before, Order.WithPredecessors(before)) }
@@ -315,6 +322,8 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     private void ReportEndedRuns(TaskRecord before, RecordChange change)
     {
         var (after, ended, owed, corrected) = change;
+
+        // A late report of success can replace the end of a run. The lists of ended runs then drop that former end.
         var hadFailed = corrected is { IsFailure: true };
         if (hadFailed)
             Failures.Forget(after.Id, corrected!.Sequence);
@@ -419,8 +428,9 @@ internal sealed class StateTables(StateObservers observers, TaskIdSequence ids) 
     }
 
     /// <summary>
-    /// A retry has taken its run out of the log of failures, and will never end if the task is deleted. After a
-    /// restore, its time would look repaired.
+    /// Puts the runs that a person is retrying back into the log of failures, because their task is deleted. A retry
+    /// takes its run out of that log until it ends, and now it never will. If the task were restored later, the log
+    /// would have no failure for that time, and the time would look repaired.
     /// </summary>
     private void ListRetriedFailures(TaskRecord deleted)
     {

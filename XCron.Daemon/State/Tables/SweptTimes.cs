@@ -15,12 +15,16 @@ namespace XCron.Daemon.State.Tables;
 /// </remarks>
 internal static class SweptTimes
 {
-    /// <summary>Only a create with if_past is this late.</summary>
+    /// <summary>
+    /// Other creates accept a time at most 5 whole seconds in the past. So only a create with if_past is this late. The
+    /// command itself does not show if_past.
+    /// </summary>
     private const long LateMs = 6000;
 
     /// <summary>The new <see cref="ITaskLookup.SweptDueMs"/>. It is capped at now, in case a clock was ahead.</summary>
     public static long DueMsAfterSweep(ITaskLookup state, TaskRecord swept, long nowMs)
     {
+        // The rule ManualTasks also stands for if_past.
         if (!state.Version.Has(Rule.ManualTasks) || !IsNamedOneShot(swept.Definition) || swept.LastRun is not { } run)
             return state.SweptDueMs;
         return Math.Min(nowMs, Math.Max(state.SweptDueMs, run.ScheduledMs));

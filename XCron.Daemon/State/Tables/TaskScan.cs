@@ -98,6 +98,7 @@ internal sealed class TaskScan(ITaskReader tasks, TaskId after = default) : IDis
 
     private bool FillFromShard()
     {
+        // If a piece of this shard has been read, the next piece begins after its last task.
         if (_end > 0)
             _last = TaskFrame.IdOf(Frame);
         while (_shard < ShardId.Count)

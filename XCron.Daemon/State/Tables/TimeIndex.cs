@@ -51,7 +51,9 @@ internal sealed class TimeIndex(Func<TaskRecord, long> timeOf)
         if (task.Pause is not { } pause)
             return NotIndexed;
 
-        // A pause must release a dismissed run at once. A pause without an end has the time 0, and is not indexed.
+        // A run that was dismissed during an attempt can be left open by the pause. The loop that ends pauses also ends
+        // such runs, so their tasks are due in this index at once. A pause without an end has UntilMs 0, which is
+        // NotIndexed.
         return task.HeldAfterDismissal is null ? pause.UntilMs : EarliestMs;
     }
 }
