@@ -3,6 +3,7 @@ using System.Net;
 using System.Text.Json;
 using XCron.Daemon.Planning.Proposals;
 using XCron.Daemon.State;
+using XCron.Daemon.State.Runs;
 using XCron.Daemon.State.Tables;
 using XCron.Proto.Tasks;
 using static XCron.Daemon.Tests.Jobs.DebtWorld;
@@ -279,6 +280,23 @@ internal sealed class ReplacingRestoreTests : IDisposable
         await _old.PassAsync(1);
 
         Assert.That(await _old.OutstandingAsync("&name=check"), Is.EqualTo("check 30 skipped, check 60 skipped"));
+    }
+
+    /// <summary>Its predecessor has had more runs since its end than a ledger lists.</summary>
+    [Test]
+    public async Task A_follower_that_is_restored_long_after_its_end_owes_the_times_before_it()
+    {
+        _failing.Clear();
+        await _old.CreateAsync("job", Every10, $"{Once}, \"keep_runs\": 1");
+        await _old.CreateAsync("check", "@after job", $"\"end_at\": {At(45)}");
+        await _old.PassAsync(25);
+        var backup = await _old.BackupAsync();
+        await _old.DoAsync("deleteTask", """{"name": "check"}""");
+        await _old.PassAsync(30 + (10 * Ledger.MaxDebts));
+
+        await _old.DoAsync("import", backup);
+
+        Assert.That(await _old.OutstandingAsync("&name=check"), Is.EqualTo("check 30 skipped, check 40 skipped"));
     }
 
     [Test]

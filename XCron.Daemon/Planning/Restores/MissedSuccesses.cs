@@ -118,6 +118,13 @@ internal static class MissedSuccesses
         var chainNextDueMs = steps[^1].NextDueMs;
         if (chainNextDueMs != 0)
             untilMs = Math.Min(untilMs, chainNextDueMs - 1);
+
+        // Only the newest times are listed. So stop at the follower's end, or later times could take all the room.
+        var follower = followerAccount.Task;
+        var followerEndMs = follower.FollowerEndMs(follower.Definition.Terms);
+        if (followerEndMs != 0)
+            untilMs = Math.Min(untilMs, followerEndMs);
+
         var firstMs = due.NextAfter(afterMs);
         if (firstMs == 0 || firstMs > untilMs)
             return null;
