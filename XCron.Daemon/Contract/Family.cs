@@ -36,9 +36,14 @@ internal static class Family
         var isCut = name.IsEmpty && url.Length >= MaxBytes;
         if (isCut)
             text = text[..(text[..(MaxBytes - 1)].LastIndexOfAny(WordEnds) + 1)];
+
+        // The origin of a URL is copied as it is. The length counts the bytes in the buffer.
         var length = name.IsEmpty ? OriginBytes(text) : 0;
         text[..length].CopyTo(buffer);
-        for (text = text[length..]; !text.IsEmpty;)
+        text = text[length..];
+
+        // Each pass moves one word and the separator after it to the buffer. A UUID is one word despite its hyphens.
+        while (!text.IsEmpty)
         {
             var isUuid = BeginsWithUuid(text);
             var end = isUuid ? UuidBytes : text.IndexOfAny(WordEnds);
@@ -64,7 +69,10 @@ internal static class Family
         return url[host..].IndexOfAny("/?#"u8) is >= 0 and var end ? host + end : url.Length;
     }
 
-    /// <summary>A long word is an id if it has a digit, and a short word if it has only digits.</summary>
+    /// <summary>
+    /// A long word is an id if it has a digit, and a short word if it has only digits. So "a1b2c3d4" and "42" are ids,
+    /// and "v2" is not.
+    /// </summary>
     private static bool IsId(ReadOnlySpan<byte> word) => word.Length >= ShortestCode
         ? word.ContainsAnyInRange((byte)'0', (byte)'9')
         : !word.IsEmpty && !word.ContainsAnyExceptInRange((byte)'0', (byte)'9');

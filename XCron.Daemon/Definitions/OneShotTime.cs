@@ -27,7 +27,8 @@ internal static class OneShotTime
         && (format.Length >= TimestampDigits || format.ContainsAny("eE"u8));
 
     /// <summary>
-    /// A timestamp as xcron writes it, if the format is one that is written differently, such as 1.8E9. Otherwise null.
+    /// Writes a timestamp that has a point or an exponent as xcron does, so 1.8E9 becomes 1800000000. Returns null for
+    /// any other format.
     /// </summary>
     public static byte[]? Rewritten(ReadOnlySpan<byte> format) =>
         format.ContainsAny(".eE"u8) && Parse(format) is { Form: TimeForm.Unix, UnixMs: >= FirstTimestampMs } time
@@ -69,7 +70,8 @@ internal static class OneShotTime
 
         // Most timestamps have no fraction, so compare them with the current time in whole seconds.
         var pastSeconds = (nowMs / MsPerSecond) - (dueMs / MsPerSecond);
-        if (pastSeconds <= PastToleranceSeconds || nowMs - dueMs < retention?.TotalMilliseconds)
+        var isWithinRetention = retention is { } limit && nowMs - dueMs < limit.TotalMilliseconds;
+        if (pastSeconds <= PastToleranceSeconds || isWithinRetention)
             return null;
         var rule = retention is { } kept
             ? ScheduleRefusals.WithinRetention((long)kept.TotalSeconds)

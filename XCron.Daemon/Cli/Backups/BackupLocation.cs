@@ -48,10 +48,12 @@ internal sealed class BackupLocation
     /// <returns>The full name of what was opened, and its content. The content is null for "-", the input.</returns>
     public static async Task<(string Path, FileStream? File)> OpenAsync(Invocation cli, string path)
     {
-        var slash = path.LastIndexOf('/') + 1;
+        var nameStart = path.LastIndexOf('/') + 1;
         var isBucket = BackupOptions.IsBucket(path);
+
+        // In a bucket, the extension marks a file. The name of the bucket itself, as in s3://backups.gz, is no file.
         var isFile = isBucket
-            ? slash > "s3://".Length && Path.GetExtension(path) is ".gz" or ".jsonl"
+            ? nameStart > "s3://".Length && Path.GetExtension(path) is ".gz" or ".jsonl"
             : !Directory.Exists(path);
         if (isFile && cli.Get(Cluster) is not null)
         {
@@ -62,8 +64,8 @@ internal sealed class BackupLocation
         if (isFile && !isBucket)
             return (path, path == "-" ? null : TextFile.Open(path));
 
-        var location = new BackupLocation(cli, isFile ? path[..slash] : path);
-        var name = isFile ? path[slash..] : (await location.FindNewestAsync()).ToString();
+        var location = new BackupLocation(cli, isFile ? path[..nameStart] : path);
+        var name = isFile ? path[nameStart..] : (await location.FindNewestAsync()).ToString();
         path = location.PathOf(name);
         return (path, isBucket ? await location.DownloadAsync(name) : TextFile.Open(path));
     }

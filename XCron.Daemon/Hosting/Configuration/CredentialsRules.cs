@@ -103,7 +103,9 @@ internal sealed class CredentialsRules
         }
 
         // The secret must be given in exactly one way. Only a client with a certificate may have none.
-        if (Has("client_secret") == Has("client_secret_file") && (Has("client_secret") || !Has("client_cert")))
+        var hasBothSecrets = Has("client_secret") && Has("client_secret_file");
+        var hasNoSecret = !Has("client_secret") && !Has("client_secret_file");
+        if (hasBothSecrets || (hasNoSecret && !Has("client_cert")))
             Refuse("token_url", "must come with either client_secret_file or client_secret");
         if (!Has("client_id"))
             Refuse("token_url", "must come with client_id");
@@ -122,6 +124,7 @@ internal sealed class CredentialsRules
         };
         try
         {
+            // This only checks that the secret can be read.
             client.ReadSecret();
         }
         catch (IOException)
@@ -143,6 +146,7 @@ internal sealed class CredentialsRules
 
         try
         {
+            // The files are read only to check them. The result has just their paths.
             if (_environment.HasOpenSsl)
                 KeyedCertificate.Read(certificate, key);
             else

@@ -37,22 +37,22 @@ internal sealed partial class TokenRefusals
             return;
         var last = LastStatusOf(url);
         if (IsRefusal(status))
-            (last is null ? _unknown : IsRefusal(last) ? _repeated : _revoked).Refuse(age);
+            BackoffAfter(last).Refuse(age);
         if (last is null && _statuses.Count == MaxUrls)
             _statuses.Clear();
         _statuses[KeyOf(url)] = status;
     }
 
     /// <summary>Whether this URL should get another token than the current one, which has this age.</summary>
-    public bool WantsNewToken(string url, TimeSpan age) => age >= _revoked.ReplacedAt || LastStatusOf(url) switch
+    public bool WantsNewToken(string url, TimeSpan age) => _revoked.IsOver(age) || LastStatusOf(url) switch
     {
-        null => age >= _unknown.ReplacedAt,
-        var last => IsRefusal(last) && (age >= _unknown.ReplacedAt || age >= _repeated.ReplacedAt),
+        null => _unknown.IsOver(age),
+        var last => IsRefusal(last) && (_unknown.IsOver(age) || _repeated.IsOver(age)),
     };
 
     public HttpStatusCode? LastStatusOf(string url) => _statuses.TryGetValue(KeyOf(url), out var last) ? last : null;
 
-    public void NoteNewToken() => _revoked.ReplacedAt = _unknown.ReplacedAt = _repeated.ReplacedAt = null;
+    public void NoteNewToken() => _revoked.MaxAge = _unknown.MaxAge = _repeated.MaxAge = null;
 
     /// <summary>URLs that differ only in a number or a UUID, as those of two orders, count as one.</summary>
     private static int KeyOf(string url) => Id().Replace(url, "0").GetHashCode(StringComparison.Ordinal);
@@ -62,6 +62,14 @@ internal sealed partial class TokenRefusals
 
     private static bool IsRefusal(HttpStatusCode? status) =>
         status is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden;
+
+    /// <summary>The backoff for a refusal, by the previous response of its URL.</summary>
+    private Backoff BackoffAfter(HttpStatusCode? last)
+    {
+        if (last is null)
+            return _unknown;
+        return IsRefusal(last) ? _repeated : _revoked;
+    }
 
     /// <summary>
     /// How long a refused token is kept. The first one is replaced at the age <paramref name="first"/>. If the next is
@@ -73,13 +81,16 @@ internal sealed partial class TokenRefusals
         private TimeSpan? _wait;
 
         /// <summary>The age at which the current token is replaced. Null if it was not refused.</summary>
-        public TimeSpan? ReplacedAt { get; set; }
+        public TimeSpan? MaxAge { get; set; }
+
+        /// <summary>Whether the current token was refused, and is old enough to be replaced.</summary>
+        public bool IsOver(TimeSpan age) => MaxAge is { } maxAge && age >= maxAge;
 
         public void Refuse(TimeSpan age)
         {
-            if (ReplacedAt is not null)
+            if (MaxAge is not null)
                 return;
-            ReplacedAt = _wait = _wait is { } wait && age < freshFor
+            MaxAge = _wait = _wait is { } wait && age < freshFor
                 ? TimeSpan.FromTicks(Math.Clamp(2 * wait.Ticks, step.Ticks, max.Ticks))
                 : first;
         }

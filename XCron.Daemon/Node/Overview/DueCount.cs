@@ -28,7 +28,10 @@ internal sealed class DueCount(ITaskReader tasks, TimeProvider time, TimeSpan ah
     private DueTable? _next;
     private TaskScan? _uncounted;
 
-    /// <summary>Adds to each step how many runs are due in it, and how many were due but have not started.</summary>
+    /// <summary>
+    /// Adds to each step of the timeline how many runs are due in it, and how many were due but have not started. The
+    /// arrays have one element for each step of stepMs, beginning at fromMs.
+    /// </summary>
     /// <returns>Whether all tasks were counted. With very many tasks, the first calls return false, and the next calls
     /// count more.</returns>
     public async Task<bool> AddToAsync(
@@ -95,6 +98,7 @@ internal sealed class DueCount(ITaskReader tasks, TimeProvider time, TimeSpan ah
 /// </summary>
 internal sealed class DueTable(long countedAtMs, TimeSpan ahead, CalendarTable calendars)
 {
+    /// <summary>The 10 seconds of a step of this table. A step of the timeline (stepMs) can be longer.</summary>
     public const long StepMs = OutcomeCounts.StepMs;
 
     /// <summary>
@@ -108,7 +112,7 @@ internal sealed class DueTable(long countedAtMs, TimeSpan ahead, CalendarTable c
     private readonly long _firstStep = (countedAtMs - (long)Behind.TotalMilliseconds) / StepMs;
     private readonly int[] _due = new int[(int)((ahead + Behind).TotalMilliseconds / StepMs)];
     private readonly Dictionary<ScheduleKey, SharedSchedule> _repeating = [];
-    private readonly byte[] _terms = new byte[ScheduleKey.UsualBytes];
+    private readonly byte[] _keyBuffer = new byte[ScheduleKey.UsualBytes];
 
     public void Add(in TaskFrame task)
     {
@@ -125,7 +129,9 @@ internal sealed class DueTable(long countedAtMs, TimeSpan ahead, CalendarTable c
         var nextMs = task.NextDueMs > countedAtMs ? task.NextDueMs : task.NextRunMs;
         if (nextMs > countedAtMs || !IsInQueue(task))
             Count(nextMs, 1);
-        if (ScheduleKey.Of(task, _terms, calendars) is not { } key)
+
+        // CountRepeatsUntil counts the runs after the next one, once for each schedule. A one-time task has no key.
+        if (ScheduleKey.Of(task, _keyBuffer, calendars) is not { } key)
             return;
         if (_repeating.TryGetValue(key, out var same))
             same.Tasks++;

@@ -141,5 +141,7 @@ internal ref struct CreateEntry
 
     public EncodedDefinition Definition;
     public CalendarPlan? Plan;
+
+    /// <summary>The name before an apply renamed the task. Only <see cref="BatchHandler"/> sets it.</summary>
     public string? FormerName;
 }

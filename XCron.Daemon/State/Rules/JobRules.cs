@@ -56,12 +56,14 @@ internal static class JobRules
     };
 
     /// <summary>Fails the attempt of a worker that is silent or has used up its time. Otherwise returns null.</summary>
+    /// <remarks><paramref name="expireAtMs"/> is when the task is removed if this finishes it.</remarks>
     public static TaskRecord? Expire(
         TaskRecord record, OpenRun? run, long nowMs, long expireAtMs, ClusterVersion version)
     {
         if (run is not { Job: { } job })
             return null;
 
+        // The owner has allowed for an outage of the cluster before it proposed this, so none is counted here.
         var canExpire = run.CanExpire || (run.IsHeldInDoubt && version.Has(Rule.HeldJobsExpire));
         if (!canExpire || job.ExpiryMs(outageEndMs: 0) > nowMs)
             return null;

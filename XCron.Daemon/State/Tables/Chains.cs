@@ -61,15 +61,17 @@ internal sealed class Chains(StateTables tables)
     /// Runs the changes of a batch. If one change removes done_within from a chain and a later one brings it back, the
     /// followers keep their debts. So their watches end only after the last change.
     /// </summary>
-    public T AsOneChange<T>(Func<T> steps)
+    public T AsOneChange<T>(Func<T> applyBatch)
     {
         List<TaskId>? changed = tables.Version.Has(Rule.FollowersKeepDebts) ? [] : null;
         _watchesToUpdate = changed;
-        var result = steps();
+        var result = applyBatch();
         _watchesToUpdate = null;
         foreach (var id in changed?.Distinct().Where(id => tables.Tasks.Find(id) is not null) ?? [])
         {
             UpdateWatches(id);
+
+            // A watch that ends drops its debts. Their number is added to the batch's entry in the journal.
             tables.Changes.ChargeEndedDebts(id);
         }
 
@@ -142,7 +144,8 @@ internal sealed class Chains(StateTables tables)
         };
 
         // This is passed on like the late success of a failed run. With HadFailed, the followers of every end get no
-        // second run.
+        // second run. A watched task pays its debt here. With the deadline "now", its followers get their whole
+        // done_within from now on.
         var repeatsSuccess = time.Latest?.Marks.HasFlag(RunMarks.RepeatsSuccess) == true;
         RunEnded(new(task.Id, done, HadFailed: true, repeatsSuccess, DeadlineMs: task.IsWatched ? nowMs : 0));
         PassOn();
@@ -358,13 +361,13 @@ internal sealed class Chains(StateTables tables)
         var first = tables.Tasks.Find(start)!;
         if (tables.Tasks.Find(first.Predecessor) is { } predecessor && predecessor.HasFollower(start))
             first = InheritWatch(first, predecessor) ?? first;
-        var changed = new Queue<TaskRecord>([first]);
-        while (changed.TryDequeue(out var task))
+        var predecessors = new Queue<TaskRecord>([first]);
+        while (predecessors.TryDequeue(out var task))
         {
             foreach (var id in task.Followers)
             {
                 if (InheritWatch(tables.Tasks.Find(id)!, task) is { } follower)
-                    changed.Enqueue(follower);
+                    predecessors.Enqueue(follower);
             }
         }
     }

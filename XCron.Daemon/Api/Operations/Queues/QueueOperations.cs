@@ -84,6 +84,7 @@ internal sealed class SetQueueOperation(StateAccess state, ApiSettings settings)
         return ResponseOf(request.Name) with { Warnings = warnings };
     }
 
+    /// <summary>A queue that has been deleted in the meantime is shown as empty and without limits.</summary>
     private QueueResponse ResponseOf(string name) =>
         QueuePresenter.Of(state.FindQueue(name) ?? new TaskQueue(name, number: 0));
 }
@@ -123,13 +124,15 @@ internal sealed class ListQueuesOperation(StateAccess state, IRecentRuns recentR
             .ToDictionary(static backlog => backlog.Name, static backlog => Moment.OrNull(backlog.EndMs ?? 0));
         var shown = from queue in queues
                     select QueuePresenter.Of(queue) with { ExpectedEnd = ends.GetValueOrDefault(queue.Name) };
-        return new QueueListResponse { Queues = state.Guard is null ? shown.Prepend(DefaultBeside(queues)) : shown };
+
+        // A team does not get the default queue.
+        return new QueueListResponse { Queues = state.Guard is null ? shown.Prepend(DefaultQueue(queues)) : shown };
     }
 
     /// <summary>
     /// The default queue is not in the table. Its counts are the totals minus those of all other queues.
     /// </summary>
-    private QueueResponse DefaultBeside(List<TaskQueue> others)
+    private QueueResponse DefaultQueue(List<TaskQueue> others)
     {
         var counters = state.Tasks.Counters;
         return new QueueResponse

@@ -84,6 +84,7 @@ internal sealed class StatusOperation(
     private static bool IsAmong(Finding notice, Finding[] problems) =>
         problems.Any(problem => problem.Kind == notice.Kind && problem.Name == notice.Name);
 
+    /// <summary>The findings about runs that are not done: those of families, and the backlogs of queues.</summary>
     private SortedFindings FindUndone() => SortedFindings.Of(_families.FindUndone().Concat(Backlogs.Find()));
 
     /// <summary>
@@ -96,8 +97,9 @@ internal sealed class StatusOperation(
         var silent = incidents.Where(static one => one.Kind == FindingKinds.MemberGone)
             .Select(static one => one.Name).ToHashSet();
 
-        // The incidents are linked too, so that they can be causes, and are then removed because they have their own
-        // alerts. node_down is removed because member_gone is its alert.
+        // Causes.Link gives each problem its cause. The incidents take part so that they can be causes. Then all
+        // problems of their kinds are removed, because the incidents have their own alerts. node_down is removed
+        // because member_gone is its alert.
         var ofNodes =
             from found in Causes.Link([.. OfNodes(cluster), .. incidents])
             where found.Kind != FindingKinds.NodeDown && !Array.Exists(incidents, one => one.Kind == found.Kind)
@@ -162,6 +164,7 @@ internal sealed class StatusOperation(
         ? incident.ToFinding() with { Detail = Findings.NotDown }
         : incident.ToFinding();
 
+    /// <summary>Failing writes are reported only for the members in <paramref name="writers"/>.</summary>
     private IEnumerable<Finding> FindOfCluster(ClusterFigures cluster, IEnumerable<MemberFigures> writers)
     {
         var all = ClusterFindings.OfData(cluster).Concat(ClusterFindings.OfWrites(writers))

@@ -59,14 +59,15 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
                 return ErrorOf(field);
         }
 
-        // A new max_runs, end_at or start_at must still allow all waiting times. A long backlog is not listed to its
-        // end. It then reaches up to now, and its times are counted in the first task of the chain. A follower adds one
-        // for the time that this task may already have started.
+        // A long backlog is not listed to its end. It then reaches up to now, and its times are counted in the first
+        // task of the chain. A follower adds one for the time that the first task may already have started.
         var isCut = times.Count >= WaitingTimes.MaxListed;
         var unbegun = isCut
             ? Backlog.CountDue(state.Order.FirstOf(record), state, nowMs) + (record.IsFollower ? 1 : 0)
             : times.Count(timeMs => record.Runs.FindAt(timeMs) is null);
         var lastMs = isCut ? nowMs : times[^1];
+
+        // A new max_runs, end_at or start_at must still allow all waiting times.
         if (NewLimit(TaskFields.MaxRuns, in task, in before) is { } maxRuns && maxRuns < record.CountedRuns + unbegun)
             return ErrorOf(TaskFields.MaxRuns);
         if (NewLimit(TaskFields.EndAt, in task, in before) is { } endMs && endMs < lastMs)
@@ -91,7 +92,8 @@ internal sealed class KeptBacklog(ITaskReader state, TaskRecord record, List<lon
         update.NextDelayMs = record.NextDelayMs;
         update.Plan = task.IsSet(TaskFields.Calendar) ? PlanRules.Outdate(record.Plan ?? new()) : null;
 
-        // An earlier start_at does not make up for the times before the old one.
+        // An earlier start_at does not make up for the times before the old one. A plan has only times after its
+        // StartMs, so the - 1 keeps a time that is exactly at the old start_at.
         if (update.Plan is { StartMs: not 0 } plan)
             plan.StartMs = Math.Max(plan.StartMs, before.Number(TaskFields.StartAt) - 1);
     }

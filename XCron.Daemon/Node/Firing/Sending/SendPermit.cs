@@ -17,7 +17,8 @@ namespace XCron.Daemon.Node.Firing.Sending;
 /// </summary>
 internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProvider time)
 {
-    // The rate limiter from which this permit has taken a token, or null.
+    // A token is the right to send one request within the rate of a queue. This is the limiter from which this permit
+    // has taken one, or null.
     private QueueLimiter? _tokenFrom;
 
     // Decided once, when the first byte is about to be written.
@@ -50,7 +51,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
 
     /// <returns>Null if the request may be sent. Otherwise the outcome of the attempt.</returns>
     public async ValueTask<SendOutcome?> AcquireAsync(CancellationToken stopping) =>
-        CheckClaim() ?? CheckQueue() ?? ReadDefinition() ?? CheckWindow() ?? CheckDeadline()
+        CheckClaim() ?? CheckQueue() ?? ReadDefinition() ?? CheckRetryWindow() ?? CheckDeadline()
         ?? await AnnounceAsync() ?? await TakeTokenAsync(stopping);
 
     /// <summary>
@@ -131,10 +132,10 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     /// A run with retry.for is given back if its time is over or a pause holds it. The owner then ends it, or lets it
     /// wait.
     /// </summary>
-    private SendOutcome.GivenBack? CheckWindow() =>
-        Definition.RetryForMs != 0 && !IsInWindow(Record) ? new SendOutcome.GivenBack() : null;
+    private SendOutcome.GivenBack? CheckRetryWindow() =>
+        Definition.RetryForMs != 0 && !IsInRetryWindow(Record) ? new SendOutcome.GivenBack() : null;
 
-    private bool IsInWindow(TaskRecord task)
+    private bool IsInRetryWindow(TaskRecord task)
     {
         if (!task.RetriesForTime)
             return true;
@@ -157,7 +158,9 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
         return lateMs > Definition.DeadlineMs ? new SendOutcome.PastDeadline() : null;
     }
 
-    /// <inheritdoc cref="SendCheck.AnnounceAsync" path="/summary"/>
+    /// <summary>
+    /// If the run is marked as never sent, as with max_attempts 1, writes to the log that it is about to be sent.
+    /// </summary>
     private async ValueTask<SendOutcome?> AnnounceAsync()
     {
         if (!Record.Run!.IsUnsent)
@@ -192,7 +195,7 @@ internal sealed class SendPermit(AttemptTicket ticket, SendCheck check, TimeProv
     {
         if (check.Check(ticket, out latest) != SendVerdict.Clear || latest!.Queue is { Limits.IsPaused: true })
             return false;
-        return Definition.RetryForMs == 0 || IsInWindow(latest);
+        return Definition.RetryForMs == 0 || IsInRetryWindow(latest);
     }
 
     /// <summary>If a queue with a rate has a new owner, only that one may send.</summary>

@@ -36,11 +36,13 @@ internal sealed class QueueLimiter(TimeProvider time)
 
     private readonly Lock _lock = new();
     private double _perSecond;
+
+    // Negative while attempts wait for tokens that they have taken in advance.
     private double _tokens;
     private long _asOf;
     private long _ownedSince;
 
-    // Claimed, and not yet sent.
+    // The claimed attempts that have not taken a token.
     private int _unsent;
 
     // How many unsent attempts seem to wait for a slow host. If the bucket overflows while attempts are unsent, they
@@ -149,6 +151,7 @@ internal sealed class QueueLimiter(TimeProvider time)
     }
 
     /// <summary>The attempt has ended or has a new owner.</summary>
+    /// <param name="hasToken">Whether it has taken a token and has not returned it.</param>
     public void Ended(bool hasToken)
     {
         lock (_lock)
@@ -213,6 +216,8 @@ internal sealed class QueueLimiter(TimeProvider time)
         var tokens = _tokens + earned;
         _writtenAhead = Math.Clamp(_writtenAhead - earned, 0, 1 + MostWrittenAhead);
         _tokens = Math.Min(BurstOf(_perSecond), tokens);
+
+        // tokens - _tokens is what has overflowed the bucket.
         _stuck = Math.Min(_unsent, _stuck + tokens - _tokens);
         _asOf = now;
     }
