@@ -43,6 +43,10 @@ internal sealed class HolidayFiles
     /// <summary>The end of the last published year, or null.</summary>
     public DateOnly? Through => Published is [.., var last] ? new DateOnly(last, 12, 31) : null;
 
+    /// <summary>
+    /// Warns if there are files but none is published, or names the first gap between the published years. For example,
+    /// 2024 and 2027 give a warning about 2025.
+    /// </summary>
     public IEnumerable<string> Warnings => (_years.Count, Published) switch
     {
         (0, _) => [],

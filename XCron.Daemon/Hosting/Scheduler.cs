@@ -125,6 +125,8 @@ internal sealed class Scheduler : IAsyncDisposable
         Readiness = new Readiness(_raft, _state, _firing, _lease, _liveness, _version, Session, _time);
         _settings = new SharedSettings(options);
         _poll = new PeerPoll(_raft, around.Dialer, _settings, around.PollInterval, _time);
+
+        // A history that would keep its rows for no time is switched off.
         _history = PartOptions.HistoryOf(options) is { Keep.Ticks: > 0 } history
             ? new(around.HistoryStore, history, _raft, Session, around.Dialer, around.Peer, around.PollInterval, _time,
                 _logger)
@@ -190,6 +192,8 @@ internal sealed class Scheduler : IAsyncDisposable
 
     /// <summary>What is wrong, for a reader who sees everything.</summary>
     public StatusOperation Status { get; }
+
+    private bool HasRaftStarted => _raft.Status is not null;
 
     /// <summary>Null without [log] audit.</summary>
     private ILogger? AuditLogger =>
@@ -274,6 +278,8 @@ internal sealed class Scheduler : IAsyncDisposable
             .. _history?.Start(stopping) ?? [],
             .. _backups?.Start(_around.PollInterval, stopping) ?? [],
         ];
+
+        // Without a stage, the node is neither starting nor stopping.
         Readiness.Stage = null;
         return loops;
     }
@@ -292,7 +298,7 @@ internal sealed class Scheduler : IAsyncDisposable
         var eventsEnding = Api.Events.StopAsync();
         using var late = new CancellationTokenSource(_options.Get(Settings.DrainTimeout), _time);
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(late.Token, atOnce);
-        if (_raft.Status is not null)
+        if (HasRaftStarted)
         {
             // From now on, other nodes handle due runs, including those that this node has claimed but not started.
             await _lease.DrainAsync(atOnce);
@@ -305,7 +311,7 @@ internal sealed class Scheduler : IAsyncDisposable
         }
 
         await _firing.StopAsync(limit.Token);
-        if (_raft.Status is not null)
+        if (HasRaftStarted)
         {
             // Other nodes may need this one for the majority that records the results of their callbacks.
             await PollUntilAsync(() => !_lease.MaySend || !IsAnyoneFinishing, limit.Token);
@@ -399,7 +405,7 @@ internal sealed class Scheduler : IAsyncDisposable
     private async Task<MemberOutcome> ChangeMembersAsync(
         MemberAction action, string host, CancellationToken cancellationToken)
     {
-        if (_raft.Status is null)
+        if (!HasRaftStarted)
             return new MemberOutcome.NoLeader();
 
         if (action == MemberAction.Remove)
@@ -433,6 +439,8 @@ internal sealed class Scheduler : IAsyncDisposable
             Rates = _around.Rates,
             Keys = keys,
             TimeSettled = SettleAsync(),
+
+            // An empty node that may belong to another cluster must not tell a client that its task does not exist.
             RefuseAll = () => RefuseUndecided() is { } refusal && _state.IsEmpty ? refusal : null,
             Observers = new ApiObservers
             {

@@ -40,6 +40,8 @@ internal sealed class WorkCalendar
     {
         if (off.Intersect(on).Order().ToList() is [var both, ..])
             return ScheduleRefusals.OffAndOn(both);
+
+        // A date after through does not count. If through is null, the comparison is false, so every date counts.
         if (weekdays == 0 && on.All(date => date > through))
             return ScheduleRefusals.NoWorkingDay;
         if (off.Concat(on).Order().ToList() is [var first, .., var last] && last.Year - first.Year >= MaxYears)
@@ -54,7 +56,7 @@ internal sealed class WorkCalendar
     public ulong DaysOf(int year, int month) => _listed.TryGetValue((year, month), out var days)
         ? days
         : CrontabFields.OnWeekdays(_weekdays, new DateOnly(year, month, 1).DayOfWeek)
-            & ((2UL << DateTime.DaysInMonth(year, month)) - 2);
+            & BitsFromOneTo(DateTime.DaysInMonth(year, month));
 
     /// <summary>
     /// Returns the date if it is a working day, and otherwise the nearest one after (1) or before (-1) it. Returns null
@@ -70,4 +72,7 @@ internal sealed class WorkCalendar
 
         return null;
     }
+
+    /// <summary>For example, 3 gives 0b1110.</summary>
+    private static ulong BitsFromOneTo(int last) => (2UL << last) - 2;
 }

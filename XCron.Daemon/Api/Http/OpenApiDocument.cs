@@ -40,7 +40,8 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         ]);
 
     /// <param name="version">The version of xcron.</param>
-    /// <param name="isExact">True for v2.json. v1.json keeps its types, so generated programs still compile.</param>
+    /// <param name="isExact">True for v2.json, which has all forms and limits of the fields of requests. v1.json keeps
+    /// its simpler types, so that programs that were generated from it still compile.</param>
     public static byte[] Write(string version, bool isExact = false) =>
         new OpenApiDocument(new(isExact)).WriteDocument(version);
 
@@ -229,12 +230,13 @@ internal sealed class OpenApiDocument(OpenApiSchema schemas)
         else if (call.Lines is { } line)
             schemas.WriteObject(json, line);
         else
-            WriteBare(json, call);
+            WriteSchemaWithoutFields(json, call);
         json.WriteEndObject();
         json.WriteEndObject();
     }
 
-    private static void WriteBare(Utf8JsonWriter json, ApiCall call)
+    /// <summary>For the responses that have no table of fields: the stream of events, and this document.</summary>
+    private static void WriteSchemaWithoutFields(Utf8JsonWriter json, ApiCall call)
     {
         json.WriteStartObject();
         json.WriteString("type"u8, call.AnswersEvents ? "string"u8 : "object"u8);

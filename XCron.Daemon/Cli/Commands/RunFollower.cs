@@ -13,7 +13,11 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
     private static readonly TimeSpan MaxOutage = TimeSpan.FromMinutes(5);
 
     private readonly long _began = cli.Time.GetTimestamp();
+
+    // The due time of the run, once it is known. With it, a poll reads only the runs of that time.
     private Moment? _scheduled;
+
+    // The run that blocks this task with in_order, as of the last poll, or null. It can be the followed run itself.
     private Holdup? _holdup;
     private string? _shownError;
     private (int Tenths, string? Message) _shownReport;
@@ -62,9 +66,9 @@ internal sealed class RunFollower(Invocation cli, TaskResponse task, string runI
 
     private void Show(TaskRunResponse run)
     {
-        // A run that is being retried still shows its old error.
-        var isKnown = task.OpenFailure is { } failure && (failure.RunId, failure.Error) == (runId, run.Error);
-        var heading = isKnown ? "Its error so far:" : "An attempt failed:";
+        // A run that is being retried still shows its old error, which the task had before this command began to wait.
+        var isOld = task.OpenFailure is { } failure && (failure.RunId, failure.Error) == (runId, run.Error);
+        var heading = isOld ? "Its error so far:" : "An attempt failed:";
         if (run.Error is not null && _shownError != run.Error)
             cli.Terminal.Note(Styled.Yellow(Words.Join(" ", heading, run.Error, run.At)));
         _shownError = run.Error;

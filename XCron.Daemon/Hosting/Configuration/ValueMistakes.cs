@@ -24,6 +24,7 @@ internal static partial class ValueMistakes
     private const string Escapes = "has a password with a character that must be escaped. Write / as %2F, # as %23, "
         + "? as %3F, @ as %40, % as %25, a comma as %2C and a space as %20";
 
+    /// <param name="overrides">Whether the key had a value already, which this setting replaces.</param>
     public static Slip SlipOf(Setting setting, bool overrides) => setting switch
     {
         { Origin: not SettingOrigin.Environment } => Slip.None,
@@ -77,6 +78,10 @@ internal static partial class ValueMistakes
     [GeneratedRegex(@"^(\w+\+)?https?://[^/?#]*@")]
     private static partial Regex WebAddressWithUser();
 
+    /// <summary>
+    /// Matches an address of mail or of a proxy that has a separator between the colon after its user and the @ before
+    /// its host. Examples are smtp://user:pa/ss@mail.test?to=… and http://user:pa#ss@proxy:3128.
+    /// </summary>
     [GeneratedRegex(@"^(smtps?://[^:/?]+:((?!://).)*[/#?,\s]((?!://).)*@[^@/?\s]+/?\?|http://[^:/]+:.*[/#?@].*@)")]
     private static partial Regex UnescapedPassword();
 }

@@ -19,7 +19,7 @@ internal sealed class CallbackSender(
 {
     private static readonly CallbackAnswer Ok = new() { IsOk = true, HttpStatus = (int)HttpStatusCode.OK };
 
-    private static readonly CallbackAnswer Refused =
+    private static readonly CallbackAnswer ConnectionRefused =
         new() { IsOk = false, Error = RunErrors.ConnectionRefused.English, ErrorType = "connection_error" };
 
     private readonly HttpMessageInvoker _invoker = new(handler, disposeHandler: true);
@@ -99,7 +99,8 @@ internal sealed class CallbackSender(
 
     public void Dispose() => _invoker.Dispose();
 
-    // Pooled, so that an attempt does not allocate this method's state machine.
+    /// <summary>Pooled, so that an attempt does not allocate this method's state machine.</summary>
+    /// <param name="keepsText">Whether a success keeps the start of its body. A failure always does.</param>
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<CallbackAnswer> SendAsync(Call call, bool keepsText, CancellationToken stopping)
     {
@@ -129,7 +130,9 @@ internal sealed class CallbackSender(
                 definition = Authorize(request, definition!, token.Token);
             var response = await SendAsync(request, account, attempt.Token);
             if (response is ClosedPortResponse)
-                return Refused;
+                return ConnectionRefused;
+
+            // After 401 or 403, a later attempt may get a new token.
             if (token is not null)
                 account!.Tokens!.Note(token, definition!.Url, response.StatusCode, time);
             var answer = Judge(request, response, definition);
@@ -146,6 +149,8 @@ internal sealed class CallbackSender(
                 answer = answer.Unreported() with { IsFinal = IsNoRetry(response) };
             using (response)
                 answer = await ReadAsync(answer, response, definition, keepsText, attempt.Token, stopping);
+
+            // The body may quote the token. It is masked in parts, so it is also found without its padding of "=".
             return token is null
                 ? answer
                 : answer with { Text = FailureText.WithoutSecrets(answer.Text, token.Token.Split('=')) };
@@ -225,8 +230,8 @@ internal sealed class CallbackSender(
     {
         var isSuccess = answer.IsOk && response.IsSuccessStatusCode;
         var isExpecting = isSuccess && definition is { Expect.IsEmpty: false };
-        var keptBytes = isExpecting ? ResponseBody.MaxBytes
-            : keepsText || !answer.IsOk ? ResponseBody.MaxShownBytes : 0;
+        var shownBytes = keepsText || !answer.IsOk ? ResponseBody.MaxShownBytes : 0;
+        var keptBytes = isExpecting ? ResponseBody.MaxBytes : shownBytes;
         var body = await ResponseBody.ReadAsync(response, keptBytes, attempt);
         var isStopped = body.End == ResponseEnd.Abandoned && stopping.IsCancellationRequested;
         if (isExpecting)

@@ -42,7 +42,7 @@ internal sealed class DaemonMetrics : IDisposable
             "xcron.run.lateness", "How long after its due time the first attempt of a run was sent.", LatenessSeconds);
         _meter.CreateObservableCounter(
             "xcron.requests", _requests.Observe, "{request}", "API requests that were answered, by path and code.");
-        _meter.CreateObservableGauge("xcron.queue.depth", ObserveQueues, "{item}", "Length of the internal queues.");
+        _meter.CreateObservableGauge("xcron.queue.depth", MeasureQueues, "{item}", "Length of the internal queues.");
     }
 
     /// <param name="outcome">A constant, such as "ok", "failed", "timeout", "refused".</param>
@@ -71,8 +71,8 @@ internal sealed class DaemonMetrics : IDisposable
     public void ObserveRuns(Func<IEnumerable<(string Status, long Count)>> byStatus) =>
         ObserveTotal("xcron.runs", "{run}", "Finished runs, by status.", "status", byStatus);
 
-    /// <param name="secondsLeft">The remaining time by the setting that names the file; negative after the certificate
-    /// has expired.</param>
+    /// <param name="secondsLeft">For each file of certificates, the name of its setting and the time until a
+    /// certificate in it expires. The time is negative afterwards.</param>
     public void ObserveCertificates(Func<IEnumerable<(string File, double Seconds)>> secondsLeft) =>
         _meter.CreateObservableGauge(
             "xcron.certificate.expiry",
@@ -137,7 +137,7 @@ internal sealed class DaemonMetrics : IDisposable
     private void Observe(string name, string unit, string description, Func<double?> value) =>
         _meter.CreateObservableGauge(name, () => MeasurementsOf(value()), unit, description);
 
-    private IEnumerable<Measurement<long>> ObserveQueues()
+    private IEnumerable<Measurement<long>> MeasureQueues()
     {
         ImmutableArray<(string Name, Func<long> Depth)> queues;
         lock (_queuesLock)

@@ -54,6 +54,7 @@ internal static class SqliteRows
         $"INSERT INTO rows VALUES (?{Fields + 1}, ?{string.Join(", ?", Enumerable.Range(1, Fields))})";
 
     /// <summary>The first and the last number. In an empty table, the last is the smaller one.</summary>
+    /// <remarks>In an empty table, min(n) is NULL, which is read as 0.</remarks>
     public static (long First, long Last) NumbersIn(SqliteDatabase database) =>
         database.ReadNumbers("SELECT (SELECT min(n) FROM rows), (SELECT max(n) FROM rows)") is [not 0, _] ends
             ? (ends[0], ends[1])
@@ -132,12 +133,15 @@ internal static class SqliteRows
             yield return ("run = ?", [query.Run]);
 
         // Only one-time tasks have a family or match a pattern.
-        if (((query.Family ?? query.Match) is null ? query.Type : TaskType.OneShot) is { } type)
+        var wantedType = (query.Family ?? query.Match) is null ? query.Type : TaskType.OneShot;
+        if (wantedType is { } type)
             yield return ("type = ?", [(long)type]);
         if (query.Queue is { } queue)
             yield return ("coalesce(queue, ?) = ?", [TaskQueue.Default, queue]);
         if (query.BeginMs != 0)
             yield return ("ended_ms >= ?", [query.BeginMs]);
+
+        // This is HistoryQuery.TimeOf in SQL. A field that a row leaves out is NULL, and means 0.
         if (query.UntilMs != long.MaxValue)
             yield return ("min(coalesce(scheduled_ms, 0), coalesce(ended_ms, 0)) < ?", [query.UntilMs]);
         if (query.EndedUntilMs != long.MaxValue)
@@ -156,7 +160,7 @@ internal static class SqliteRows
     private static string Literal(string text) =>
         string.Concat(text.Select(static sign => sign is '%' or '_' or '\\' ? $@"\{sign}" : $"{sign}"));
 
-    /// <summary>A binary search for the last row that is not behind the position.</summary>
+    /// <summary>A binary search for the number of the last row at or before the position.</summary>
     private static long NumberUpTo(SqliteDatabase database, Position position, long first, long last)
     {
         while (first <= last)
@@ -165,8 +169,8 @@ internal static class SqliteRows
             if (database.ReadNumbers("SELECT term, entry, ordinal FROM rows WHERE n = ?", middle)
                 is not [var term, var entry, var ordinal])
                 throw database.Damage("a row is missing");
-            var isBehind = new Position(term, entry, (int)ordinal) > position;
-            (first, last) = isBehind ? (first, middle - 1) : (middle + 1, last);
+            var isLater = new Position(term, entry, (int)ordinal) > position;
+            (first, last) = isLater ? (first, middle - 1) : (middle + 1, last);
         }
 
         return last;

@@ -25,6 +25,7 @@ internal static class WorkRules
         if (run.Work == Work.None)
             return run;
 
+        // The first run of a time has that time as its sequence, so it always gets the same id.
         var mayReuseForgottenId = run.Sequence == run.ScheduledMs && run.ScheduledMs <= account.ForgottenUntilMs;
         if (!mayReuseForgottenId)
             return run;
@@ -63,7 +64,10 @@ internal static class WorkRules
     public static FinishedRun AsCancelled(OpenRun run, long endMs) =>
         run.EndedAs(RunStatus.Cancelled, endMs) with { Work = OfAbandoned(run) };
 
-    /// <summary>The work of the current attempt, if the run goes on or ends without its result.</summary>
+    /// <summary>
+    /// The work of the current attempt, if the run goes on or ends without its result. A claimed attempt may have been
+    /// sent, unless the log shows that the run was never sent (IsUnsent), or that this attempt was not (IsReturned).
+    /// </summary>
     public static Work OfAbandoned(OpenRun run) => run.State switch
     {
         RunState.NotBegun or RunState.AwaitingRetry => Work.NotStarted,

@@ -11,7 +11,8 @@ namespace XCron.Daemon.State.Store;
 /// The memory that holds the tasks of one shard. A task is stored as bytes: a <see cref="TaskFrame"/>, or a
 /// <see cref="PackedFrame"/> if it is in a named queue. A frame is appended to a page and never modified, so each
 /// change of a task leaves an outdated frame behind. A <em>location</em> says where a frame is: its high bits are the
-/// number of the page, and its low bits the offset. Not thread-safe, except for the bytes of retained pages.
+/// number of the page, and its low bits the offset. Not thread-safe. Other threads read a copy from
+/// <see cref="Hold"/>.
 /// </summary>
 /// <remarks>
 /// A large task is kept beside the pages, as its decoded record. A run reads and changes its task a dozen times. If
@@ -127,7 +128,10 @@ internal sealed class FramePages(QueueTable queues)
         return true;
     }
 
-    /// <summary>Returns a copy for reading, which later writes do not change. The caller must release it.</summary>
+    /// <summary>
+    /// Returns a frozen copy for reading, which later writes do not change. It shares the pages, and holds them so that
+    /// they are not reused. The caller must release it.
+    /// </summary>
     public FramePages Hold()
     {
         foreach (var page in _pages)
@@ -237,7 +241,7 @@ internal sealed class FramePages(QueueTable queues)
 
 /// <summary>
 /// A view of one stored task in any of its three forms: a frame, a packed frame or a large task. It is valid only while
-/// the shard is locked or the page is retained.
+/// the shard is locked or a frozen copy holds the page.
 /// </summary>
 internal readonly ref struct StoredTask(ReadOnlySpan<byte> stored, LargeTask? large, QueueTable queues)
 {
@@ -316,7 +320,7 @@ internal sealed class LargeTask
     public int MemoryBytes { get; }
 }
 
-/// <summary>An array of frames, which is reused when it is no longer retained.</summary>
+/// <summary>An array of frames, which is reused when nobody holds it any more.</summary>
 internal sealed class FramePage(int bytes)
 {
     // The number of users: the shard and each frozen copy. If a copy is never released, the garbage collector frees the

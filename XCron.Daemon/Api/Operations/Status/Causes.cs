@@ -13,8 +13,8 @@ internal static class Causes
     private const int NoCause = -1;
 
     /// <summary>Returns the problems in their new order, each with the kind of its cause in CausedBy.</summary>
-    /// <param name="problems">If finding a cause needs the tasks, the caller has already put its kind into CausedBy.
-    /// That value stays only if the list has such a cause.</param>
+    /// <param name="problems">Here, CausedBy is only a hint: the caller sets it where one must read the tasks to find
+    /// the kind of the cause. In the result, it is the kind of the cause that the list really has, or null.</param>
     public static Finding[] Link(Finding[] problems)
     {
         int[] causes = [.. problems.Select(IndexOfCause)];
@@ -88,6 +88,8 @@ internal static class Causes
         (FindingKinds.Stranger or FindingKinds.NodeNotReady, FindingKinds.NodeDown) => cause.Name == found.Name,
         (FindingKinds.NodeNotReady, FindingKinds.MemberGone) => cause.Name == found.Name,
         (FindingKinds.RunsLate, FindingKinds.QueueBacklog) => !found.RunningOut,
+
+        // Each node with this problem has a finding. The first stands for all, so the others become its consequences.
         (FindingKinds.KeysSwitchedOff, FindingKinds.KeysSwitchedOff) => true,
         (FindingKinds.KeysSwitchedOff, FindingKinds.KeysMissing) => cause.Name == found.Name,
         (FindingKinds.KeysMissing, FindingKinds.SettingsDiffer) => cause.Name == found.Name,
@@ -110,16 +112,19 @@ internal static class Causes
         _ => cause.Kind == found.CausedBy && (found.CauseTaskId is null || IsAbout(cause, found.CauseTaskId)),
     };
 
-    private static bool IsAbout(Finding found, string taskId)
+    /// <summary>Whether a problem may be about this task, which a consequence names in CauseTaskId.</summary>
+    private static bool IsAbout(Finding cause, string taskId)
     {
         // The item for the rest names only some of its tasks, and a blocking run of another team has no task id.
-        var mayBeAboutAnyTask = found.Rest || found.WaitsFor is { TaskId: null };
+        var mayBeAboutAnyTask = cause.Rest || cause.WaitsFor is { TaskId: null };
         if (mayBeAboutAnyTask)
             return true;
 
-        var blocker = found.WaitsFor ?? found.Backfill?.Run;
+        var blocker = cause.WaitsFor ?? cause.Backfill?.Run;
         if (blocker?.TaskId == taskId)
             return true;
-        return found.WaitsFor is null && found.Tasks is { } tasks && tasks.Any(task => task.TaskId == taskId);
+
+        // With WaitsFor, Tasks has the tasks that wait, and the problem is only about the one that blocks them.
+        return cause.WaitsFor is null && cause.Tasks is { } tasks && tasks.Any(task => task.TaskId == taskId);
     }
 }

@@ -18,11 +18,15 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
     /// <summary>How many ready queues there may be.</summary>
     public long MaxReadyQueues { get; set; }
 
-    /// <summary>What a task waits for whose next claim is at the given time.</summary>
+    /// <summary>Returns in which kind of ready queue a task waits, if its next claim is at the given time.</summary>
+    /// <param name="needsSlot">False if the claim must not wait for a free slot, as when it takes over an attempt from
+    /// a lost owner.</param>
     public static Wait WaitOf(TaskRecord task, OwnerSession self, bool needsSlot, long atMs)
     {
         if (task.Definition.Type != TaskType.OneShot)
             return new(ReadyKind.Plain, needsSlot);
+
+        // If no open run waits, a claim that needs a slot is for a first attempt. Only retry.for gives it its own kind.
         if (RetryWindow.FindWaiting(task, self) is not { } run)
             return new(needsSlot && task.RetriesForTime ? ReadyKind.First : ReadyKind.Plain, needsSlot);
 
@@ -69,7 +73,7 @@ internal sealed class ReadyQueueChoice(TurnOrder order)
             return OfEndpoint(readyQueues, definition, turns, wait);
 
         // A claim that needs no slot needs no lane either. One ready queue serves all paths of its target.
-        var target = new EndpointId(TargetId.Of(definition, order.Endpoints.Accounts), 0);
+        var target = new EndpointId(TargetId.Of(definition, order.Endpoints.Accounts), Hash: 0);
         return WithoutLane(readyQueues, new ReadyKey(turns, target, NeedsSlot: false, wait.Kind));
     }
 

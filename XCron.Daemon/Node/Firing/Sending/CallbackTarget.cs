@@ -47,7 +47,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         Waiting++;
     }
 
-    /// <summary>Adds the oldest waiting attempt of each lane.</summary>
+    /// <summary>Copies the oldest waiting attempt of each lane to the list. They go on waiting.</summary>
     public void AddFirst(List<AttemptTicket> tickets)
     {
         foreach (var lane in _lanes)
@@ -64,6 +64,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     /// <param name="ticket">The attempt.</param>
     public bool TryTake(Endpoints endpoints, bool hasOwnSlot, bool hasQueueSlot, out AttemptTicket ticket)
     {
+        // "Queued" attempts are those of a queue with a max_concurrent. Only they may use both kinds of slots.
         var takesQueued = hasOwnSlot || hasQueueSlot;
         var takesUnqueued = hasOwnSlot && _unqueued < limits.MaxPerHost;
         if (InFlight >= Slots || FindNext(takesQueued, takesUnqueued, endpoints.SparesServices) is not { } next)
@@ -117,7 +118,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
     }
 
     /// <summary>Of the lanes that may begin a request, returns the one with the fewest in flight.</summary>
-    private LaneAttempts? FindNext(bool takesQueued, bool takesUnqueued, bool brakes)
+    private LaneAttempts? FindNext(bool takesQueued, bool takesUnqueued, bool obeysBrake)
     {
         LaneAttempts? next = null;
         TakenSlots? taken = null;
@@ -129,7 +130,7 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
                 continue;
             if (next is not null && attempts.InFlight >= next.InFlight)
                 continue;
-            if (brakes && lane.Endpoint.IsBraking(lane))
+            if (obeysBrake && lane.Endpoint.IsBraking(lane))
                 continue;
             if (lane.Kind == LaneKind.Retry && attempts.QueueSlots == 0 && WouldOvertakeFirstAttempt(attempts))
                 continue;
@@ -224,10 +225,12 @@ internal sealed class CallbackTarget(TargetId id, SlotLimits limits)
         }
     }
 
+    /// <summary>The attempts of one lane that have the same <see cref="QueueSlots"/>.</summary>
     private sealed class LaneAttempts(Lane lane, int queueSlots)
     {
         public Lane Lane => lane;
 
+        /// <summary>The max_concurrent of their queue, or 0 if they have no such limit.</summary>
         public int QueueSlots => queueSlots;
 
         public Queue<AttemptTicket> Waiting { get; } = new(capacity: 1);
