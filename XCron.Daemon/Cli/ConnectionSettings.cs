@@ -58,15 +58,16 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
 
         // Without a URL, the command calls the node on this machine. In a container, it has that node's variables, so
         // it knows the port, and accepts exactly the node's own certificate.
-        var certificate = named is null && variable("XCRON_TLS__HTTP_CERT")?.Trim() is [_, ..] file ? file : null;
-        var nodes = named ?? [LocalNode(certificate is null ? "http" : "https", variable("XCRON_HTTP_PORT"))];
+        var ownCertFile = named is null && variable("XCRON_TLS__HTTP_CERT")?.Trim() is [_, ..] file ? file : null;
+        var nodes = named ?? [LocalNode(ownCertFile is null ? "http" : "https", variable("XCRON_HTTP_PORT"))];
         if (!nodes.Any(static node => node.StartsWith("https:", StringComparison.Ordinal)))
             return new(nodes, null);
         if (!OpenSsl.IsThere)
             throw CommandException.Usage($"https needs {OpenSsl.Missing}");
-        return new(nodes, (caFile ?? variable(CaVariable)) is { Length: > 0 } path ? ReadRoots(path) : null)
+        return new(nodes, (caFile ?? variable(CaVariable)) is { Length: > 0 } path ? ReadPem(path) : null)
         {
-            Pinned = certificate is null ? null : ReadRoots(certificate)[0],
+            // The node's certificate comes first in its file, before those of the authorities.
+            Pinned = ownCertFile is null ? null : ReadPem(ownCertFile)[0],
         };
     }
 
@@ -120,18 +121,20 @@ internal sealed record ConnectionSettings(IReadOnlyList<string> Nodes, X509Certi
         return url.AbsoluteUri.TrimEnd('/');
     }
 
-    private static X509Certificate2Collection ReadRoots(string path)
+    private static X509Certificate2Collection ReadPem(string path)
     {
-        var roots = new X509Certificate2Collection();
+        var certificates = new X509Certificate2Collection();
         try
         {
-            roots.ImportFromPemFile(path);
+            certificates.ImportFromPemFile(path);
         }
         catch (Exception error) when (error is IOException or UnauthorizedAccessException or CryptographicException)
         {
             throw CommandException.Usage($"{path}: cannot be read: {error.Message}");
         }
 
-        return roots.Count > 0 ? roots : throw CommandException.Usage($"{path}: has no certificate in PEM format");
+        return certificates.Count > 0
+            ? certificates
+            : throw CommandException.Usage($"{path}: has no certificate in PEM format");
     }
 }

@@ -65,7 +65,10 @@ internal static partial class ScheduleParser
         return rest is ['@', ..] ? null : BareExpression.Of(rest, prefix).Ambiguity;
     }
 
-    /// <summary>Returns the refusal of an expression that only tasks which already have it may keep, or null.</summary>
+    /// <summary>
+    /// Returns the refusal of an expression that only tasks which already have it may keep, or null. Such an expression
+    /// was probably written for AWS, and always has a "?".
+    /// </summary>
     public static BadExpression? RefuseIfNew(string expression) =>
         expression.Contains('?') && FindAmbiguity(expression) is { Verdict: Verdict.RefusedIfNew } ambiguity
             ? ambiguity.Refusal
@@ -89,11 +92,14 @@ internal static partial class ScheduleParser
         if (rest is ['@', ..])
         {
             var macro = TakeWord(ref rest).ToString().ToLowerInvariant();
+
+            // 0.2 had no intervals in days or weeks, such as "@every 2d".
             return macro == "@every" ? rest.ContainsAny('d', 'w') : FieldsOfMacro(macro) is null;
         }
 
         var words = WordsOf(rest);
-        return WrapperOf(rest) is not null || CrontabLine.Read(words, Dialect.Cron, out _)?.HasNewSyntax != false;
+        return WrapperOf(rest) is not null
+            || CrontabLine.Read(words, Dialect.Cron, out _) is null or { HasNewSyntax: true };
     }
 
     /// <summary>Returns whether the due times depend on the start, so that tasks cannot share the schedule.</summary>
@@ -205,6 +211,8 @@ internal static partial class ScheduleParser
             return Refuse(ScheduleRefusals.NotClosed(wrapper));
 
         var words = WordsOf(text[(wrapper.Length + 1)..^1]);
+
+        // Only "rate(…)" gets here without a dialect.
         if (dialect is null)
         {
             return (ScheduleParse?)IntervalParser.ReadRate(words, out var intervalMs)

@@ -339,7 +339,9 @@ internal static class FindingMessages
                     found.Kind == FindingKinds.RunsOutstanding ? TaskNews.Outstanding : TaskNews.Failed,
                     [found.Name is { } name ? Wording.Same(name) : new("A task", "某个任务")]),
                 DetailOf(found)),
-            "more_failing" => AlertMessages.OfFurtherTasks(0, 0),
+
+            // The incident for the tasks that have none of their own. With counts of 0, its message has no numbers.
+            "more_failing" => AlertMessages.OfFurtherTasks(outstanding: 0, failedRuns: 0),
             FindingKinds.TasksPaused => Say("Tasks are paused", "有任务已暂停", names),
             FindingKinds.TasksHeldBack => Say("Tasks are waiting for an earlier run", "有任务正在等待之前的执行", names),
             _ => null,
@@ -373,13 +375,16 @@ internal static class FindingMessages
     private static Message OfCount(Finding found, Wording names)
     {
         var isFailing = found.Kind == FindingKinds.TasksFailing;
-        var over = found.More ? new("More than ", "超过 ") : found.Rest ? new("", "另有 ") : Wording.None;
+
+        // More means that the count is only a lower limit: "More than 5 tasks are failing". Rest means that other
+        // findings list the first ones: "5 further tasks are failing".
+        var prefix = found.More ? new("More than ", "超过 ") : found.Rest ? new("", "另有 ") : Wording.None;
         var one = isFailing ? "task" : "run";
         var further = found.Rest ? "further " : "";
         var count = InWords.Count(found.Count, $"{further}{one} is", $"{further}{one}s are");
         return Say(
-                $"{over.English}{count} {(isFailing ? "failing" : "outstanding")}",
-                $"{over.Chinese}{found.Count} {(isFailing ? "个任务正在失败" : "次执行已逾期")}",
+                $"{prefix.English}{count} {(isFailing ? "failing" : "outstanding")}",
+                $"{prefix.Chinese}{found.Count} {(isFailing ? "个任务正在失败" : "次执行已逾期")}",
                 isFailing && found.Tasks?.Any() == true ? names : null)
             .Advise(
                 NextActions.Inspect, "The list says why.", "原因见列表。",
@@ -410,6 +415,10 @@ internal static class FindingMessages
     private static Message Say(string english, string chinese, Wording? body = null) =>
         new(new(english, chinese), body ?? Wording.None);
 
+    /// <summary>
+    /// Makes a sentence of the detail: "5 % are free" becomes "Only 5 % are free." The Chinese beginning is empty where
+    /// the translated detail is a whole sentence.
+    /// </summary>
     private static Wording DetailOf(Finding found)
     {
         var detail = PlainText.Of(found.Detail ?? "").TrimEnd('.');

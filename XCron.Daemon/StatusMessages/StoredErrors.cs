@@ -5,7 +5,8 @@ namespace XCron.Daemon.StatusMessages;
 
 /// <summary>
 /// Reads the errors that xcron itself has stored, which are English. What a service or a worker wrote stays as it is,
-/// and so does an unknown error. Only what people see depends on the result.
+/// and so does an unknown error. It also translates the details of findings, such as "5 % are free". Only what people
+/// see depends on the result.
 /// </summary>
 internal static class StoredErrors
 {
@@ -14,7 +15,8 @@ internal static class StoredErrors
     /// <summary>
     /// The patterns of what releases have stored. The first match counts. Each has a kind, an English and a Chinese
     /// text. A * stands for a value, and a # for another error. The kind is null if the text only adds to the error at
-    /// its #. A new error belongs in <see cref="RunErrors"/>.
+    /// its #. A test keeps the English texts and their order from changing, also those that <see cref="RunErrors"/>
+    /// declares. A new error belongs in <see cref="RunErrors.Added"/>.
     /// </summary>
     public static readonly RunError[] Frozen =
     [
@@ -127,6 +129,8 @@ internal static class StoredErrors
     public static string? KindOf(string? error) => string.IsNullOrEmpty(error) ? null : Find(error) switch
     {
         null => Other,
+
+        // Marks has the * or # of each value. So "attempt 2: HTTP 500" has the kind of its second value.
         ({ Kind: null } around, var values) => KindOf(values[around.Marks.IndexOf('#')]),
         ({ Kind: "http" }, var values) => int.TryParse(values[0], CultureInfo.InvariantCulture, out var status)
             ? $"http_{status}"

@@ -53,15 +53,15 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         }
 
         var start = TimeOf(begin, begin.Value);
-        var length = source["DTEND"] ?? source["DURATION"];
-        var end = length switch
+        var ending = source["DTEND"] ?? source["DURATION"];
+        var end = ending switch
         {
             null => start,
-            { Name: "DTEND" } => TimeOf(length, length.Value),
-            _ => After(start, length),
+            { Name: "DTEND" } => TimeOf(ending, ending.Value),
+            _ => After(start, ending),
         };
         if (end < start)
-            Error ??= length!.Refuse("must not be before DTSTART");
+            Error ??= ending!.Refuse("must not be before DTSTART");
 
         // The end does not belong to the event, but some programs end a day at 23:59.
         var days = new DaySpan(
@@ -116,6 +116,9 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
         var utc = Parse(rule, until);
         if (begin.Parameter("TZID") is not { } name)
             return DateOnly.FromDateTime(utc);
+
+        // The last day counts only if the event begins by UNTIL. If it begins at 09:00 and UNTIL is 08:00 on Friday,
+        // subtracting the 9 hours gives Thursday.
         if (ZoneOf(name) is { } own)
             return DateOnly.FromDateTime(Local(utc, own) - TimeOf(begin, begin.Value).TimeOfDay);
         Error ??= rule.Refuse("the time zone of DTSTART is unknown, so write UNTIL as a date");
@@ -130,6 +133,8 @@ internal sealed partial class IcsEvent(IcsComponent source, DateTimeZone? zone)
     private DateTime TimeOf(IcsProperty property, string value)
     {
         var time = Parse(property, value);
+
+        // Midnight in UTC is not converted: 20301225T000000Z means 25 December in every zone.
         if (value.EndsWith('Z') && zone is not null && time != time.Date)
             time = Local(time, zone);
 

@@ -11,7 +11,7 @@ namespace XCron.Daemon.Cli.Commands;
 /// <param name="until">When a pause ends, the last time to dismiss, or null.</param>
 internal sealed class BulkCalls(Invocation cli, string action, Moment? until = null)
 {
-    /// <summary>As in one response.</summary>
+    /// <summary>The sum of several responses names at most as many tasks and errors as one response does.</summary>
     private const int MaxNamed = 20;
 
     /// <summary>
@@ -57,7 +57,10 @@ internal sealed class BulkCalls(Invocation cli, string action, Moment? until = n
         }
     }
 
-    /// <summary>The elements of task_ids by id, for those of the tasks that the node would change.</summary>
+    /// <summary>
+    /// Makes dry runs for the given tasks. For each task that the node would change, the result maps its id to its
+    /// element of task_ids.
+    /// </summary>
     public async Task<Dictionary<string, string>> ListAsync(IEnumerable<TaskResponse> tasks)
     {
         Dictionary<string, string> elements = [];

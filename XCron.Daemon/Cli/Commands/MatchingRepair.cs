@@ -14,7 +14,10 @@ internal sealed class MatchingRepair(Invocation cli, string action, Moment? unti
 
     private bool Retries => action == "retry";
 
-    /// <summary>Throws unless the command has either a task or filters.</summary>
+    /// <summary>
+    /// True if the command has filters, and false if it names a task. Throws if it has both, neither, or an empty
+    /// filter.
+    /// </summary>
     public static bool IsAsked(Invocation cli, Argument<string> task) =>
         (cli.Get(task), TaskFilters.Query(cli)) switch
         {

@@ -3,9 +3,12 @@ using XCron.Daemon.Contract;
 
 namespace XCron.Daemon.Cli.Commands;
 
-/// <summary>A node before 0.8 does not repair in bulk. With --prefix, the command line makes a call for each task.
+/// <summary>
+/// A node before 0.8 does not repair in bulk. With --prefix, the command line makes a call for each task.
 /// </summary>
-internal sealed class OlderRepair(Invocation cli, bool retries, Moment? until)
+/// <param name="isRetry">True to retry the runs, false to dismiss them.</param>
+/// <param name="until">The last time to dismiss, or null.</param>
+internal sealed class OlderRepair(Invocation cli, bool isRetry, Moment? until)
 {
     private List<TaskResponse> _tasks = [];
 
@@ -18,13 +21,16 @@ internal sealed class OlderRepair(Invocation cli, bool retries, Moment? until)
     public async Task<ChangeTasksResponse> PlanAsync()
     {
         var prefix = ("name_prefix", cli.Get(TaskFilters.Prefix));
+
+        // All periodic tasks (type 1), and the one-time tasks (type 2) that have failed.
         _tasks = await cli.Api.ListTasks([prefix, ("type", "1")]).ReadAsync()
             .Concat(cli.Api.ListTasks([prefix, ("type", "2"), ("last_run", "failed")]).ReadAsync())
             .Select(static task => task.Data)
             .Where(static task => task.OpenFailure is not null || task.Outstanding > 0).ToListAsync(cli.Interrupt);
-        if (!retries && until is null && _tasks.RemoveAll(static task => task.IsPeriodic) > 0)
+        if (!isRetry && until is null && _tasks.RemoveAll(static task => task.IsPeriodic) > 0)
             cli.Terminal.Warn("periodic tasks are left out. To dismiss their runs too, add --until");
 
+        // One-time tasks whose failed run was due after until are left out. Without until, the comparison is false.
         _tasks.RemoveAll(task => !task.IsPeriodic && task.OpenFailure?.ScheduledTime.UnixMs > until?.UnixMs);
         cli.Terminal.Warn($"{cli.Api.Node} is older than 0.8, so runs that are still retrying are left out");
         return ResponseOf(runs: 0, []);
@@ -38,7 +44,7 @@ internal sealed class OlderRepair(Invocation cli, bool retries, Moment? until)
         {
             try
             {
-                runs += await (retries ? RetryAsync(task) : DismissAsync(task));
+                runs += await (isRetry ? RetryAsync(task) : DismissAsync(task));
             }
             catch (CommandException error) when (!error.IsTemporary)
             {

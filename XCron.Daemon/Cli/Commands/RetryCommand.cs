@@ -133,6 +133,8 @@ internal static class RetryCommand
         var plan = reply.Data;
         var time = reply.Data.ScheduledTime!.Value;
         var what = $"{task.Label} for {cli.Times.Exact(time)}";
+
+        // Existing means that the run which the request asks for is already there, so nothing needs to be sent.
         if (plan.Existing)
         {
             return cli.IsDryRun
@@ -144,6 +146,9 @@ internal static class RetryCommand
         var runId = plan.Repair == RepairWords.Retry ? plan.RunId : null;
         var run = runId is null ? null : (await cli.Api.FindRunAsync(plan.TaskId, runId, time))?.Data;
         what += Words.WithBody(run);
+
+        // If the time was unsettled in the dry run, the node must refuse it if it has been settled since. If it was
+        // already settled then, the person is asking for it all the same.
         request = new(plan.TaskId, time) { RunId = runId, Attempt = run?.Attempt, UnlessSettled = !plan.Settled };
         if (cli.IsDryRun)
             return cli.ReportDryRun($"Would {(runId is null ? "send" : "retry")} {what}.", request.ToBody());

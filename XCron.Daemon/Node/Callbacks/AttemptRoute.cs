@@ -62,6 +62,8 @@ internal sealed record AddressPreference(IPAddress Last, bool IsKept, TimeSpan P
     {
         if (run.LastAttempt is not { } last || !IPAddress.TryParse(last.Address, out var address))
             return null;
+
+        // Work.Unknown or higher means that an attempt got no verdict, as after a timeout, so its work may go on.
         var isKept = (HttpStatusCode)last.HttpStatus switch
         {
             // The instance behind the gateway is gone, whatever it has done.
@@ -84,6 +86,10 @@ internal sealed record AddressPreference(IPAddress Last, bool IsKept, TimeSpan P
         return [.. ring[first..].Concat(ring[..first]).Where(one => addresses.Contains(one))];
     }
 
-    public TimeSpan HeadStartOf(IPAddress address, IPAddress next) =>
-        Last.Equals(IsKept ? address : next) ? Patience : AddressRace.HeadStart;
+    /// <summary>Last is the only wanted address if it is kept, and otherwise the only unwanted one.</summary>
+    public TimeSpan HeadStartOf(IPAddress address, IPAddress next)
+    {
+        var goesOnToUnwanted = IsKept ? Last.Equals(address) : Last.Equals(next);
+        return goesOnToUnwanted ? Patience : AddressRace.HeadStart;
+    }
 }

@@ -42,7 +42,8 @@ internal sealed class Lease(
     private readonly ChangeSignal _woken = new();
     private readonly Lock _gate = new();
 
-    // Guarded by _gate: how long each renewal took that was applied here within the last two owner timeouts.
+    // Guarded by _gate: the trips of the renewals that were applied here within the last two owner timeouts. A trip is
+    // the time from proposing a renewal until it is applied here.
     private readonly Queue<(long Applied, TimeSpan Took)> _trips = new();
     private TimeSpan _lastTrip;
 
@@ -138,6 +139,8 @@ internal sealed class Lease(
             var owners = tasks.Ownership;
             if (!owners.Owners.Contains(self))
                 return owners.Owners.Any(static owner => !owner.IsNone);
+
+            // Without the right to send, there is probably no majority, so it waits only half an owner timeout.
             if (time.GetElapsedTime(start) > (MaySend ? DrainLimit : ownerTimeout / 2))
                 break;
             await Task.Delay(DrainPollInterval, time, CancellationToken.None);
@@ -335,6 +338,7 @@ internal sealed class Lease(
         Volatile.Write(ref _until, until);
     }
 
+    /// <summary>Returns a timestamp. The divisor is 1000 ms in a second, times 2 for half of the hold.</summary>
     private long HalfHoldAfter(RenewSession renewal) =>
         renewal.Proposed + (renewal.HoldMs * time.TimestampFrequency / 2000);
 }

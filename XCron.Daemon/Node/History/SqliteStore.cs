@@ -12,7 +12,7 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
     public const string Folder = "history";
 
     private const int Format = 1;
-    private const long MaxLogBytes = 8 * 1024 * 1024;
+    private const long MaxWalBytes = 8 * 1024 * 1024;
     private const string Ending = ".sqlite";
     private const string AsideEnding = ".damaged";
 
@@ -23,8 +23,10 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
             oldest_ms INTEGER, imported_ms INTEGER, sealed INTEGER);
         """;
 
-    /// <summary>Small checkpoints do not hold up the flushes of the log. An index is sorted in memory, because /tmp
-    /// may not be writable.</summary>
+    /// <summary>
+    /// Checkpoints are small, so that they do not hold up the flushes of the Raft log on the same disk. An index is
+    /// sorted in memory, because /tmp may not be writable.
+    /// </summary>
     private const string WriterSettings = """
         PRAGMA synchronous = NORMAL; PRAGMA wal_autocheckpoint = 256; PRAGMA journal_size_limit = 1048576;
         PRAGMA cache_size = -1024; PRAGMA temp_store = MEMORY;
@@ -75,6 +77,8 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
         return database.ReadNumbers("PRAGMA user_version")[0] switch
         {
             Format => Describe(database, name),
+
+            // The file was created but never written, as after a crash.
             0 when database.ReadNumbers("SELECT count(*) FROM sqlite_master") is [0] => null,
             var format => throw database.Damage($"it has the format {format}; must have {Format}"),
         };
@@ -108,12 +112,12 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
     public HistoryFile Add(HistoryFile file, HistoryPiece piece) => Write(file, database =>
     {
         // While somebody keeps a read open, the write-ahead log only grows.
-        var logBytes = new FileInfo(PathOf($"{file.Name}-wal")) is { Exists: true } log ? log.Length : 0;
-        if (logBytes > MaxLogBytes)
+        var walBytes = new FileInfo(PathOf($"{file.Name}-wal")) is { Exists: true } wal ? wal.Length : 0;
+        if (walBytes > MaxWalBytes)
             throw new IOException($"{file.Name}: somebody keeps reading it");
         database.Execute("BEGIN IMMEDIATE");
         var added = Commit(database, file.Name, piece, file.Span.Join(piece.Span));
-        return added with { Bytes = added.Bytes + logBytes };
+        return added with { Bytes = added.Bytes + walBytes };
     });
 
     /// <summary>
@@ -191,6 +195,7 @@ internal sealed class SqliteStore(string directory) : IHistoryStore
 
     private static HistoryFile Commit(SqliteDatabase database, string name, HistoryPiece piece, HistorySpan span)
     {
+        // The span already includes the piece. A piece that ends before the span does goes in front of the other rows.
         SqliteRows.Insert(database, piece, isOlder: piece.Span.Until < span.Until);
         var (after, until, sinceMs, untilMs, oldestMs) = span;
         database.ReadNumbers(

@@ -131,8 +131,9 @@ internal static class ClaimHandler
         if (claim.Action == ClaimAction.Replan)
             return DebtRules.Replan(after, claim.Owed, nowMs);
 
-        // With in_order, a full ledger only counts its newest outstanding times. When a claim lists such a time, it
-        // becomes a new debt. It is marked at once, or it would stop being outstanding for a while.
+        // With in_order, a full ledger lists its oldest debts, and has only a count of the later outstanding times.
+        // When a claim names such a time, it becomes a new debt. It is marked as outstanding at once, or it would stop
+        // being outstanding for a while.
         var ledger = DebtRules.AddDebts(before, claim.Owed).Ledger!;
         if (before.Ordering.ListsOldestDebts)
             ledger = DebtRules.MarkOutstanding(ledger, nowMs);

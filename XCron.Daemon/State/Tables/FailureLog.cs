@@ -131,6 +131,7 @@ internal sealed class FailureLog : IFailedRuns
     /// <param name="failedRuns">How many runs have failed since the cluster was formed.</param>
     public void AssumeForgotten(long failedRuns)
     {
+        // NoteForgotten needs a version that has the rule, so it gets the first such version.
         if (failedRuns > Kept && _runs.Count > 0)
             NoteForgotten(_runs.Oldest.Run.EndMs, Rule.NotedForgetting.Since);
     }
@@ -177,7 +178,8 @@ internal sealed class FailureLog : IFailedRuns
         if (run.Status != RunStatus.Ok)
             return;
 
-        // Most successes repair nothing. The applier is the only writer, so it can check this without the lock.
+        // Most successes repair nothing. One can if the task knows of a failure, which this log may have dropped, or if
+        // the time is unrepeated here. The applier is the only writer, so it can check this without the lock.
         var time = (task.Id.Value, run.ScheduledMs);
         var mayRepair = task.HasAnyFailure || _unrepeated.ContainsKey(time);
         if (!mayRepair)

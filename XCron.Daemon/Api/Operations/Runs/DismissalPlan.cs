@@ -66,6 +66,8 @@ internal sealed class DismissalPlan
             // times must be listed at once.
             Command.NextOwedMs = task.Ordering.ListsOldestDebts ? AtOnceMs : NextDueAfter(nowMs);
             Command.ExpireAtMs = settings.ExpireAtMs(nowMs);
+
+            // Ahead says that the schedule has not reached the dismissed time, so the log must first make it a debt.
             Command.Ahead = foundMs is not null && Check.IsAhead(wish.Skips);
         }
 
@@ -109,6 +111,9 @@ internal sealed class DismissalPlan
     public DismissResult Correct(DismissResult result)
     {
         var hasCountedDebts = Command is { UntilMs: not 0, Owed.Later: > 0 };
+
+        // The log has ended the counted debts too if it reports more than their number, and nothing as outstanding.
+        // Those after until whose done_within has passed are in fact still outstanding.
         var hasEndedCounted = hasCountedDebts && result.Dismissed > Command.Owed.Later && result.Outstanding == 0;
         var lastOutstandingMs = Math.Max(Command.UntilMs, Command.NowMs - _task.Definition.Watch.WithinMs);
         var stillOwed = hasEndedCounted ? _due!.Count(Command.UntilMs, lastOutstandingMs) : 0;
