@@ -31,40 +31,41 @@ internal sealed class NodeChoice(IReadOnlyList<string> nodes, HttpClient[] clien
         : [];
 
     /// <summary>Call this before each use of a node. Before a failover, it asks all the others.</summary>
-    /// <param name="untried">The nodes that the call has not used yet, the preferred one first.</param>
+    /// <param name="untried">The indexes of the nodes that the call has not used yet, the preferred one first.</param>
     /// <returns>The first of them that has responded, or else the first.</returns>
     public async Task<int> ChooseAsync(List<int> untried, CancellationToken cancellationToken)
     {
         if (nodes.Count == 1 || untried[0] == _lastChosen)
             return untried[0];
 
-        using var over = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        using var chosen = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         var responds = new bool[nodes.Count];
         var questions = new List<Task>();
 
         // For the first choice, the preferred node is asked alone. If it responds in time, no other node is asked.
-        if (_lastChosen is null)
+        var isFirstChoice = _lastChosen is null;
+        if (isFirstChoice)
             await AskWithHeadStartAsync([untried[0]]);
 
         // Otherwise, and in a failover, all nodes are asked at once, except the one that was just asked and the one
         // that was chosen last.
         if (!responds[untried[0]])
-            await AskWithHeadStartAsync(untried.Skip(questions.Count).Where(index => index != _lastChosen));
+            await AskWithHeadStartAsync(untried.Skip(isFirstChoice ? 1 : 0).Where(index => index != _lastChosen));
 
         // If none has responded within the head start, wait for the first that does, or until all have failed.
         while (questions.FindAll(static one => !one.IsCompleted) is [_, ..] open && !responds.Contains(true))
             await Task.WhenAny(open);
 
-        await over.CancelAsync();
+        await chosen.CancelAsync();
         await Task.WhenAll(questions);
         _lastChosen = untried.FirstOrDefault(index => responds[index], untried[0]);
         return _lastChosen.Value;
 
         async Task AskWithHeadStartAsync(IEnumerable<int> asked)
         {
-            Task[] answers = [.. asked.Select(async index => responds[index] = await AskAsync(index, over.Token))];
+            Task[] answers = [.. asked.Select(async index => responds[index] = await AskAsync(index, chosen.Token))];
             questions.AddRange(answers);
-            await Task.WhenAll(answers).WaitAsync(HeadStart, time, over.Token)
+            await Task.WhenAll(answers).WaitAsync(HeadStart, time, chosen.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
     }

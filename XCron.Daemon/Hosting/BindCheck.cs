@@ -55,12 +55,11 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
             return null;
 
         var isEverywhere = bind.Equals(IPAddress.Any);
-        var right = !isEverywhere && IsOwn(address) ? address
-            : address.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any
-            : IPAddress.IPv6Any;
+        var anyOfFamily = address.AddressFamily == AddressFamily.InterNetwork ? IPAddress.Any : IPAddress.IPv6Any;
+        var advised = !isEverywhere && IsOwn(address) ? address : anyOfFamily;
         return $"this node listens only on {(isEverywhere ? "IPv4" : "one address")} (bind = \"{bind}\"), so other "
             + $"nodes cannot reach it at {self}{(self.Contains($"{address}") ? "" : $" ({address})")}; set bind = "
-            + $"\"{right}\" or XCRON_BIND={right}, unless a proxy forwards the connections";
+            + $"\"{advised}\" or XCRON_BIND={advised}, unless a proxy forwards the connections";
     }
 
     private async Task<IPAddress[]> ResolveAsync(NameLookups names, CancellationToken stopping)
@@ -71,7 +70,7 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
             return [literal.IsIPv4MappedToIPv6 ? literal.MapToIPv4() : literal];
         try
         {
-            // Many machines have their own name in /etc/hosts with a loopback address. The others find another one.
+            // Many machines have their own name in /etc/hosts with a loopback address, which other nodes do not get.
             var found = await names.FindAsync(host.Host, stopping);
             return host.IsLoopback ? found : Array.FindAll(found, static one => !IPAddress.IsLoopback(one));
         }
@@ -85,9 +84,16 @@ internal sealed class BindCheck(IPAddress bind, string self, IReadOnlyList<IPAdd
     /// Whether a connection to this address can arrive where the node listens. An address of another machine may be
     /// forwarded here, as by NAT, but only within IPv4 or IPv6, and not to the loopback.
     /// </summary>
-    private bool MayLeadToBind(IPAddress address) => bind.Equals(IPAddress.IPv6Any) || bind.Equals(address)
-        || (bind.AddressFamily == address.AddressFamily
-            && (bind.Equals(IPAddress.Any) || !(IPAddress.IsLoopback(bind) || IsOwn(address))));
+    private bool MayLeadToBind(IPAddress address)
+    {
+        if (bind.Equals(IPAddress.IPv6Any) || bind.Equals(address))
+            return true;
+        if (bind.AddressFamily != address.AddressFamily)
+            return false;
+        if (bind.Equals(IPAddress.Any))
+            return true;
+        return !IPAddress.IsLoopback(bind) && !IsOwn(address);
+    }
 
     private bool IsOwn(IPAddress address) => IPAddress.IsLoopback(address) || machine.Contains(address);
 }

@@ -104,7 +104,9 @@ internal sealed class Authors(StateAccess state, ApiKeys keys, MemoryBudget budg
 
     private ValueTask<ProposeOutcome> ProposeAsync(ReadOnlyMemory<byte> command, Author author)
     {
-        if (author is not { Note: "", User: "" } && !HasRoomForNotes(command.Span, author))
+        // With IsMemoryShort, a task that the command pauses does not keep the user and the note.
+        var hasUserOrNote = author is not { Note: "", User: "" };
+        if (hasUserOrNote && !HasRoomForNotes(command.Span, author))
             author = new Author(author) { IsMemoryShort = true };
 
         // Protobuf reads two messages in a row as one, so this sets the author without decoding the command.

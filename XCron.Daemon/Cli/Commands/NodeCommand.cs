@@ -57,7 +57,8 @@ internal static class NodeCommand
         var reply = await cli.Api.SendAsync<ClusterResponse>(ApiRequest.Get("cluster"));
         var table = new Table("NODE", "ROLE", "STATE", "SHARDS", "LAG", new("VERSION", MinCells: 7), "ID", "CLUSTER");
 
-        // A terminal has no room for the cluster's id in each row, and a script expects only rows.
+        // A script expects only rows, so in a pipe each row has the cluster's id. A terminal has no room for that.
+        // There the column stays empty, which hides it, and the id follows below the table.
         var cluster = reply.Data.ClusterId;
         var isPipe = cli.Terminal.Width is null;
         foreach (var member in reply.Data.Members)
@@ -122,7 +123,7 @@ internal static class NodeCommand
         await cli.ConfirmAsync(
             $"Remove {subject}, which is {(member.Up ? "up" : "down")}, for good?",
             subject,
-            async () =>
+            isUnchanged: async () =>
             {
                 var now = await FindAsync(cli);
                 return now.Id == member.Id && now.Up == member.Up;

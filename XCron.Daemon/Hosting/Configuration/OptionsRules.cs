@@ -117,14 +117,15 @@ internal static class MachineRules
     /// <summary>Returns a sentence for each thing that is missing.</summary>
     public static IEnumerable<string> Broken(ConfigurationValues values, ProcessEnvironment environment)
     {
-        (ConfigurationKey Key, int Length)[] encrypted =
+        // Each setting comes with the length of its text or list, which is 0 if it is not used.
+        (ConfigurationKey Key, int Length)[] needingOpenSsl =
         [
             .. new[] { PeerCert, HttpCert, TargetCa, ClientCert, LocalKeyFile, OidcIssuer }
                 .Select(key => (key, values.Get(key).Length)),
             (SigningSecrets, values.Get(SigningSecrets).Count), (AlertsTo, values.Get(AlertsTo).Count),
             (ApiKeys, values.Get(ApiKeys).Count),
         ];
-        foreach (var (key, length) in encrypted)
+        foreach (var (key, length) in needingOpenSsl)
         {
             if (!environment.HasOpenSsl && length > 0 && values.WhereWritten(key) is { } where)
                 yield return $"{where}: {key.Label} needs {OpenSsl.Missing}.";
@@ -140,7 +141,8 @@ internal static class MachineRules
         var concurrent = values.Get(MaxConcurrent);
         var snapshot = values.Get(SnapshotLogBytes);
         var segment = values.Get(SegmentBytes);
-        if (environment.Descriptors.Clients(concurrent, snapshot, segment) is null)
+        var hasTooFewDescriptors = environment.Descriptors.Clients(concurrent, snapshot, segment) is null;
+        if (hasTooFewDescriptors)
         {
             yield return $"{values.WhereFirst(MaxConcurrent, SnapshotLogBytes, SegmentBytes)}: this process may open "
                 + $"{environment.Descriptors.Limit} files; must be at least "

@@ -139,6 +139,7 @@ internal sealed class AlertMessage
         : _details[incident] = new TaskAlert(incident, _tasks, _options, _nowMs, _team);
 
     /// <summary>The words for one incident.</summary>
+    /// <param name="waiters">The tasks in this message that wait for the same run.</param>
     public Message MessageOf(Incident incident, string[]? waiters = null) => incident switch
     {
         _ when DetailsOf(incident) is { } task => task.ToMessage(isNew: incident.Opened > _received, waiters ?? []),
@@ -152,8 +153,8 @@ internal sealed class AlertMessage
     public bool IsReminder(Incident incident) => incident.Closed == 0 && incident.Opened <= _received;
 
     /// <summary>
-    /// Whether the incident has ended and this has to be reported. An end that sends no message has the same number as
-    /// the beginning.
+    /// Whether the incident has ended and this has to be reported. An end that is no news gets no number of its own:
+    /// Closed then equals Opened.
     /// </summary>
     public static bool IsOver(Incident incident) => incident.Closed > incident.Opened;
 
@@ -195,6 +196,8 @@ internal sealed class AlertMessage
     private string SummaryOf(IReadOnlyList<Incident> incidents, long received)
     {
         var tasks = incidents.Where(static incident => incident.Kind == IncidentKind.TaskFailing).ToArray();
+
+        // Each lookup splits incidents in two. For example, newByIsRetrying[true] has the new ones that are retrying.
         var newByIsRetrying = tasks.Where(incident => incident.Opened > received)
             .ToLookup(incident => DetailsOf(incident)!.Own.Cause == RunCauses.Retrying);
         var endedByIsDismissed = tasks.Where(IsOver).ToLookup(static incident => incident.Dismissed);

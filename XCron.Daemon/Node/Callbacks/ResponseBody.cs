@@ -23,7 +23,7 @@ internal sealed partial record ResponseBody
     private const int MaxReadsInTurn = 128;
 
     private static readonly Encoding Utf8 = new UTF8Encoding(false, throwOnInvalidBytes: true);
-    private static readonly ResponseBody Dropped = new();
+    private static readonly ResponseBody NothingKept = new();
 
     public ResponseEnd End { get; init; }
 
@@ -75,7 +75,7 @@ internal sealed partial record ResponseBody
         var kept = buffer.AsSpan(0, keptBytes).ToArray();
         ArrayPool<byte>.Shared.Return(buffer);
         if (maxKeptBytes == 0)
-            return end == ResponseEnd.Complete ? Dropped : new ResponseBody { End = end };
+            return end == ResponseEnd.Complete ? NothingKept : new ResponseBody { End = end };
 
         var headers = response.Content.Headers.NonValidated;
         var body = new ResponseBody
@@ -101,20 +101,23 @@ internal sealed partial record ResponseBody
     public string Show()
     {
         var shown = Bytes.Span[..Math.Min(Bytes.Length, MaxShownBytes)];
-        var text = shown.IsEmpty ? null : Decode(shown, isCut: WhyUnknown is not null || shown.Length < Bytes.Length);
+        var isCut = WhyUnknown is not null || shown.Length < Bytes.Length;
+        var text = shown.IsEmpty ? null : TryDecode(shown, isCut);
         return text is null || Control().IsMatch(text) ? "" : text;
     }
 
     /// <summary>All that was kept. Bytes that are invalid in its charset are replaced.</summary>
-    public string Decode() => Decode(Bytes.Span, isCut: false) ?? Encoding.UTF8.GetString(Bytes.Span);
+    public string Decode() => TryDecode(Bytes.Span, isCut: false) ?? Encoding.UTF8.GetString(Bytes.Span);
 
-    private string? Decode(ReadOnlySpan<byte> body, bool isCut)
+    /// <summary>Returns null if the bytes are valid neither in the declared charset nor in UTF-8.</summary>
+    /// <param name="isCut">Whether the bytes may end in the middle of a character.</param>
+    private string? TryDecode(ReadOnlySpan<byte> body, bool isCut)
     {
         var declared = body switch
         {
             [0xEF, 0xBB, 0xBF, ..] => Utf8,
-            [0xFF, 0xFE, ..] => Find("utf-16le"),
-            [0xFE, 0xFF, ..] => Find("utf-16be"),
+            [0xFF, 0xFE, ..] => FindOrUtf8("utf-16le"),
+            [0xFE, 0xFF, ..] => FindOrUtf8("utf-16be"),
             _ => DeclaredIn(ContentType)
                 ?? (body.TrimStart(" \t\r\n"u8) is [(byte)'<', ..] ? DeclaredIn(Encoding.Latin1.GetString(body)) : null)
                 ?? Utf8,
@@ -122,13 +125,13 @@ internal sealed partial record ResponseBody
 
         // Many servers declare ISO-8859-1 by default and send UTF-8. Any bytes are valid in such a charset.
         var (first, second) = declared.IsSingleByte ? (Utf8, declared) : (declared, Utf8);
-        return Decode(body, isCut, first) ?? Decode(body, isCut, second);
+        return TryDecodeAs(body, isCut, first) ?? TryDecodeAs(body, isCut, second);
     }
 
     private static Encoding? DeclaredIn(string text) =>
-        Charset().Match(text) is { Success: true } found ? Find(found.Groups[1].Value) : null;
+        Charset().Match(text) is { Success: true } found ? FindOrUtf8(found.Groups[1].Value) : null;
 
-    private static Encoding Find(string name)
+    private static Encoding FindOrUtf8(string name)
     {
         var encoder = EncoderFallback.ExceptionFallback;
         var decoder = DecoderFallback.ExceptionFallback;
@@ -143,7 +146,7 @@ internal sealed partial record ResponseBody
         }
     }
 
-    private static string? Decode(ReadOnlySpan<byte> body, bool isCut, Encoding encoding)
+    private static string? TryDecodeAs(ReadOnlySpan<byte> body, bool isCut, Encoding encoding)
     {
         var letters = new char[encoding.GetMaxCharCount(body.Length)];
         try

@@ -7,8 +7,8 @@ using XCron.Raft;
 namespace XCron.Daemon.Node.History;
 
 /// <summary>
-/// Fills the gaps of this node from the others, newest rows first, and answers when they ask. All nodes make the same
-/// rows from the same log, so any node will do.
+/// Fills the gaps of this node from the others, newest rows first, and answers when they ask. A gap is a part of the
+/// log of which a node's history has no rows. All nodes make the same rows from the same log, so any node will do.
 /// </summary>
 internal sealed class HistoryCopier(
     HistoryWriter writer, HistoryReader reader, Func<IEnumerable<Member>> others, IPeerDialer dialer,
@@ -33,6 +33,7 @@ internal sealed class HistoryCopier(
     /// <summary>Copies until no node gives more. Call this from one thread at a time.</summary>
     public async Task TurnAsync(CancellationToken stopping)
     {
+        // The unavailable gaps count as tried, except in the turns that ask for them again.
         HashSet<Gap> tried = ++_turns % TurnsBetweenTries == 0 ? [] : [.. _unavailable];
         HashSet<NodeId> silent = [];
         while (writer.Wanted.FirstOrDefault(gap => !tried.Contains(gap)) is var gap && gap != default)
@@ -59,6 +60,8 @@ internal sealed class HistoryCopier(
     public async Task<CopyReply> AnswerAsync(CopyRequest request, CancellationToken cancellationToken)
     {
         var gap = new Gap(Position.Of(request.After), Position.Of(request.Until));
+
+        // This node can tell only if it is in the same cluster, and has applied and written the log to the gap's end.
         var reply = new CopyReply { AskAgain = true };
         if (writer.ClusterId?.ToString() != request.Cluster || writer.Recorder.Applied.Until < gap.Until)
             return reply;
@@ -71,6 +74,7 @@ internal sealed class HistoryCopier(
         return reply;
     }
 
+    /// <summary>Returns the newest rows of the gap in this file, or null if the file cannot be read.</summary>
     private CopyReply? ReadPiece(HistoryFile file, Gap gap)
     {
         var span = file.Span.Within(gap)!.Value;
@@ -109,6 +113,7 @@ internal sealed class HistoryCopier(
         }
     }
 
+    /// <summary>Returns the first piece of the gap that a node has and that is not too old to keep, or null.</summary>
     /// <param name="silent">Gets the nodes that cannot answer now. They are not asked again in this turn.</param>
     private async Task<HistoryPiece?> FindAsync(Gap gap, HashSet<NodeId> silent, CancellationToken stopping)
     {

@@ -8,6 +8,7 @@ namespace XCron.Daemon.State.Commands;
 /// </summary>
 internal static class StepResults
 {
+    // An answer is one StepResult. The message repeats this field for each.
     private const int AnswerField = 1;
     private const uint AnswerTag = (AnswerField << 3) | WireTag.Bytes;
 

@@ -70,12 +70,12 @@ internal sealed class RunHistory : IEquatable<RunHistory>
         var earlierBefore = before._earlier;
         if (run.IsFailure || run.Status == RunStatus.Ok)
         {
-            // Only the latest success and the latest failure keep their responses. So a new success clears the response
-            // of the previous success, and a new failure that of the previous failure. The previous one is either the
-            // former last run or one of the earlier runs.
+            // Only the latest success and the latest failure keep their Answer, the beginning of the response body. So
+            // a new success clears that of the previous success, and a new failure that of the previous failure. The
+            // earlier runs are decoded for this, unless the former last run is that previous one.
             var isOk = run.Status == RunStatus.Ok;
-            var replacedStatus = isOk ? RunStatus.Ok : RunStatus.Failed;
-            if (last.Status != replacedStatus)
+            var isLastThePrevious = last.Status == (isOk ? RunStatus.Ok : RunStatus.Failed);
+            if (!isLastThePrevious)
                 earlierBefore = WithoutAnswers(earlierBefore, ofSuccesses: isOk);
             var wasLastOk = last.Status == RunStatus.Ok;
             if (last.Answer.Length > 0 && wasLastOk == isOk)
@@ -183,7 +183,7 @@ internal sealed class RunHistory : IEquatable<RunHistory>
 
     public override int GetHashCode() => HashCode.Combine(Last, _earlier.Length, ByHand);
 
-    /// <summary>Clears the responses of all successes, or else those of all other runs.</summary>
+    /// <summary>Clears the answers of all successes, or else those of all other runs.</summary>
     private static byte[] WithoutAnswers(byte[] earlier, bool ofSuccesses)
     {
         var message = RunHistoryMessage.Parser.ParseFrom(earlier);

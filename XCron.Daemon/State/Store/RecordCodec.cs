@@ -10,8 +10,8 @@ namespace XCron.Daemon.State.Store;
 /// <summary>
 /// Writes a record as a TaskRecordMessage and reads it back. It does not use the generated classes, because every run
 /// does this several times on every node, and their objects cost more than the rules of the run. Fields are written
-/// and read in the order of their numbers. Reading throws <see cref="InvalidDataException"/> for unknown fields and
-/// values.
+/// and read in the order of their numbers. Each read moves the reader on, so the order of the lines matters, also in an
+/// object initializer. Reading throws <see cref="InvalidDataException"/> for unknown fields and values.
 /// </summary>
 internal static class RecordCodec
 {
@@ -61,8 +61,12 @@ internal static class RecordCodec
         if (record.Pause is { } pause)
             fields.PresentBytes(TaskRecordMessage.PauseFieldNumber, pause.ToByteArray());
         fields.Number(TaskRecordMessage.ForgottenMsFieldNumber, record.ForgottenMs);
-        for (var index = 0; index < record.Taken?.Ranges.Count; index++)
-            fields.PresentBytes(TaskRecordMessage.TakenTimesFieldNumber, record.Taken.Ranges[index].ToByteArray());
+        if (record.Taken is { } taken)
+        {
+            for (var index = 0; index < taken.Ranges.Count; index++)
+                fields.PresentBytes(TaskRecordMessage.TakenTimesFieldNumber, taken.Ranges[index].ToByteArray());
+        }
+
         foreach (var own in record.OwnBodies is null ? [] : record.OwnBodies.All.AsSpan())
             Write(ref fields, TaskRecordMessage.OwnBodiesFieldNumber, own);
         if (record.Backfill is { } backfill)
@@ -217,6 +221,10 @@ internal static class RecordCodec
         var deciding = FinishedRunCodec.Read(ref fields, OpenRunMessage.DecidingAttemptFieldNumber);
         var isReturned = fields.Flag(OpenRunMessage.ReturnedFieldNumber);
         var isReopened = fields.Flag(OpenRunMessage.ReopenedFieldNumber);
+
+        // A reopened run keeps its former count of attempts, so that count does not show whether it has begun again. A
+        // claim or a failure since the reopening does.
+        var hasBegun = isReopened ? (claimedMs != 0 || failures != 0) : attempt != 0;
         var run = new OpenRun
         {
             Sequence = sequence,
@@ -243,9 +251,7 @@ internal static class RecordCodec
             FailingSinceMs = fields.Number(OpenRunMessage.FailingSinceMsFieldNumber),
             RetrySinceMs = fields.Number(OpenRunMessage.RetrySinceMsFieldNumber),
             Unreported = (int)fields.Number(OpenRunMessage.UnreportedFieldNumber),
-            // A reopened run keeps its former count of attempts, so that count does not show whether it has begun
-            // again. A claim or a failure since the reopening does.
-            State = StoredRunState.StateOf(session, isReopened ? claimedMs != 0 || failures != 0 : attempt != 0),
+            State = StoredRunState.StateOf(session, hasBegun),
         };
         fields.RequireEnd("an open run");
         return hasJob ? LongJobFormat.Read(run, job) : run;

@@ -100,6 +100,7 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
                 : state.ErrorOf(ResultCode.NothingToRetry, request.Key)!;
         }
 
+        // If Monday ran at 06:00 and the schedule now says 07:00, a request for Monday 07:00 means the run of 06:00.
         var times = new ScheduledTimes(state, account);
         return times.Find(request.TimeMs) is { } timeMs
             ? await RepairAsync(request, gate, check, account.At(times.OfSameDay(timeMs)))
@@ -157,20 +158,22 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
     /// </summary>
     private async Task<ApiResult<ChangeResponse>> RepairAllAsync(Request request, RepairGate gate, TaskAccount account)
     {
-        List<(RepairItem Item, RepairVerdict Verdict)> ended = [];
+        List<(RepairItem Item, RepairVerdict Verdict)> judged = [];
         var loop = new RepairLoop(
             state,
             (check, item, opening) => BulkRetries.Judge(gate, RepairAsk.AllOfTask, check, item, opening),
-            (item, verdict) => ended.Add((item, verdict)))
+            (item, verdict) => judged.Add((item, verdict)))
         {
             IsDryRun = request.IsDryRun,
             WaitsForRoom = false,
         };
         var times = BulkRetries.Find(state, account).Where(time => time.ScheduledMs >= request.TimeMs).ToList();
-        var held = times.RemoveAll(BulkRetries.IsHeld);
-        var error = await loop.RunAsync(times.Select(time => BulkRetries.ItemOf(account, time)), default)
-            ?? ended.Find(static one => one.Verdict.Outcome is RepairOutcome.Refused or RepairOutcome.NoMemory)
-                .Verdict?.Error;
+        var heldCount = times.RemoveAll(BulkRetries.IsHeld);
+        var error = await loop.RunAsync(times.Select(time => BulkRetries.ItemOf(account, time)), default);
+
+        // The call also fails if one time was refused. Without such a time, Find returns a pair of nulls.
+        error ??= judged.Find(static one => one.Verdict.Outcome is RepairOutcome.Refused or RepairOutcome.NoMemory)
+            .Verdict?.Error;
         if (error is not null)
         {
             return loop.Repaired == 0 || request.IsDryRun
@@ -178,12 +181,12 @@ internal sealed class RetryRunOperation(StateAccess state, MemoryBudget budget)
                 : error.AfterEarlierWrites() with { Text = ActionRefusals.SomeStarted(loop.Repaired, error.Text) };
         }
 
-        var remaining = ended.FindAll(static one => one.Verdict.Outcome == RepairOutcome.NoRoom);
-        var leftOut = ended.Select(static one => RunReports.CautionOf(one.Verdict.Outcome)).OfType<string>()
-            .Concat(Enumerable.Repeat(LeftOutRuns.Paused, held)).ToList();
+        var remaining = judged.FindAll(static one => one.Verdict.Outcome == RepairOutcome.NoRoom);
+        var leftOut = judged.Select(static one => RunReports.CautionOf(one.Verdict.Outcome)).OfType<string>()
+            .Concat(Enumerable.Repeat(LeftOutRuns.Paused, heldCount)).ToList();
         var warnings = new WarningList();
         warnings.Add(leftOut.CountBy(static why => why).Select(static one => LeftOutWarnings.Of(one.Key, one.Value)));
-        warnings.Add(ended.SelectMany(static one => one.Verdict.Warnings));
+        warnings.Add(judged.SelectMany(static one => one.Verdict.Warnings));
         return new ChangeResponse
         {
             TaskId = account.Task.Id.ToString(),

@@ -26,6 +26,7 @@ internal sealed class UpdateTaskOperation(
     private readonly OptimisticChange _change = new(state.Replica, MaxAttempts, StateErrors.KeptChanging);
     private readonly TaskUpdate _update = new(validator, state.Tasks);
 
+    /// <summary>The body stays in memory until the response is written, because the request refers to it.</summary>
     public BodyRules Rules => new() { IsKept = true };
 
     public ApiError? Read(ReadOnlyMemory<byte> body, out UpdateTaskRequest request)
@@ -45,6 +46,10 @@ internal sealed class UpdateTaskOperation(
             caller.Aborted);
     }
 
+    /// <summary>
+    /// Makes the times due again that a wrong clock has run early (see <see cref="TaskRewind"/>). Returns null if the
+    /// task has changed before the command was applied.
+    /// </summary>
     private async Task<ApiResult<ChangeResponse>?> TryRewindAsync(TaskKey key, bool isDryRun)
     {
         if (key.FindIn(state.Tasks) is not { } record)
@@ -71,6 +76,7 @@ internal sealed class UpdateTaskOperation(
             return error;
         if (update is null)
         {
+            // The request changes nothing, so there is no command.
             return ChangePresenter.ResponseOf(record.ToChangeResult(), TaskWarnings.Of(record.Definition)) with
             {
                 DryRun = request.IsDryRun, Changes = request.IsDryRun ? [] : null,

@@ -46,8 +46,8 @@ internal sealed class GuardedReplica(IReplica replica, GuardedTasks tasks, Prefi
     /// <summary>
     /// Whether this node must catch up before it checks the command. The task with the command's id may just have been
     /// created or renamed through another node. Updates, resumes and repairs need no wait, because they have just read
-    /// their task. A Run with Waits is such a repair. Many of these are proposed at once, and a wait here could change
-    /// their order.
+    /// their task. The repairs include each Run command with the flag Waits, which make-ups and repetitions set. Many
+    /// repairs are proposed at once, and catching up here could change their order.
     /// </summary>
     private static bool NamesUnreadTask(TaskCommand command) => command
         is { Delete.TaskId: not 0 } or { Pause.TaskId: not 0 } or { Run: { TaskId: not 0, Waits: false } }

@@ -18,6 +18,8 @@ internal sealed class CallbackEndpoint
 
     // By the name of their queue, which is empty for none.
     private readonly Dictionary<string, Retries> _retries = new(StringComparer.Ordinal);
+
+    // A second brake, which limits only ordinary retries. It learns from the errors of a gateway.
     private readonly GatewayBrake _gateway;
 
     private int _retriesInFlight;
@@ -39,8 +41,10 @@ internal sealed class CallbackEndpoint
     /// <summary>Whether it stands for all paths of its target that have found no room for their own.</summary>
     public bool IsShared { get; }
 
+    /// <summary>The attempts that no brake limits: those without retry.for, or brought forward by a person.</summary>
     public Lane Plain { get; }
 
+    /// <summary>The first attempts of tasks with retry.for. Their retries are in <see cref="RetriesOf"/>.</summary>
     public Lane First { get; }
 
     public Brake Brake { get; }
@@ -81,6 +85,7 @@ internal sealed class CallbackEndpoint
 
     public void NoteHeldBack(double nowMs) => _heldUntilMs = nowMs + HeldForMs;
 
+    /// <summary>Counts a request that begins. <paramref name="slots"/> is the number of slots of its host.</summary>
     public BegunRequest Begin(Lane lane, int slots, double nowMs)
     {
         CountInFlight(lane, 1);

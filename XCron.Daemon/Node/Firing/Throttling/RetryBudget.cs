@@ -6,12 +6,15 @@ namespace XCron.Daemon.Node.Firing.Throttling;
 /// caller's milliseconds since its start, and never go back. Not thread-safe.
 /// </summary>
 /// <remarks>
-/// A success earns 50. A retry pays 20 in advance, and gets 19 back if the service takes it, whatever the result. One
-/// retry in each second is free. So a dead service gets what was saved, and then one retry a second.
+/// A success earns 50. A retry pays 20 in advance. It gets 19 back if the service takes it, which means that the
+/// service has room for it, whatever the result. One retry in each second is free. So a dead service gets what was
+/// saved, and then one retry a second.
 /// </remarks>
 internal sealed class RetryBudget
 {
-    /// <summary>So many last attempts are free in any second.</summary>
+    /// <summary>
+    /// So many last attempts (see <see cref="LastAttempt"/>) are free in any second, besides the one free retry.
+    /// </summary>
     public const int MaxExtraPerSecond = 20;
 
     private const int PerSuccess = 50;
@@ -31,6 +34,7 @@ internal sealed class RetryBudget
     /// <summary>The next retry of the reserve waits this long for those before it to end.</summary>
     private const int ReserveGapIfBusyMs = 100;
 
+    /// <summary>How many cheap retries <see cref="NoteFailure"/> can save up.</summary>
     private const int MaxExcuses = 8;
 
     // When the free last attempts of the last second were allowed.
@@ -38,7 +42,7 @@ internal sealed class RetryBudget
     private int _balance;
     private double _lastPaidMs = double.MinValue;
 
-    // The latest second whose free retry was taken.
+    // The latest second whose free retry was used.
     private long _second = -1;
 
     // The retries that were allowed and have no response yet. Each paid one has paid CostIfNotTaken in advance.
